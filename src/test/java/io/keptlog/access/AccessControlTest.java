@@ -11,16 +11,21 @@ import io.keptlog.service.Refusal;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.users.UserService;
 import io.keptlog.service.users.UserService.PasswordHashing;
-import io.keptlog.storage.InMemoryCatalog;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.StoreNode;
 import java.time.InstantSource;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.springframework.security.core.context.SecurityContextHolder;
 
 /** What changes while a request is being served. AuthorizationTest has what each permission allows. */
 class AccessControlTest {
-    private final InMemoryCatalog catalog = new InMemoryCatalog();
+    @AutoClose
+    private final StoreNode node = StoreNode.simulated();
+
+    private final Catalog catalog = node.catalog;
     private final UserService users = new UserService(catalog, ServiceFixture.NO_HASHING, InstantSource.system());
 
     @BeforeEach

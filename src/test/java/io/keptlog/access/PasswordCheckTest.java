@@ -10,7 +10,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.service.users.UserService;
 import io.keptlog.service.users.UserService.PasswordHashing;
-import io.keptlog.storage.InMemoryCatalog;
+import io.keptlog.storage.StoreNode;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.time.Instant;
@@ -29,6 +29,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -61,7 +62,10 @@ class PasswordCheckTest {
         }
     };
 
-    private final UserService users = new UserService(new InMemoryCatalog(), hashing, InstantSource.system());
+    @AutoClose
+    private final StoreNode node = StoreNode.simulated();
+
+    private final UserService users = new UserService(node.catalog, hashing, InstantSource.system());
     private final AtomicReference<Instant> now = new AtomicReference<>(Instant.parse("2026-01-01T00:00:00Z"));
     private final PasswordCheck check = new PasswordCheck(users, hashing, now::get);
 
@@ -233,23 +237,25 @@ class PasswordCheckTest {
                 return hashing.matches(password.toString(), hash);
             }
         });
-        var store = new UserService(new InMemoryCatalog(), inTurns, InstantSource.system());
-        store.createRoot("iggy", "secret");
-        var busy = new PasswordCheck(store, inTurns, InstantSource.system());
-        List<Thread> flood = IntStream.range(0, 64)
-                .mapToObj(i -> Thread.startVirtualThread(
-                        () -> answer(busy, i % 2 == 0 ? "iggy" : "name " + i, "wrong " + i, "192.0.2.1")))
-                .toList();
-        awaitWaiting(flood);
-        var login = new FutureTask<>(() -> answer(busy, "iggy", "secret", "192.0.2.2"));
-        awaitWaiting(List.of(Thread.startVirtualThread(login)));
+        try (var empty = StoreNode.simulated()) {
+            var store = new UserService(empty.catalog, inTurns, InstantSource.system());
+            store.createRoot("iggy", "secret");
+            var busy = new PasswordCheck(store, inTurns, InstantSource.system());
+            List<Thread> flood = IntStream.range(0, 64)
+                    .mapToObj(i -> Thread.startVirtualThread(
+                            () -> answer(busy, i % 2 == 0 ? "iggy" : "name " + i, "wrong " + i, "192.0.2.1")))
+                    .toList();
+            awaitWaiting(flood);
+            var login = new FutureTask<>(() -> answer(busy, "iggy", "secret", "192.0.2.2"));
+            awaitWaiting(List.of(Thread.startVirtualThread(login)));
 
-        released.countDown();
+            released.countDown();
 
-        assertThat(login.get(30, TimeUnit.SECONDS)).isEqualTo("iggy");
-        assertThat(begun.indexOf("secret")).as("hashes before the owner's").isBetween(1, 3);
-        for (Thread guess : flood) {
-            guess.join();
+            assertThat(login.get(30, TimeUnit.SECONDS)).isEqualTo("iggy");
+            assertThat(begun.indexOf("secret")).as("hashes before the owner's").isBetween(1, 3);
+            for (Thread guess : flood) {
+                guess.join();
+            }
         }
     }
 

@@ -6,8 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.service.users.UserService;
-import io.keptlog.storage.InMemoryCatalog;
+import io.keptlog.storage.StoreNode;
 import java.time.InstantSource;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -17,8 +18,10 @@ import org.springframework.boot.test.system.OutputCaptureExtension;
 
 @ExtendWith(OutputCaptureExtension.class)
 class RootUserTest {
-    private final UserService users =
-            new UserService(new InMemoryCatalog(), new Pbkdf2Passwords(), InstantSource.system());
+    @AutoClose
+    private final StoreNode node = StoreNode.simulated();
+
+    private final UserService users = new UserService(node.catalog, new Pbkdf2Passwords(), InstantSource.system());
 
     private void start(String username) {
         RootUser.ensure(users, new RootUser.Credentials(username, "a password"), "http://127.0.0.1:3000");

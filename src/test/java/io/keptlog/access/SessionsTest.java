@@ -7,7 +7,6 @@ import static org.mockito.Mockito.mock;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.Refusal;
@@ -15,22 +14,30 @@ import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.users.Actor;
 import io.keptlog.service.users.TokenService;
 import io.keptlog.service.users.UserService;
-import io.keptlog.storage.InMemoryCatalog;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.StoreNode;
+import io.keptlog.storage.file.DataDirectory;
+import io.keptlog.storage.file.SimulatedFiles;
+import io.keptlog.storage.journal.JournalChanges;
+import io.keptlog.storage.journal.JournalImages;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.security.oauth2.jose.jws.MacAlgorithm;
@@ -45,14 +52,26 @@ class SessionsTest {
     Path directory;
 
     private Instant now = Instant.parse("2026-11-30T10:00:00Z");
-    private final InMemoryCatalog catalog = new InMemoryCatalog();
-    private final UserService users = new UserService(catalog, ServiceFixture.NO_HASHING, () -> now);
-    private final TokenService tokens = new TokenService(catalog, () -> now);
+
+    @AutoClose
+    private StoreNode node;
+
+    private Catalog catalog;
+    private UserService users;
+    private TokenService tokens;
     private Sessions sessions;
     private int userId;
 
     @BeforeEach
     void aUser() {
+        start(new SimulatedFiles(1));
+    }
+
+    private void start(SimulatedFiles disk) {
+        node = StoreNode.simulated(disk, () -> now);
+        catalog = node.catalog;
+        users = new UserService(catalog, ServiceFixture.NO_HASHING, () -> now);
+        tokens = new TokenService(catalog, () -> now);
         users.createRoot("root", "word");
         userId = users.create("somebody", "word", true, null).id();
         sessions = restarted();
@@ -166,11 +185,13 @@ class SessionsTest {
     @Test
     void aSessionDoesNotPassToTheUserWhoGetsItsIdAfterARestore() {
         String token = login();
-        var restored = new UserService(new InMemoryCatalog(), ServiceFixture.NO_HASHING, () -> now);
-        restored.createRoot("root", "word");
-        assertThat(restored.create("admin", "word", true, null).id()).isEqualTo(userId);
+        try (var empty = StoreNode.simulated()) {
+            var restored = new UserService(empty.catalog, ServiceFixture.NO_HASHING, () -> now);
+            restored.createRoot("root", "word");
+            assertThat(restored.create("admin", "word", true, null).id()).isEqualTo(userId);
 
-        requireEnded(new Sessions(new FileSigningKeys(directory), restored, () -> now), token);
+            requireEnded(new Sessions(new FileSigningKeys(directory), restored, () -> now), token);
+        }
     }
 
     @Test
@@ -271,13 +292,20 @@ class SessionsTest {
     }
 
     @Test
-    @Tag("long")
-    void aListThatOthersHaveFilledKeepsNobodyFromLoggingOutRefreshingOrBeingCreated() {
+    void aListThatOthersHaveFilledKeepsNobodyFromLoggingOutRefreshingOrBeingCreated() throws IOException {
         long expiry = now.getEpochSecond() + Sessions.SESSION_SECONDS;
-        for (int i = 0; i < CatalogState.REVOKED_SESSIONS_MAX; i++) {
-            String id = "999." + UUID.randomUUID();
-            catalog.change(state -> new CatalogChange.SessionRevoked(id, expiry));
+        var revoked = new HashMap<String, Long>();
+        while (revoked.size() < CatalogState.REVOKED_SESSIONS_MAX) {
+            revoked.put("999." + UUID.randomUUID(), expiry);
         }
+        var full = new CatalogState(0, new TreeMap<>(), 0, new TreeMap<>(), Set.of(), revoked);
+        var disk = new SimulatedFiles(1);
+        try (var data = DataDirectory.open(disk, node.data.root(), () -> now)) {
+            JournalImages.write(data, full, new JournalChanges(null, List.of()));
+        }
+        node.close();
+        start(disk);
+
         String token = login();
         logOut(token);
         requireEnded(sessions, token);

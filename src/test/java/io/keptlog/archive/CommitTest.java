@@ -20,11 +20,11 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.message.Slice.Gap;
-import io.keptlog.storage.InMemoryReports;
 import io.keptlog.storage.StoreNode;
 import io.keptlog.storage.TestBatches;
 import io.keptlog.storage.file.DataDirectorySnapshot;
@@ -221,14 +221,17 @@ class CommitTest {
                     MemorySegment.ofArray(new byte[] {1, 2, 3, 4}),
                     SegmentHeader.FIRST_FRAME_POSITION + FrameHeader.HEADER_BYTES);
         }
-        var reports = new InMemoryReports();
-        new Repairer(machine.files, Machine.DATA, reports, machine.clock)
-                .apply(RepairPlanner.plan(machine.files, Machine.DATA, spec, null, RepairPlan.Mode.KEEP_BEYOND));
+        RecoveryReport report;
+        try (var elsewhere = StoreNode.simulated()) {
+            new Repairer(machine.files, Machine.DATA, elsewhere.reports, machine.clock)
+                    .apply(RepairPlanner.plan(machine.files, Machine.DATA, spec, null, RepairPlan.Mode.KEEP_BEYOND));
+            report = elsewhere.reports.list().getFirst();
+        }
         machine.start();
         assertThatThrownBy(machine::commit).isInstanceOf(RefusedException.class).hasMessageContaining("older copy");
 
         machine.restart();
-        machine.node.reports.add(reports.list().getFirst());
+        machine.node.reports.add(report);
         assertThat(machine.commit()).isNotEqualTo(whole).isEqualTo(Machine.restored(store));
         assertThat(Machine.restored(store, Machine.until(beforeRepair))).isEqualTo(whole);
     }

@@ -7,6 +7,7 @@ import static io.keptlog.claims.TestOptions.DEAD_LETTERS;
 import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.REJECT;
 import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.RETRY;
 import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.RETURN;
+import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -441,7 +442,7 @@ class ClaimCoordinatorTest {
         given();
         produce(3, null);
         node.offsets.store(node.spec, ClaimsNode.GROUP, 0);
-        node.log.roll();
+        node.log.sealActive(soon());
         produce(1, null);
         node.log.deleteSegments(3, Gap.Reason.DELETION);
         Grant claim = node.claim(9);
@@ -621,7 +622,7 @@ class ClaimCoordinatorTest {
         given();
         produce(3, "a");
         Grant running = node.claim(1);
-        node.log.roll();
+        node.log.sealActive(soon());
         produce(1, "a");
         node.log.deleteSegments(3, Gap.Reason.DELETION);
         assertThat(node.claim(9).isEmpty()).isTrue();

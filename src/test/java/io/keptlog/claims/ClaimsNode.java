@@ -40,16 +40,16 @@ import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
 import io.keptlog.durability.DurabilityStrategy.PersistedStrategy;
 import io.keptlog.durability.DurabilityStrategy.ReplicatedStrategy;
-import io.keptlog.storage.InMemoryCatalog;
-import io.keptlog.storage.InMemoryPartitionLog;
-import io.keptlog.storage.InMemoryReports;
 import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.StoreNode;
+import io.keptlog.storage.UpgradingCatalog;
 import io.keptlog.storage.carry.CarryLog;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.SimulatedFiles;
 import io.keptlog.storage.journal.FileOffsetStore;
 import io.keptlog.storage.journal.SmallJournals;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -65,8 +65,8 @@ import java.util.function.Supplier;
 import java.util.stream.LongStream;
 
 /**
- * One group on one partition, with the real journal on a simulated disk, a log in memory, and clocks that the test turns. It can be stopped, killed and cut
- * off from power.
+ * One group on one partition of the file store, with clocks that the test turns. It can be stopped, killed and cut off from power. That hits the simulated
+ * disk of the group's journal. The log and the catalog have another one, so that the test chooses which messages are lost.
  */
 final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions {
     static final int USER = 7;
@@ -75,7 +75,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
     static final DeadLetterCopy.Partition COPIES = new DeadLetterCopy.Partition(1, 0, 5, DeadLetterCopy.SOURCE);
     private static final BufferPool POOL = new BufferPool();
 
-    final InMemoryCatalog catalog = new InMemoryCatalog();
+    final UpgradingCatalog catalog;
     final PartitionSpec spec;
     /** The key of each message in the log; null for none. */
     final List<String> keys = new ArrayList<>();
@@ -91,8 +91,8 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
     /** The offsets that each recovery report names. */
     final List<Range<Long>> reports = new ArrayList<>();
 
-    int reportListings;
-    InMemoryPartitionLog log;
+    boolean reportsUnreadable;
+    PartitionLog log;
     FileOffsetStore offsets;
     boolean deadLetterTopicFails;
     boolean writeFailsAfterCopying;
@@ -102,6 +102,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
     long wallMillis = 1_800_000_000_000L;
 
     private final Random random;
+    private final StoreNode messages;
     private SimulatedFiles disk;
     private DataDirectory data;
     private ClaimCoordinator coordinator;
@@ -111,6 +112,8 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
     ClaimsNode(long seed, Durability ofOffsets, GroupOptions options) {
         random = new Random(seed);
         disk = new SimulatedFiles(seed, SimulatedFiles.Options.HARSH);
+        messages = StoreNode.simulated(new SimulatedFiles(seed), () -> Instant.ofEpochMilli(wallMillis));
+        catalog = new UpgradingCatalog(messages.catalog);
         TopicOptions plain = TopicOptions.DEFAULT;
         catalog.change(state -> new CatalogChange.StreamCreated(0, 1, "shop", Map.of()));
         catalog.change(state -> new CatalogChange.TopicCreated(
@@ -118,14 +121,21 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
         catalog.change(state -> new CatalogChange.TopicCreated(0, 1, 1, "dead", plain, List.of()));
         catalog.change(state -> new CatalogChange.GroupCreated(0, 0, new GroupEntry(0, 1, "billing", options, true)));
         spec = catalog.state().findTopic(0, 0).specs().getFirst();
-        log = new InMemoryPartitionLog(spec, () -> wallMillis * 1_000);
+        createLog();
         start();
+    }
+
+    /** Replaces the log, if there is one, with an empty one. */
+    private void createLog() {
+        messages.store.prepare(List.of(spec));
+        messages.store.open(List.of(spec));
+        log = messages.store.find(spec.ref());
     }
 
     private void start() {
         data = DataDirectory.open(disk, SimulatedFiles.ROOT.resolve("data"), InstantSource.system());
         offsets = new SmallJournals(Thread.ofVirtual().factory(), InstantSource.system())
-                .offsets(data, new InMemoryReports(), 3_600_000);
+                .offsets(data, messages.reports, 3_600_000);
         offsets.clamp(spec, log.status().firstOffset(), log.status().endOffset());
         coordinator = new ClaimCoordinator(environment());
     }
@@ -161,15 +171,21 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
         disk = disk.powerCut(random);
         abandon();
         boots++;
+        if (kept < keys.size()) {
+            shortenLog(kept);
+        }
+        start();
+    }
+
+    private void shortenLog(int kept) {
         List<String> left = new ArrayList<>(keys.subList(0, kept));
         List<Long> leftTimes = new ArrayList<>(times.subList(0, kept));
         keys.clear();
         times.clear();
-        log = new InMemoryPartitionLog(spec, () -> wallMillis * 1_000);
+        createLog();
         if (kept > 0) {
             produce(left, leftTimes);
         }
-        start();
     }
 
     private void abandon() {
@@ -185,6 +201,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
     @Override
     public void close() {
         abandon();
+        messages.close();
     }
 
     void passes(long time) {
@@ -345,7 +362,9 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
 
     @Override
     public RangeSet<Long> reportedOffsets(PartitionRef partition, long incarnation) {
-        reportListings++;
+        if (reportsUnreadable) {
+            throw new KeptlogException(ErrorCode.SERVER_BUSY, "The metadata store does not answer.");
+        }
         return ImmutableRangeSet.unionOf(reports);
     }
 

@@ -9,6 +9,7 @@ import static io.keptlog.claims.TestOptions.DEAD_LETTERS;
 import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.REJECT;
 import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.RETRY;
 import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.RETURN;
+import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.Deadline;
@@ -191,7 +192,7 @@ class DisturbedJobsTest {
         node.set(TestOptions.group("deadLetterTopic", DEAD_LETTERS));
         node.call(new ClaimCall.OldestNeededCopy(ClaimsNode.COPIES));
         node.tick();
-        node.log.roll();
+        node.log.sealActive(soon());
         node.log.deleteSegments(1, Gap.Reason.RETENTION);
         produce(2_000, 0, i -> null);
         assertThat(drain()).isEqualTo(2_000);

@@ -9,6 +9,7 @@ import static io.keptlog.claims.TestOptions.DEAD_LETTERS;
 import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.REJECT;
 import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.RETRY;
 import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.RETURN;
+import static io.keptlog.storage.TestLogs.soon;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
@@ -222,7 +223,7 @@ class ParkedJobsTest {
         Grant failed = node.claim(1);
         node.release(failed, REJECT);
         assertThat(drain()).isOne();
-        node.log.roll();
+        node.log.sealActive(soon());
         node.log.deleteSegments(2, Gap.Reason.RETENTION);
         node.ack(failed);
         assertThat(node.progress().lag()).isZero();
@@ -246,7 +247,7 @@ class ParkedJobsTest {
         rejectAll();
         node.firstKeptCopy = 2;
         assertThat(node.progress().lost()).isZero();
-        node.log.roll();
+        node.log.sealActive(soon());
         node.log.deleteSegments(3, Gap.Reason.RETENTION);
         assertThat(node.progress().lost()).isEqualTo(2);
         assertThat(node.list(all(JobState.DEAD))).extracting(Listed::offset).containsExactly(2L);

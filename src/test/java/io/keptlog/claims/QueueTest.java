@@ -106,7 +106,6 @@ class QueueTest {
         queue.receive(10, 1_000);
         node.passes(HOUR);
         assertThat(node.progress().lost()).isZero();
-        int listings = node.reportListings;
 
         // The report is stored before the gap is.
         node.damaged.add(1L);
@@ -114,10 +113,11 @@ class QueueTest {
         assertThat(node.progress().lost()).isZero();
         node.damaged.clear();
         node.holes.put(1L, Gap.Reason.DAMAGE);
+        // The queue knows the report by now, and does not need its store again.
+        node.reportsUnreadable = true;
 
         assertThat(node.progress().lost()).isOne();
         assertThat(queue.counts()).isEqualTo(new QueueCounts(2, 0, 0));
-        assertThat(node.reportListings).isEqualTo(listings + 1);
     }
 
     @Test

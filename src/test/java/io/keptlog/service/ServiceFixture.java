@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service;
 
+import static io.keptlog.storage.TestLogs.soon;
+
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
@@ -32,12 +35,20 @@ import io.keptlog.service.retention.RetentionService;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.service.users.UserService.PasswordHashing;
-import io.keptlog.storage.InMemoryCatalog;
-import io.keptlog.storage.InMemoryOffsetStore;
-import io.keptlog.storage.InMemoryPartitionLog;
-import io.keptlog.storage.InMemoryPartitionLogs;
-import io.keptlog.storage.InMemoryReports;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.PartitionLogs;
+import io.keptlog.storage.StoreNode;
+import io.keptlog.storage.TestLogs;
+import io.keptlog.storage.UpgradingCatalog;
+import io.keptlog.storage.file.FaultyFiles;
+import io.keptlog.storage.file.InterceptedFiles.Call;
+import io.keptlog.storage.file.SimulatedFiles;
+import io.keptlog.storage.journal.FileOffsetStore;
+import io.keptlog.storage.log.format.PartitionPaths;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -45,10 +56,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
 
-/** All use cases over doubles in memory, with a clock that tests turn by hand. */
-public final class ServiceFixture {
+/** All use cases over the file store on a simulated disk, with a clock that tests turn by hand. */
+public final class ServiceFixture implements AutoCloseable {
     public static final int GROUPS_PER_TOPIC = 20;
-    public static final Duration TIMEOUT = Duration.ofSeconds(5);
+    public static final Duration TIMEOUT = Duration.ofSeconds(30);
     /** Stores passwords as they are, because hashing them is slow. */
     public static final PasswordHashing NO_HASHING = new PasswordHashing() {
         @Override
@@ -64,35 +75,42 @@ public final class ServiceFixture {
 
     private final AtomicReference<Instant> now = new AtomicReference<>(Instant.parse("2026-11-30T10:00:00Z"));
     public final InstantSource clock = now::get;
-    public final InMemoryCatalog catalogStore = new InMemoryCatalog();
-    public final InMemoryPartitionLogs logs = new InMemoryPartitionLogs(() -> Micros.now(clock));
-    public final InMemoryOffsetStore offsetStore = new InMemoryOffsetStore();
+    public final SimulatedFiles disk = new SimulatedFiles(1);
+    public final FaultyFiles files = new FaultyFiles(disk);
+    public final StoreNode node = StoreNode.simulated(files, clock);
+    public final UpgradingCatalog catalogStore = new UpgradingCatalog(node.catalog);
+    public final PartitionLogs logs = node.store;
+    public final FileOffsetStore offsetStore = node.offsets;
     public final OpenLogs openLogs = new OpenLogs(logs);
     public final DeletionWorker removals = new DeletionWorker(catalogStore, logs, offsetStore);
     public final PartitionCreator creator = new PartitionCreator(catalogStore, logs, openLogs);
     public final CatalogService catalog =
             new CatalogService(catalogStore, openLogs, creator, removals, clock, Optional.empty());
-    private final DurabilityStrategies strategies =
+    public final DurabilityStrategies strategies =
             new DurabilityStrategies(new ReplicatedStrategy(), new PersistedStrategy());
     public final ProduceService produce =
             new ProduceService(catalogStore, openLogs, ArchiveService.NONE, strategies, ServiceObserver.NONE, TIMEOUT);
     public final PollService poll =
             new PollService(catalogStore, openLogs, offsetStore, strategies, ServiceObserver.NONE, TIMEOUT);
     public final OffsetService offsets = new OffsetService(catalogStore, openLogs, offsetStore, strategies, TIMEOUT);
-    public final GroupStarts starts = new GroupStarts(catalogStore, openLogs, new InMemoryReports(), clock);
+    public final GroupStarts starts = new GroupStarts(catalogStore, openLogs, node.reports, clock);
     public final GroupService groups =
             new GroupService(catalogStore, openLogs, offsetStore, starts, clock, GROUPS_PER_TOPIC);
-    public final RetentionService retention = new RetentionService(
-            catalogStore,
-            openLogs,
-            offsetStore,
-            new InMemoryReports(),
-            ArchiveService.NONE,
-            carrier(ArchiveService.NONE),
-            DiskSpace.AMPLE,
-            ServiceObserver.NONE,
-            clock,
-            Duration.ofHours(1));
+    public final RetentionService retention = retention(catalogStore, ArchiveService.NONE);
+
+    public RetentionService retention(Catalog topics, ArchiveService archive) {
+        return new RetentionService(
+                topics,
+                openLogs,
+                offsetStore,
+                node.reports,
+                archive,
+                carrier(ArchiveService.NONE),
+                DiskSpace.AMPLE,
+                ServiceObserver.NONE,
+                clock,
+                Duration.ofHours(1));
+    }
 
     /** For topics whose groups do not claim. */
     public Carrier carrier(ArchiveService archive) {
@@ -136,8 +154,35 @@ public final class ServiceFixture {
         produce.produce(id(0), id(0), new Partitioning.PartitionId(0), batch(payloads), null);
     }
 
-    public InMemoryPartitionLog log(int partition) {
+    public PartitionLog log(int partition) {
         return logs.find(new PartitionRef(0, 0, partition));
+    }
+
+    public Path directory(int partition) {
+        return PartitionPaths.inPlace(node.data.root(), new PartitionRef(0, 0, partition))
+                .directory();
+    }
+
+    public FaultyFiles.Hold holdSyncs() {
+        return files.hold(Call.SYNC, path -> true);
+    }
+
+    /** Fails every later fsync of a file in this directory. */
+    public void failSyncs(Path directory) {
+        files.failFrom(Call.SYNC, path -> path.startsWith(directory), 1, () -> new IOException("the disk fails"));
+    }
+
+    /** Appends a message to a partition of a replicated topic, and fails its fsync. */
+    public void fence(int partition) {
+        log(partition).append(batch("never synced"), soon());
+        failSyncs(directory(partition));
+        TestLogs.refused(ErrorCode.SYNC_FAILED, () -> StoreNode.persist(log(partition)));
+    }
+
+    @Override
+    public void close() {
+        removals.close();
+        node.close();
     }
 
     /** A batch of these payloads. */

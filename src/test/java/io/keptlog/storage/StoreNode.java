@@ -16,6 +16,7 @@ import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.TestBatches.Read;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.file.SimulatedFiles;
 import io.keptlog.storage.journal.FileCatalog;
 import io.keptlog.storage.journal.FileOffsetStore;
 import io.keptlog.storage.journal.FileRecoveryReports;
@@ -94,6 +95,21 @@ public final class StoreNode implements AutoCloseable {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    /** An empty store on a simulated disk of its own. */
+    public static StoreNode simulated() {
+        return simulated(new SimulatedFiles(1), InstantSource.system());
+    }
+
+    /** Opens the store that this simulated disk has, or an empty one. */
+    public static StoreNode simulated(FileLayer disk, InstantSource clock) {
+        return new StoreNode(
+                disk,
+                SimulatedFiles.ROOT.resolve("data"),
+                Thread.ofPlatform().daemon().factory(),
+                clock,
+                LogSettings.defaults().withFlushAgeMillis(FLUSH_AGE_MILLIS));
     }
 
     public List<PartitionSpec> specs() {

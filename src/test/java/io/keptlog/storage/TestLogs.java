@@ -10,6 +10,7 @@ import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec.LogOptions;
+import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.TestBatches.Read;
@@ -50,6 +51,21 @@ public final class TestLogs {
                 from = slice.nextOffset();
             }
         }
+    }
+
+    /** Collects what a log's recovery reports, for tests that run it without the journals. */
+    public static RecoveryReports reportingTo(List<RecoveryReport> reports) {
+        return new RecoveryReports() {
+            @Override
+            public void add(RecoveryReport report) {
+                reports.add(report);
+            }
+
+            @Override
+            public List<RecoveryReport> list() {
+                return List.copyOf(reports);
+            }
+        };
     }
 
     public static void refused(ErrorCode code, ThrowingCallable call) {

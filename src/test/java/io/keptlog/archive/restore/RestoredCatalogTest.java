@@ -10,7 +10,6 @@ import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.QueueEntry;
-import io.keptlog.storage.InMemoryCatalog;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -19,19 +18,19 @@ import org.junit.jupiter.api.Test;
 class RestoredCatalogTest {
     @Test
     void aQueueThatIsRestoredAloneKnowsWhichTopicsWereLeftOut() throws IOException {
-        var catalog = new InMemoryCatalog();
         var queue = new GroupEntry(0, 1, "jobs", GroupOptions.QUEUE_DEFAULT.withQueue(new QueueEntry("jobs", 1)), true);
-        catalog.change(state -> new CatalogChange.StreamCreated(0, 1, "shop", Map.of()));
-        catalog.change(state -> new CatalogChange.TopicCreated(0, 0, 1, "jobs", TopicOptions.DEFAULT, List.of()));
-        catalog.change(state -> new CatalogChange.TopicCreated(0, 1, 1, "dead", TopicOptions.DEFAULT, List.of()));
-        catalog.change(state -> new CatalogChange.GroupCreated(0, 0, queue));
+        CatalogState catalog = CatalogState.EMPTY
+                .apply(new CatalogChange.StreamCreated(0, 1, "shop", Map.of()))
+                .apply(new CatalogChange.TopicCreated(0, 0, 1, "jobs", TopicOptions.DEFAULT, List.of()))
+                .apply(new CatalogChange.TopicCreated(0, 1, 1, "dead", TopicOptions.DEFAULT, List.of()))
+                .apply(new CatalogChange.GroupCreated(0, 0, queue));
         var only = new RestoreRequest.Topic(new Identifier.Name("shop"), new Identifier.Name("jobs"));
 
-        QueueEntry alone = queueIn(RestoredCatalog.of(catalog.state(), only, 0));
+        QueueEntry alone = queueIn(RestoredCatalog.of(catalog, only, 0));
 
         assertThat(alone.wasRestoredWithout(1)).isTrue();
         assertThat(alone.wasRestoredWithout(2)).isFalse();
-        assertThat(queueIn(RestoredCatalog.of(catalog.state(), null, 0)).wasRestoredWithout(1))
+        assertThat(queueIn(RestoredCatalog.of(catalog, null, 0)).wasRestoredWithout(1))
                 .isFalse();
     }
 

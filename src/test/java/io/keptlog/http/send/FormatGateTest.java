@@ -28,13 +28,16 @@ import io.keptlog.system.harness.Client;
 import java.lang.reflect.Proxy;
 import java.util.Map;
 import java.util.function.Function;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.springframework.mock.web.MockHttpServletRequest;
 import org.springframework.mock.web.MockHttpServletResponse;
 
 /** A cluster in which some broker does not know the newest format yet. */
 public class FormatGateTest {
+    @AutoClose
     private final ServiceFixture server = new ServiceFixture();
+
     private boolean upgraded;
     /** The gate asks its catalog nothing else. */
     private final FormatGate gate = new FormatGate((Catalog) Proxy.newProxyInstance(

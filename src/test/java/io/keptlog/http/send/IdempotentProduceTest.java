@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -37,7 +38,9 @@ import org.springframework.web.bind.annotation.RestController;
 class IdempotentProduceTest {
     private static final String[] TO_PARTITION_0 = {"Keptlog-Partition", "0"};
 
+    @AutoClose
     private final ServiceFixture server = new ServiceFixture();
+
     private final Endpoint endpoint = new Endpoint(server);
     private final Client client = new Client(
             ServerTestConfiguration.transport(
@@ -121,11 +124,11 @@ class IdempotentProduceTest {
     @Test
     void aRetryWaitsForTheDurabilityThatItAsksFor() {
         produce("7 1 0", "a").expect(201);
-        assertThat(server.log(0).syncs()).isZero();
+        assertThat(server.log(0).syncTarget().persistedEnd()).isZero();
         send("7 1 0", Client.JSON, Client.batch(0, "a"), "Keptlog-Durability", "persisted")
                 .expect(200)
                 .has("/confirmations/0/stored_in", "stable_storage");
-        assertThat(server.log(0).syncs()).isEqualTo(1);
+        assertThat(server.log(0).syncTarget().persistedEnd()).isEqualTo(1);
     }
 
     @Test

@@ -4,6 +4,7 @@ package io.keptlog.service.catalog;
 import static io.keptlog.service.ServiceFixture.batch;
 import static io.keptlog.service.ServiceFixture.id;
 import static io.keptlog.service.ServiceFixture.settings;
+import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.ConsumerKey;
@@ -18,8 +19,7 @@ import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.catalog.CatalogService.PartitionView;
 import io.keptlog.service.catalog.CatalogService.TopicView;
 import io.keptlog.service.send.ProduceService.Partitioning;
-import io.keptlog.storage.PartitionLog;
-import java.time.Duration;
+import io.keptlog.storage.file.InterceptedFiles.Call;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -27,12 +27,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class CatalogServiceTest {
+    @AutoClose
     private final ServiceFixture server = new ServiceFixture();
 
     @Test
@@ -134,16 +135,16 @@ class CatalogServiceTest {
     @Test
     void aRequestForATopicWaitsUntilItsLogIsOpen() throws ExecutionException, InterruptedException, TimeoutException {
         server.catalog.createStream("orders", Map.of());
-        var seen = new AtomicReference<CompletableFuture<PartitionLog>>();
-        server.logs.beforeOpen(() -> {
-            PartitionSpec spec =
-                    server.catalogStore.state().findTopic(0, 0).specs().getFirst();
-            assertThat(server.openLogs.findNow(spec)).isNull();
-            seen.set(CompletableFuture.supplyAsync(() ->
-                    server.openLogs.find(spec, Deadline.in(Duration.ofSeconds(10)), ErrorCode.PARTITION_READ_TIMEOUT)));
-        });
-        server.catalog.createTopic(id(0), "events", 1, settings(Map.of()));
-        assertThat(seen.get().get(10, TimeUnit.SECONDS)).isSameAs(server.log(0));
+        var opening = server.files.hold(Call.RENAME, server.directory(0)::equals);
+        var created =
+                CompletableFuture.runAsync(() -> server.catalog.createTopic(id(0), "events", 1, settings(Map.of())));
+        opening.awaitArrival();
+        PartitionSpec spec = server.catalogStore.state().findTopic(0, 0).specs().getFirst();
+        ErrorCode timeout = ErrorCode.PARTITION_READ_TIMEOUT;
+        Refusal.expect(timeout, () -> server.openLogs.find(spec, Deadline.inMillis(1), timeout));
+        opening.release();
+        assertThat(server.openLogs.find(spec, soon(), timeout)).isNotNull().isSameAs(server.log(0));
+        created.get(30, TimeUnit.SECONDS);
     }
 
     @Test
@@ -204,26 +205,25 @@ class CatalogServiceTest {
     void purgingAStreamEmptiesAllTopicsInOneChange() {
         server.aTopic(2, Map.of());
         server.catalog.createTopic(id(0), "other", 1, settings(Map.of()));
-        int changes = server.catalogStore.changes().size();
+        var journal = server.node.catalog.feed();
+        journal.take();
         server.catalog.purgeStream(id(0));
-        assertThat(server.catalogStore.changes()).hasSize(changes + 1);
+        assertThat(journal.take().records()).hasSize(1);
         assertThat(server.catalogStore.state().removals()).hasSize(3);
     }
 
     @Test
     void aDeletionIsRecordedFirstAndTheFilesAreRemovedLater() {
         server.aTopic(2, Map.of());
-        List<PartitionSpec> specs = server.catalogStore.state().findTopic(0, 0).specs();
+        var directories = List.of(server.directory(0), server.directory(1));
         server.catalog.deleteTopic(id(0), id(0));
         assertThat(server.catalogStore.state().removals()).hasSize(2);
         assertThat(server.logs.all()).hasSize(2);
+        assertThat(directories).allMatch(server.disk::exists);
         server.removals.sweep();
         assertThat(server.logs.all()).isEmpty();
         assertThat(server.catalogStore.state().removals()).isEmpty();
-        assertThat(server.logs.removed())
-                .extracting(r -> r.incarnation())
-                .containsExactlyInAnyOrderElementsOf(
-                        specs.stream().map(PartitionSpec::incarnation).toList());
+        assertThat(directories).noneMatch(server.disk::exists);
     }
 
     @Test

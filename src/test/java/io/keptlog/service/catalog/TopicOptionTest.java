@@ -84,24 +84,26 @@ class TopicOptionTest {
 
     @Test
     void compressionCannotBeChosenBeforeEveryBrokerCanReadIt() {
-        var services = new ServiceFixture();
-        TopicSettings zstd = ServiceFixture.settings(Map.of("stored_compression", "zstd"));
-        Runnable update = () -> services.catalog.updateTopic(ServiceFixture.id(0), ServiceFixture.id(0), null, zstd);
-        Runnable create = () -> services.catalog.createTopic(ServiceFixture.id(0), "other", 1, zstd);
-        services.catalogStore.upgrading(true);
-        services.aTopic(1, Map.of("stored_compression", "none"));
-        for (Runnable change : List.of(update, create)) {
-            assertThatThrownBy(change::run).isInstanceOfSatisfying(KeptlogException.class, e -> assertThat(e.code())
-                    .isEqualTo(ErrorCode.UPGRADE_IN_PROGRESS));
+        try (var services = new ServiceFixture()) {
+            TopicSettings zstd = ServiceFixture.settings(Map.of("stored_compression", "zstd"));
+            Runnable update =
+                    () -> services.catalog.updateTopic(ServiceFixture.id(0), ServiceFixture.id(0), null, zstd);
+            Runnable create = () -> services.catalog.createTopic(ServiceFixture.id(0), "other", 1, zstd);
+            services.catalogStore.upgrading(true);
+            services.aTopic(1, Map.of("stored_compression", "none"));
+            for (Runnable change : List.of(update, create)) {
+                assertThatThrownBy(change::run).isInstanceOfSatisfying(KeptlogException.class, e -> assertThat(e.code())
+                        .isEqualTo(ErrorCode.UPGRADE_IN_PROGRESS));
+            }
+            services.catalogStore.upgrading(false);
+            update.run();
+            assertThat(services.catalog
+                            .topic(ServiceFixture.id(0), ServiceFixture.id(0))
+                            .entry()
+                            .options()
+                            .storedCompression())
+                    .isEqualTo(StoredCompression.ZSTD);
         }
-        services.catalogStore.upgrading(false);
-        update.run();
-        assertThat(services.catalog
-                        .topic(ServiceFixture.id(0), ServiceFixture.id(0))
-                        .entry()
-                        .options()
-                        .storedCompression())
-                .isEqualTo(StoredCompression.ZSTD);
     }
 
     @ParameterizedTest
@@ -264,12 +266,13 @@ class TopicOptionTest {
 
     @Test
     void defaultsAreListedAsLittleEndianBytes() {
-        var catalog = new ServiceFixture().catalog;
-        List<OptionSpec> specs = catalog.options("topic");
-        assertThat(specs.get(6).key()).isEqualTo("messages_required_to_save");
-        assertThat(specs.get(6).defaultValue()).containsExactly(0, 4, 0, 0);
-        assertThat(specs.get(3).defaultValue()).containsExactly(0, 0, 0, 64, 0, 0, 0, 0);
-        assertThat(catalog.options("user")).isEmpty();
-        Refusal.expect(ErrorCode.INVALID_COMMAND, () -> catalog.options("planet"));
+        try (var services = new ServiceFixture()) {
+            List<OptionSpec> specs = services.catalog.options("topic");
+            assertThat(specs.get(6).key()).isEqualTo("messages_required_to_save");
+            assertThat(specs.get(6).defaultValue()).containsExactly(0, 4, 0, 0);
+            assertThat(specs.get(3).defaultValue()).containsExactly(0, 0, 0, 64, 0, 0, 0, 0);
+            assertThat(services.catalog.options("user")).isEmpty();
+            Refusal.expect(ErrorCode.INVALID_COMMAND, () -> services.catalog.options("planet"));
+        }
     }
 }

@@ -20,7 +20,10 @@ import io.keptlog.service.users.Actor;
 import io.keptlog.service.users.TokenService;
 import io.keptlog.service.users.UserService;
 import io.keptlog.storage.CatalogJson;
-import io.keptlog.storage.InMemoryCatalog;
+import io.keptlog.storage.StoreNode;
+import io.keptlog.storage.journal.FileCatalog;
+import io.keptlog.storage.journal.JournalChanges;
+import io.keptlog.storage.journal.JournalImages;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -29,6 +32,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.stream.IntStream;
 import org.apache.commons.codec.digest.DigestUtils;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -89,12 +93,17 @@ class RevocationPropertyTest {
     private final List<String> history = new ArrayList<>();
 
     private final InstantSource clock = InstantSource.system();
-    private final InMemoryCatalog catalog = new InMemoryCatalog();
+
+    @AutoClose
+    private final StoreNode node = StoreNode.simulated();
+
+    private final FileCatalog catalog = node.catalog;
     private final CheapHashing hashing = new CheapHashing();
     private final UserService users = new UserService(catalog, hashing, clock);
     private final AccessKeyService keys = new AccessKeyService(catalog, clock, null);
     private final TokenService tokens = new TokenService(catalog, clock);
     private final InboxService inboxes = new InboxService(catalog, new FormatGate(catalog), clock);
+    private List<byte[]> snapshot = catalog.feed().take().snapshot();
     private Random random;
     private String mainKind;
     private int refused;
@@ -347,13 +356,14 @@ class RevocationPropertyTest {
     /** A start reads a snapshot or replays the journal. Both must give the state with which the history goes on. */
     private void restart() {
         history.add("restart");
-        CatalogState replayed = CatalogState.EMPTY;
-        for (CatalogChange change : catalog.changes()) {
-            replayed = replayed.apply(CatalogJson.decode(CatalogJson.encode(change)));
-        }
-        byte[] snapshot = CatalogJson.encode(catalog.state());
-        assertThat(CatalogJson.encode(replayed)).isEqualTo(snapshot);
-        assertThat(CatalogJson.decodeState(snapshot).definitions()).isEqualTo(replayed.definitions());
+        JournalChanges journal = catalog.feed().take();
+        CatalogState replayed = JournalImages.catalog(
+                journal.snapshot() == null ? new JournalChanges(snapshot, journal.records()) : journal);
+        snapshot = List.of(CatalogJson.encode(catalog.state()));
+        assertThat(CatalogJson.encode(replayed)).isEqualTo(snapshot.getFirst());
+        assertThat(CatalogJson.decodeState(snapshot.getFirst()).definitions())
+                .isEqualTo(replayed.definitions())
+                .isEqualTo(catalog.state().definitions());
     }
 
     private void createParents(Credential one) {

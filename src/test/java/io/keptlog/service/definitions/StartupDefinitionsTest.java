@@ -10,7 +10,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.service.definitions.StartupDefinitions.State;
-import io.keptlog.storage.InMemoryCatalog;
+import io.keptlog.storage.StoreNode;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -119,7 +119,8 @@ class StartupDefinitionsTest extends DefinitionsFixture {
             assertThat(start("a", bad).findings()).singleElement().asString().contains("was not applied. Line");
         }
         assertThat(optionOfMails("lease")).isEqualTo("1m");
-        try (var empty = new StartupDefinitions(definitions, new InMemoryCatalog())) {
+        try (var node = StoreNode.simulated();
+                var empty = new StartupDefinitions(definitions, node.catalog)) {
             assertThatThrownBy(() -> empty.apply(() -> file("streams: ["), "")).hasMessageContaining("Line 1");
         }
     }

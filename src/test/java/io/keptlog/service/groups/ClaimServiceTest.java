@@ -21,24 +21,14 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
-import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
-import io.keptlog.durability.DurabilityStrategy.PersistedStrategy;
-import io.keptlog.durability.DurabilityStrategy.ReplicatedStrategy;
 import io.keptlog.service.Refusal;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService.ClaimRequest;
 import io.keptlog.service.groups.ClaimService.Claimed;
 import io.keptlog.service.groups.ClaimService.GroupName;
-import io.keptlog.storage.Catalog;
-import io.keptlog.storage.InMemoryReports;
 import io.keptlog.storage.PartitionLog;
-import io.keptlog.storage.file.DataDirectory;
-import io.keptlog.storage.file.SimulatedFiles;
-import io.keptlog.storage.journal.FileOffsetStore;
-import io.keptlog.storage.journal.SmallJournals;
 import io.keptlog.system.harness.Await;
-import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -50,6 +40,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -59,34 +50,30 @@ class ClaimServiceTest {
     private static final Duration LONG = Duration.ofMinutes(2);
 
     private final GroupActions actions = MockActions.withoutReports();
+
+    @AutoClose
     private final ServiceFixture fixture = new ServiceFixture();
+
     private final WaitingClients readers = new WaitingClients(1_000, 1_000);
     private final AtomicInteger attempts = new AtomicInteger();
     private volatile int brokenPartition = -1;
     private volatile ErrorCode brokenBy = ErrorCode.NOT_PRIMARY;
-    private FileOffsetStore offsets;
     private ClaimService claims;
 
     @BeforeEach
     void start() {
         fixture.aTopic(3, Map.of());
         fixture.catalogStore.change(state -> new CatalogChange.GroupCreated(0, 0, new GroupEntry(0, 1, "billing")));
-        var data = DataDirectory.open(
-                new SimulatedFiles(1, SimulatedFiles.Options.HARSH),
-                SimulatedFiles.ROOT.resolve("data"),
-                fixture.clock);
-        offsets = new SmallJournals(Thread.ofVirtual().factory(), fixture.clock)
-                .offsets(data, new InMemoryReports(), 1_000);
         var coordinator = new ClaimCoordinator(new ClaimEnvironment(
                 fixture.catalogStore,
-                new DurabilityStrategies(new ReplicatedStrategy(), new PersistedStrategy()),
+                fixture.strategies,
                 () -> actions,
                 Now.of(InstantSource.system()),
                 ThreadLocalRandom::current,
                 "boot",
                 1 << 30,
                 LONG));
-        var local = new LocalClaims(fixture.openLogs, offsets::claims, coordinator);
+        var local = new LocalClaims(fixture.openLogs, fixture.offsetStore::claims, coordinator);
         var router = new ClaimRouter() {
             @Override
             public <R> R call(PartitionSpec partition, int groupId, ClaimCall<R> call, Deadline deadline) {
@@ -103,7 +90,6 @@ class ClaimServiceTest {
     @AfterEach
     void stop() {
         readers.stop();
-        offsets.close();
     }
 
     private void produce(int partition, String... payloads) {
@@ -224,12 +210,7 @@ class ClaimServiceTest {
 
     @Test
     void claimsAreRefusedUntilEveryBrokerKnowsThem() {
-        var mixed = (Catalog) Proxy.newProxyInstance(
-                Catalog.class.getClassLoader(),
-                new Class<?>[] {Catalog.class},
-                (proxy, method, arguments) ->
-                        method.getName().equals("uses") ? false : method.invoke(fixture.catalogStore, arguments));
-        claims = new ClaimService(mixed, fixture.openLogs, null, fixture.starts, readers, LONG);
+        fixture.catalogStore.upgrading(true);
         Refusal.expect(ErrorCode.UPGRADE_IN_PROGRESS, () -> claim(Duration.ZERO, null));
         Refusal.expect(ErrorCode.UPGRADE_IN_PROGRESS, () -> claims.unblock(GROUP, 0, new ClaimCall.Unblock(0, true)));
     }
@@ -256,6 +237,7 @@ class ClaimServiceTest {
                         .forEach((index, message) -> read.add(message.offset())))
                 .isEmpty();
         assertThat(read).containsExactly(1L, 3L, 4L, 150L);
-        assertThat(fixture.log(0).openSlices()).isZero();
+        fixture.logs.close();
+        assertThat(fixture.disk.mappings()).isZero();
     }
 }

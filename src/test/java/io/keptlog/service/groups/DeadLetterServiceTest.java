@@ -2,6 +2,7 @@
 package io.keptlog.service.groups;
 
 import static io.keptlog.service.ServiceFixture.id;
+import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.Deadline;
@@ -27,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.mockito.ArgumentCaptor;
@@ -34,7 +36,9 @@ import org.mockito.Mockito;
 
 /** Dead letters that cannot be copied as usual must not hold up the later ones. */
 class DeadLetterServiceTest {
+    @AutoClose
     private final ServiceFixture fixture = new ServiceFixture();
+
     private final ProduceService produce = Mockito.spy(fixture.produce);
     private final BufferPool pool = new BufferPool();
 
@@ -65,7 +69,7 @@ class DeadLetterServiceTest {
     @Test
     void oneWhoseMessageWasDeletedIsPassed() {
         fixture.produce("gone");
-        fixture.log(0).roll();
+        fixture.log(0).sealActive(soon());
         fixture.produce("kept");
         fixture.log(0).deleteSegments(1, Gap.Reason.DELETION);
         assertThat(move(0, 1)).singleElement().matches(copy -> DeadLetterHeaders.comeFrom(copy, "events"));

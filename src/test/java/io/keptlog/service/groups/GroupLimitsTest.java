@@ -20,17 +20,9 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.GroupOptions;
-import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
-import io.keptlog.durability.DurabilityStrategy.PersistedStrategy;
-import io.keptlog.durability.DurabilityStrategy.ReplicatedStrategy;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.QueueService.Delivery;
-import io.keptlog.storage.InMemoryReports;
-import io.keptlog.storage.file.DataDirectory;
-import io.keptlog.storage.file.SimulatedFiles;
-import io.keptlog.storage.journal.FileOffsetStore;
-import io.keptlog.storage.journal.SmallJournals;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -48,6 +40,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -59,30 +52,24 @@ class GroupLimitsTest implements ClaimRouter {
     private static final Duration LONG = Duration.ofMinutes(2);
     private static final long HOUR = 3_600_000;
 
+    @AutoClose
     private final ServiceFixture fixture = new ServiceFixture();
+
     private final WaitingClients readers = new WaitingClients(100, 100);
     private final GroupActions actions = MockActions.withoutReports();
     private final AtomicLong millis = new AtomicLong(1);
     private final AtomicLong wallAhead = new AtomicLong(fixture.clock.millis());
     private volatile BiConsumer<Integer, ClaimCall<?>> beforeCall = (partition, call) -> {};
     private volatile ClaimCoordinator coordinator;
-    private FileOffsetStore offsets;
-    private GroupService groups;
+    private final GroupService groups = fixture.groups;
     private QueueService queues;
 
     @BeforeEach
     void start() {
         fixture.aTopic(3, Map.of());
-        var data = DataDirectory.open(
-                new SimulatedFiles(1, SimulatedFiles.Options.HARSH),
-                SimulatedFiles.ROOT.resolve("data"),
-                fixture.clock);
-        offsets = new SmallJournals(Thread.ofVirtual().factory(), fixture.clock)
-                .offsets(data, new InMemoryReports(), 1_000);
         when(actions.callGroup(any(), anyInt(), any(), any()))
                 .then(one -> call(one.getArgument(0), one.getArgument(1), one.getArgument(2), one.getArgument(3)));
         failOver();
-        groups = new GroupService(fixture.catalogStore, fixture.openLogs, offsets, fixture.starts, fixture.clock, 10);
         queues = new QueueService(
                 new ClaimService(fixture.catalogStore, fixture.openLogs, this, fixture.starts, readers, LONG),
                 this,
@@ -100,14 +87,13 @@ class GroupLimitsTest implements ClaimRouter {
     @AfterEach
     void stop() {
         readers.stop();
-        offsets.close();
     }
 
     /** Only the records are left. */
     private void failOver() {
         coordinator = new ClaimCoordinator(new ClaimEnvironment(
                 fixture.catalogStore,
-                new DurabilityStrategies(new ReplicatedStrategy(), new PersistedStrategy()),
+                fixture.strategies,
                 () -> actions,
                 () -> {
                     long now = millis.get();
@@ -122,7 +108,8 @@ class GroupLimitsTest implements ClaimRouter {
     @Override
     public <R> R call(PartitionSpec partition, int groupId, ClaimCall<R> call, Deadline deadline) {
         beforeCall.accept(partition.ref().partitionId(), call);
-        return new LocalClaims(fixture.openLogs, offsets::claims, coordinator).call(partition, groupId, call, deadline);
+        return new LocalClaims(fixture.openLogs, fixture.offsetStore::claims, coordinator)
+                .call(partition, groupId, call, deadline);
     }
 
     private Queue queue() {

@@ -18,11 +18,13 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** The letters of releases before 0.5.0 have no stored owner, and yet keep the one that they had at the upgrade. */
 class LetterOwnersTest {
+    @AutoClose
     private final ServiceFixture fixture = new ServiceFixture();
 
     @BeforeEach

@@ -4,6 +4,9 @@ package io.keptlog.service.groups;
 import static io.keptlog.service.ServiceFixture.batch;
 import static io.keptlog.service.ServiceFixture.id;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.AdditionalAnswers.delegatesTo;
+import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.when;
 
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.ErrorCode;
@@ -14,10 +17,13 @@ import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.read.OffsetService;
 import io.keptlog.service.send.ProduceService.Partitioning;
+import io.keptlog.storage.OffsetStore;
 import java.util.Map;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 class OffsetAndGroupServicesTest {
+    @AutoClose
     private final ServiceFixture server = new ServiceFixture();
 
     private static OffsetService.Place consumer(Identifier consumer) {
@@ -70,23 +76,30 @@ class OffsetAndGroupServicesTest {
     void theTopicsOffsetDurabilityDecidesWhatAStoreWaitsFor() {
         aTopicWithThreeMessages(Map.of("durability", "persisted"));
         server.offsets.store(consumer(id(1)), 0);
-        assertThat(server.offsetStore.persisted()).isZero();
+        var journal = server.offsetStore.syncTarget(server.log(0).spec());
+        assertThat(journal.persistedEnd()).isZero();
         server.catalog.createTopic(
                 id(0), "strict", 1, ServiceFixture.settings(Map.of("consumer_offset_durability", "persisted")));
         server.produce.produce(id(0), id(1), Partitioning.BALANCED, batch("a"), null);
         var strict = new OffsetService.Place(id(0), id(1), ConsumerKey.Kind.CONSUMER, id(1), 0, null);
         server.offsets.store(strict, 0);
-        assertThat(server.offsetStore.persisted()).isEqualTo(2);
+        long stored = journal.persistedEnd();
+        assertThat(stored).isGreaterThanOrEqualTo(2);
         server.offsets.delete(strict);
-        assertThat(server.offsetStore.persisted()).isEqualTo(3);
+        assertThat(journal.persistedEnd()).isGreaterThan(stored);
     }
 
     @Test
     void aStoreThatIsNotConfirmedInTimeHasItsOwnErrorCode() {
         aTopicWithThreeMessages(Map.of("consumer_offset_durability", "persisted"));
-        server.offsetStore.failSyncs(new KeptlogException(ErrorCode.PRODUCE_TIMEOUT, "Unknown."));
-        Refusal.expect(ErrorCode.OFFSET_WRITE_TIMEOUT, () -> server.offsets.store(consumer(id(1)), 0));
-        server.offsetStore.failSyncs(new KeptlogException(ErrorCode.SYNC_FAILED, "It may be stored."));
+        // The file store has that code itself, but a ledger times out with that of a send.
+        OffsetStore ledger = mock(OffsetStore.class, delegatesTo(server.offsetStore));
+        when(ledger.syncTarget(server.log(0).spec()))
+                .thenThrow(new KeptlogException(ErrorCode.PRODUCE_TIMEOUT, "Unknown."));
+        var service = new OffsetService(
+                server.catalogStore, server.openLogs, ledger, server.strategies, ServiceFixture.TIMEOUT);
+        Refusal.expect(ErrorCode.OFFSET_WRITE_TIMEOUT, () -> service.store(consumer(id(1)), 0));
+        server.failSyncs(server.node.data.resolve("offsets"));
         Refusal.expect(ErrorCode.SYNC_FAILED, () -> server.offsets.store(consumer(id(1)), 0));
     }
 

@@ -18,9 +18,6 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.QueueCounts;
 import io.keptlog.domain.claims.QueueEntry;
-import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
-import io.keptlog.durability.DurabilityStrategy.PersistedStrategy;
-import io.keptlog.durability.DurabilityStrategy.ReplicatedStrategy;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService.ClaimRequest;
@@ -31,11 +28,6 @@ import io.keptlog.service.groups.QueueService.Results;
 import io.keptlog.service.groups.QueueService.VisibilityChange;
 import io.keptlog.storage.CatalogJson;
 import io.keptlog.storage.Format;
-import io.keptlog.storage.InMemoryReports;
-import io.keptlog.storage.file.DataDirectory;
-import io.keptlog.storage.file.SimulatedFiles;
-import io.keptlog.storage.journal.FileOffsetStore;
-import io.keptlog.storage.journal.SmallJournals;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -48,6 +40,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -55,30 +48,25 @@ import org.junit.jupiter.api.Test;
 class QueueServiceTest {
     private static final Duration LONG = Duration.ofMinutes(2);
 
+    @AutoClose
     private final ServiceFixture fixture = new ServiceFixture();
+
     private final WaitingClients readers = new WaitingClients(1_000, 1_000);
     private final GroupActions nothingIsMissing = MockActions.withoutReports();
     private volatile int brokenPartition = -1;
-    private FileOffsetStore offsets;
-    private GroupService groups;
+    private final GroupService groups = fixture.groups;
     private ClaimService claims;
     private QueueService queues;
 
     @BeforeEach
     void start() {
         fixture.aTopic(3, Map.of());
-        var data = DataDirectory.open(
-                new SimulatedFiles(1, SimulatedFiles.Options.HARSH),
-                SimulatedFiles.ROOT.resolve("data"),
-                fixture.clock);
-        offsets = new SmallJournals(Thread.ofVirtual().factory(), fixture.clock)
-                .offsets(data, new InMemoryReports(), 1_000);
         var local = new LocalClaims(
                 fixture.openLogs,
-                offsets::claims,
+                fixture.offsetStore::claims,
                 new ClaimCoordinator(new ClaimEnvironment(
                         fixture.catalogStore,
-                        new DurabilityStrategies(new ReplicatedStrategy(), new PersistedStrategy()),
+                        fixture.strategies,
                         () -> nothingIsMissing,
                         Now.of(InstantSource.system()),
                         ThreadLocalRandom::current,
@@ -94,7 +82,6 @@ class QueueServiceTest {
                 return local.call(partition, groupId, call, deadline);
             }
         };
-        groups = new GroupService(fixture.catalogStore, fixture.openLogs, offsets, fixture.starts, fixture.clock, 10);
         claims = new ClaimService(fixture.catalogStore, fixture.openLogs, router, fixture.starts, readers, LONG);
         queues = new QueueService(claims, router, LONG);
     }
@@ -102,7 +89,6 @@ class QueueServiceTest {
     @AfterEach
     void stop() {
         readers.stop();
-        offsets.close();
     }
 
     private Queue create(String name, String... keysAndValues) {

@@ -18,12 +18,15 @@ import io.keptlog.storage.Format;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Two brokers that share a catalog. */
 class InboxActivityTest {
+    @AutoClose
     private final ServiceFixture server = new ServiceFixture();
+
     private final InboxService inboxes =
             new InboxService(server.catalogStore, new FormatGate(server.catalogStore), server.clock);
     private final InboxActivity here = new InboxActivity(server.catalogStore, server.clock);

@@ -3,12 +3,13 @@ package io.keptlog.service.read;
 
 import static io.keptlog.service.ServiceFixture.batch;
 import static io.keptlog.service.ServiceFixture.id;
+import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
-import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
@@ -19,13 +20,17 @@ import io.keptlog.service.read.PollService.PollRequest;
 import io.keptlog.service.read.PollService.PollStart;
 import io.keptlog.service.read.PollService.Polled;
 import io.keptlog.service.send.ProduceService.Partitioning;
+import io.keptlog.system.harness.Await;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 class PollServiceTest {
+    @AutoClose
     private final ServiceFixture server = new ServiceFixture();
 
     private static PollRequest request(PollStart.Kind kind, long value, int count, boolean autoCommit) {
@@ -126,7 +131,12 @@ class PollServiceTest {
     void aFailedAutoCommitDoesNotFailThePoll() {
         server.aTopic(1, Map.of());
         server.produce("0");
-        server.offsetStore.failStores(new KeptlogException(ErrorCode.OFFSETS_FENCED, "Fenced."));
+        PartitionSpec spec = server.log(0).spec();
+        long end = server.offsetStore.store(spec, new ConsumerKey(ConsumerKey.Kind.CONSUMER, 7), 0);
+        server.failSyncs(server.node.data.resolve("offsets"));
+        Refusal.expect(
+                ErrorCode.SYNC_FAILED, () -> server.offsetStore.syncTarget(spec).awaitPersisted(end, soon()));
+        Refusal.expect(ErrorCode.OFFSETS_FENCED, () -> server.offsetStore.store(spec, ConsumerKey.DEFAULT, 0));
         assertThat(offsets(request(PollStart.Kind.OFFSET, 0, 2, true))).containsExactly(0L);
     }
 
@@ -134,18 +144,27 @@ class PollServiceTest {
     void anAutoCommitRequestsAnFsyncWithoutWaitingForIt() {
         server.aTopic(1, Map.of("consumer_offset_durability", "persisted"));
         server.produce("0");
-        server.offsetStore.failSyncs(new KeptlogException(ErrorCode.SYNC_FAILED, "It may be stored."));
-        assertThat(offsets(request(PollStart.Kind.OFFSET, 0, 2, true))).containsExactly(0L);
-        assertThat(server.offsetStore.kicks()).isEqualTo(1);
+        var journal = server.offsetStore.syncTarget(server.log(0).spec());
+        var syncs = server.holdSyncs();
+        // A poll that waited would also succeed, but only after its timeout.
+        assertThat(CompletableFuture.supplyAsync(() -> offsets(request(PollStart.Kind.OFFSET, 0, 2, true))))
+                .succeedsWithin(ServiceFixture.TIMEOUT.dividedBy(2))
+                .isEqualTo(List.of(0L));
+        assertThat(journal.persistedEnd()).isZero();
+        syncs.release();
+        Await.until("the offset is persisted", ServiceFixture.TIMEOUT, () -> journal.persistedEnd() > 0);
     }
 
     @Test
     void aPersistedTopicShowsOnlySyncedMessages() {
         server.aTopic(1, Map.of("durability", "persisted"));
-        server.produce.dispatch(id(0), id(0), Partitioning.BALANCED, batch("0"));
-        assertThat(poll(PollStart.Kind.OFFSET, 0, 9)).isEmpty();
-        server.produce.flush(id(0), id(0), 0);
+        server.produce("0");
+        var syncs = server.holdSyncs();
+        server.produce.dispatch(id(0), id(0), Partitioning.BALANCED, batch("1"));
         assertThat(poll(PollStart.Kind.OFFSET, 0, 9)).containsExactly(0L);
+        syncs.release();
+        server.produce.flush(id(0), id(0), 0);
+        assertThat(poll(PollStart.Kind.OFFSET, 0, 9)).containsExactly(0L, 1L);
     }
 
     @Test
@@ -175,7 +194,7 @@ class PollServiceTest {
     void aPollOfADeletedOffsetReportsTheReason() {
         server.aTopic(1, Map.of());
         server.produce("0", "1");
-        server.log(0).roll();
+        server.log(0).sealActive(soon());
         server.produce("2");
         server.log(0).deleteSegments(2, Gap.Reason.RETENTION);
         try (Polled polled = server.poll.poll(request(PollStart.Kind.OFFSET, 0, 9, false))) {
@@ -201,6 +220,8 @@ class PollServiceTest {
         for (PollStart.Kind kind : PollStart.Kind.values()) {
             poll(kind, 0, 1);
         }
-        assertThat(server.log(0).openSlices()).isZero();
+        assertThat(server.disk.mappings()).isPositive();
+        server.logs.close();
+        assertThat(server.disk.mappings()).isZero();
     }
 }

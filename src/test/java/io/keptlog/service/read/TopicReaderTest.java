@@ -19,10 +19,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 class TopicReaderTest {
+    @AutoClose
     private final ServiceFixture services = new ServiceFixture();
+
     private final Set<Integer> withoutMemory = new HashSet<>();
 
     private TopicReader readerOfThreePartitions() {

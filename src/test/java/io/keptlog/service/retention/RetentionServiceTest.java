@@ -2,26 +2,27 @@
 package io.keptlog.service.retention;
 
 import static io.keptlog.service.ServiceFixture.id;
+import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.AdditionalAnswers.delegatesTo;
+import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.when;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.keptlog.domain.ConsumerKey;
-import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.RecoveryReport.Restored;
-import io.keptlog.domain.ServiceObserver;
 import io.keptlog.service.Refusal;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.catalog.TopicOption.TopicSettings;
 import io.keptlog.storage.Archive;
-import io.keptlog.storage.InMemoryReports;
-import io.keptlog.storage.RecoveryReports;
+import io.keptlog.storage.Catalog;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.time.Instant;
@@ -29,13 +30,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
 class RetentionServiceTest {
     private static final String MEBIBYTE = "x".repeat(1 << 20);
+
+    @AutoClose
     private final ServiceFixture server = new ServiceFixture();
 
     /** Three sealed segments of two messages, an hour apart, and an active one. */
@@ -43,7 +46,7 @@ class RetentionServiceTest {
         server.aTopic(1, options);
         for (int i = 0; i < 3; i++) {
             server.produce("a", "b");
-            server.log(0).roll();
+            server.log(0).sealActive(soon());
             server.passes(Duration.ofHours(1));
         }
         server.produce("active");
@@ -69,53 +72,29 @@ class RetentionServiceTest {
                 getClass().getClassLoader(),
                 new Class<?>[] {Archive.class},
                 (archive, method, arguments) -> method.getName().equals("exists") ? true : 3L);
-        var retention = new RetentionService(
-                server.catalogStore,
-                server.openLogs,
-                server.offsetStore,
-                new InMemoryReports(),
-                new ArchiveService(behind, Duration.ZERO),
-                server.carrier(ArchiveService.NONE),
-                DiskSpace.AMPLE,
-                ServiceObserver.NONE,
-                server.clock,
-                Duration.ofHours(1));
+        var retention = server.retention(server.catalogStore, new ArchiveService(behind, Duration.ZERO));
         retention.round();
         assertThat(first()).isEqualTo(2);
         retention.deleteOldest(id(0), id(0), 0, 1);
         assertThat(first()).isEqualTo(4);
     }
 
-    private RetentionService afterARestore(AtomicReference<Instant> resolved, ArchiveService archive) {
+    private RetentionService afterARestore(ArchiveService archive) {
         aLogOfThreeHours(Map.of("message_expiry", "1 min"));
         var end = new Restored.End(
                 server.log(0).spec().ref(), server.log(0).spec().incarnation(), 7);
         var report = RecoveryReport.of(Instant.EPOCH, new Restored(Instant.EPOCH, 1, true, List.of(end)), "Restored.");
-        var reports = (RecoveryReports) Proxy.newProxyInstance(
-                getClass().getClassLoader(),
-                new Class<?>[] {RecoveryReports.class},
-                (proxy, kept, arguments) -> List.of(new RecoveryReport.KeptReport(0, report, resolved.get())));
-        return new RetentionService(
-                server.catalogStore,
-                server.openLogs,
-                server.offsetStore,
-                reports,
-                archive,
-                server.carrier(ArchiveService.NONE),
-                DiskSpace.AMPLE,
-                ServiceObserver.NONE,
-                server.clock,
-                Duration.ofHours(1));
+        server.node.reports.add(report);
+        return server.retention(server.catalogStore, archive);
     }
 
     @Test
     void restoredMessagesStayUntilTheReportIsResolvedOrSomebodyDeletesThem() {
-        var resolved = new AtomicReference<Instant>();
-        RetentionService retention = afterARestore(resolved, ArchiveService.NONE);
+        RetentionService retention = afterARestore(ArchiveService.NONE);
         server.catalog.createTopic(id(0), "later", 1, ServiceFixture.settings(Map.of("message_expiry", "1 min")));
         var later = server.logs.find(new PartitionRef(0, 1, 0));
-        later.append(ServiceFixture.batch("not restored"), Deadline.inMillis(1_000));
-        later.roll();
+        later.append(ServiceFixture.batch("not restored"), soon());
+        later.sealActive(soon());
         server.passes(Duration.ofHours(1));
 
         retention.round();
@@ -123,7 +102,7 @@ class RetentionServiceTest {
         assertThat(later.status().firstOffset()).isEqualTo(1);
         retention.deleteOldest(id(0), id(0), 0, 1);
         assertThat(first()).isEqualTo(2);
-        resolved.set(Instant.EPOCH);
+        server.node.reports.resolve(0, Instant.EPOCH);
         retention.round();
         assertThat(first()).isEqualTo(7);
     }
@@ -136,7 +115,7 @@ class RetentionServiceTest {
                 new Class<?>[] {Archive.class},
                 (proxy, method, arguments) ->
                         method.getName().equals("deletableEnd") ? (Object) Long.MAX_VALUE : (Object) nearlyFull.get());
-        RetentionService retention = afterARestore(new AtomicReference<>(), new ArchiveService(archive, Duration.ZERO));
+        RetentionService retention = afterARestore(new ArchiveService(archive, Duration.ZERO));
         retention.round();
         assertThat(first()).isZero();
         nearlyFull.set(true);
@@ -147,23 +126,25 @@ class RetentionServiceTest {
     @Test
     void nothingIsDeletedWhileTheCatalogIsDamaged() {
         aLogOfThreeHours(Map.of("message_expiry", "1 min"));
-        server.catalogStore.damage("both copies are damaged");
-        server.retention.round();
+        Catalog damaged = mock(Catalog.class, delegatesTo(server.catalogStore));
+        when(damaged.damage()).thenReturn("both copies are damaged");
+        server.retention(damaged, ArchiveService.NONE).round();
         assertThat(first()).isZero();
     }
 
     @Test
     void aDamagedPartitionDoesNotStopTheRetentionOfOthers() {
         aLogOfThreeHours(Map.of("message_expiry", "1 min"));
-        server.log(0).refuseDeletions();
+        server.fence(0);
         server.catalog.createTopic(id(0), "later", 1, ServiceFixture.settings(Map.of("message_expiry", "1 min")));
         var later = server.logs.find(new PartitionRef(0, 1, 0));
-        later.append(ServiceFixture.batch("old"), Deadline.inMillis(1_000));
-        later.roll();
+        later.append(ServiceFixture.batch("old"), soon());
+        later.sealActive(soon());
         server.passes(Duration.ofHours(1));
 
         server.retention.round();
 
+        assertThat(first()).isZero();
         assertThat(later.status().firstOffset()).isEqualTo(1);
     }
 
@@ -213,7 +194,7 @@ class RetentionServiceTest {
         server.aTopic(1, Map.of("message_expiry", "1 h"));
         server.passes(Duration.ofDays(365));
         server.produce("from next year");
-        server.log(0).roll();
+        server.log(0).sealActive(soon());
         server.passes(Duration.ofDays(-365));
         server.retention.round();
         server.passes(Duration.ofHours(1));
@@ -285,14 +266,14 @@ class RetentionServiceTest {
         server.aTopic(8, Map.of("max_topic_size", "4 MiB", "segment_size", "1 MiB"));
         for (int i = 1; i <= 6; i++) {
             server.produce(MEBIBYTE);
-            server.log(0).roll();
+            server.log(0).sealActive(soon());
             server.retention.round();
             assertThat(first()).isEqualTo(Math.max(0, i - 4));
         }
     }
 
     private void send(int partition, int bytes) {
-        server.log(partition).append(ServiceFixture.batch("x".repeat(bytes)), Deadline.inMillis(1_000));
+        server.log(partition).append(ServiceFixture.batch("x".repeat(bytes)), soon());
         server.passes(Duration.ofSeconds(1));
     }
 
@@ -332,7 +313,7 @@ class RetentionServiceTest {
         server.aTopic(8, Map.of("max_topic_size", "2 MiB", "segment_size", "1 MiB"));
         for (int i = 0; i < 6; i++) {
             send(0, 1 << 20);
-            server.log(0).roll();
+            server.log(0).sealActive(soon());
         }
         server.offsetStore.store(server.log(0).spec(), ConsumerKey.DEFAULT, 0);
         send(1, 100);

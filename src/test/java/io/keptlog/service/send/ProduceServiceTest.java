@@ -4,29 +4,42 @@ package io.keptlog.service.send;
 import static io.keptlog.service.ServiceFixture.batch;
 import static io.keptlog.service.ServiceFixture.id;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.AdditionalAnswers.delegatesTo;
+import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.when;
 
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.ErrorCode;
-import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.ServiceObserver;
 import io.keptlog.service.Refusal;
 import io.keptlog.service.ServiceFixture;
+import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.service.send.ProduceService.Receipt;
 import io.keptlog.service.send.ProduceService.Route;
+import io.keptlog.storage.Catalog;
+import io.keptlog.system.harness.Await;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 class ProduceServiceTest {
+    @AutoClose
     private final ServiceFixture server = new ServiceFixture();
 
     private Receipt produce(Partitioning partitioning, String... payloads) {
         return server.produce.produce(id(0), id(0), partitioning, batch(payloads), null);
+    }
+
+    private long persistedEnd() {
+        return server.log(0).syncTarget().persistedEnd();
     }
 
     @Test
@@ -38,7 +51,7 @@ class ProduceServiceTest {
         assertThat(receipt.endOffset()).isEqualTo(2);
         assertThat(receipt.evidence()).isEqualTo(Evidence.IN_PAGE_CACHE);
         assertThat(receipt.persistedEndOffset()).isZero();
-        assertThat(server.log(0).syncs()).isZero();
+        assertThat(persistedEnd()).isZero();
     }
 
     @Test
@@ -48,7 +61,7 @@ class ProduceServiceTest {
         assertThat(receipt.evidence()).isEqualTo(Evidence.ON_STABLE_STORAGE);
         assertThat(receipt.policy()).isEqualTo(Durability.PERSISTED);
         assertThat(receipt.persistedEndOffset()).isEqualTo(2);
-        assertThat(server.log(0).syncs()).isEqualTo(1);
+        assertThat(persistedEnd()).isEqualTo(2);
     }
 
     @Test
@@ -66,18 +79,22 @@ class ProduceServiceTest {
     @Test
     void withoutAnAckAPersistedTopicAppendsAndRequestsAnFsync() {
         server.aTopic(1, Map.of("durability", "persisted"));
+        var syncs = server.holdSyncs();
         server.produce.dispatch(id(0), id(0), Partitioning.BALANCED, batch("a"));
         assertThat(server.log(0).status().endOffset()).isEqualTo(1);
-        assertThat(server.log(0).syncs()).isZero();
-        assertThat(server.log(0).kicks()).isEqualTo(1);
+        assertThat(persistedEnd()).isZero();
+        syncs.release();
+        Await.until("the message is persisted", ServiceFixture.TIMEOUT, () -> persistedEnd() == 1);
     }
 
     @Test
     void withoutAnAckAReplicatedTopicRequestsNoFsync() {
-        server.aTopic(1, Map.of());
-        server.produce.dispatch(id(0), id(0), Partitioning.BALANCED, batch("a"));
+        server.aTopic(2, Map.of());
+        server.produce.dispatch(id(0), id(0), new Partitioning.PartitionId(0), batch("a"));
+        // An fsync of the first partition would have begun before this one.
+        server.produce.produce(id(0), id(0), new Partitioning.PartitionId(1), batch("b"), Durability.PERSISTED);
         assertThat(server.log(0).status().endOffset()).isEqualTo(1);
-        assertThat(server.log(0).kicks()).isZero();
+        assertThat(persistedEnd()).isZero();
     }
 
     @Test
@@ -128,32 +145,43 @@ class ProduceServiceTest {
     @Test
     void aFailedFsyncIsNeverReportedAsSuccess() {
         server.aTopic(1, Map.of("durability", "persisted"));
-        server.log(0).failSyncs(new KeptlogException(ErrorCode.SYNC_FAILED, "It may be stored."));
+        server.failSyncs(server.directory(0));
         Refusal.expect(ErrorCode.SYNC_FAILED, () -> produce(Partitioning.BALANCED, "a"));
     }
 
     @Test
     void aFencedPartitionIsSkippedOnlyIfTheServerChooses() {
         server.aTopic(2, Map.of());
-        server.log(0).failAppends(new KeptlogException(ErrorCode.PARTITION_FENCED, "Fenced."));
+        server.fence(0);
         for (int i = 0; i < 4; i++) {
             assertThat(produce(Partitioning.BALANCED, "a").partition().partitionId())
                     .isEqualTo(1);
         }
         Refusal.expect(ErrorCode.PARTITION_FENCED, () -> produce(new Partitioning.PartitionId(0), "a"));
-        server.log(1).failAppends(new KeptlogException(ErrorCode.PARTITION_FENCED, "Fenced."));
+        server.fence(1);
         Refusal.expect(ErrorCode.PARTITION_FENCED, () -> produce(Partitioning.BALANCED, "a"));
     }
 
     @Test
     void aLogThatWasPurgedMeanwhileIsLookedUpAgain() {
         server.aTopic(1, Map.of());
-        var once = new KeptlogException(ErrorCode.PARTITION_NOT_FOUND, "Gone.", "partition_id");
-        server.log(0).failAppends(once);
-        server.logs.beforeOpen(() -> {});
-        Refusal.expect(ErrorCode.PARTITION_NOT_FOUND, () -> produce(Partitioning.BALANCED, "a"));
+        server.produce("purged");
+        var before = server.catalogStore.state();
         server.catalog.purgeTopic(id(0), id(0));
-        assertThat(produce(Partitioning.BALANCED, "a").baseOffset()).isZero();
+        Catalog late = mock(Catalog.class, delegatesTo(server.catalogStore));
+        var service = new ProduceService(
+                late,
+                server.openLogs,
+                ArchiveService.NONE,
+                server.strategies,
+                ServiceObserver.NONE,
+                ServiceFixture.TIMEOUT);
+        Supplier<Receipt> send = () -> service.produce(id(0), id(0), new Partitioning.PartitionId(0), batch("a"), null);
+
+        when(late.state()).thenReturn(before);
+        Refusal.expect(ErrorCode.PARTITION_NOT_FOUND, send::get);
+        when(late.state()).thenReturn(before, server.catalogStore.state());
+        assertThat(send.get().baseOffset()).isZero();
     }
 
     @Test

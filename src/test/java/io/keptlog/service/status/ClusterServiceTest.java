@@ -9,10 +9,12 @@ import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.QuorumPolicy.Warning;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.service.Refusal;
-import io.keptlog.storage.InMemoryCatalog;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.StoreNode;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -20,7 +22,10 @@ import org.junit.jupiter.api.Test;
 class ClusterServiceTest {
     private static final Identifier STREAM = new Identifier.Name("orders");
 
-    private final InMemoryCatalog catalog = new InMemoryCatalog();
+    @AutoClose
+    private final StoreNode node = StoreNode.simulated();
+
+    private final Catalog catalog = node.catalog;
     private final ClusterService cluster = new ClusterService(catalog, Optional.of(new FakeReplication()));
 
     @BeforeEach

@@ -21,12 +21,15 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** What the loss of bookies means for a topic. */
 class ExplainInAClusterTest {
+    @AutoClose
     private final ServiceFixture server = new ServiceFixture();
+
     private final FakeReplication replication = new FakeReplication();
 
     @BeforeEach

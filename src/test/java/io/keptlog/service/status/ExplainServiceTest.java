@@ -10,9 +10,11 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 class ExplainServiceTest {
+    @AutoClose
     private final ServiceFixture server = new ServiceFixture();
 
     @Test

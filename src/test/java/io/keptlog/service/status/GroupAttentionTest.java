@@ -19,9 +19,6 @@ import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.QueueEntry;
-import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
-import io.keptlog.durability.DurabilityStrategy.PersistedStrategy;
-import io.keptlog.durability.DurabilityStrategy.ReplicatedStrategy;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService;
@@ -37,11 +34,6 @@ import io.keptlog.service.workers.WorkerCounts;
 import io.keptlog.service.workers.WorkerRegistry;
 import io.keptlog.service.workers.WorkerService;
 import io.keptlog.storage.AllBrokers;
-import io.keptlog.storage.InMemoryReports;
-import io.keptlog.storage.file.DataDirectory;
-import io.keptlog.storage.file.SimulatedFiles;
-import io.keptlog.storage.journal.FileOffsetStore;
-import io.keptlog.storage.journal.SmallJournals;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,6 +43,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -59,13 +52,14 @@ class GroupAttentionTest {
     private static final Duration LONG = Duration.ofMinutes(2);
     private static final GroupName GROUP = new GroupName(id(0), id(0), id(0));
 
+    @AutoClose
     private final ServiceFixture server = new ServiceFixture();
+
     private final WaitingClients readers = new WaitingClients(10, 10);
     private final WorkerRegistry registry =
             new WorkerRegistry(server.clock, () -> TimeUnit.MILLISECONDS.toNanos(server.clock.millis()));
     private final List<Long> durations = new ArrayList<>();
-    private FileOffsetStore offsets;
-    private GroupService groups;
+    private final GroupService groups = server.groups;
     private ClaimService claims;
     private WorkerService workers;
     private LagService lags;
@@ -75,14 +69,10 @@ class GroupAttentionTest {
     @BeforeEach
     void start() {
         server.aTopic(1, Map.of());
-        var data = DataDirectory.open(
-                new SimulatedFiles(1, SimulatedFiles.Options.HARSH), SimulatedFiles.ROOT.resolve("data"), server.clock);
-        offsets = new SmallJournals(Thread.ofVirtual().factory(), server.clock)
-                .offsets(data, new InMemoryReports(), 1_000);
         GroupActions actions = MockActions.withoutReports();
         var environment = new ClaimEnvironment(
                 server.catalogStore,
-                new DurabilityStrategies(new ReplicatedStrategy(), new PersistedStrategy()),
+                server.strategies,
                 () -> actions,
                 () -> new Now(server.clock.millis(), server.clock.millis()),
                 ThreadLocalRandom::current,
@@ -91,12 +81,11 @@ class GroupAttentionTest {
                 LONG);
         var router = new LocalClaims(
                 server.openLogs,
-                offsets::claims,
+                server.offsetStore::claims,
                 new ClaimCoordinator(environment, (partition, group, millis) -> durations.add(millis)));
         when(actions.callGroup(any(), anyInt(), any(), any()))
                 .then(call -> router.call(
                         call.getArgument(0), call.getArgument(1), call.getArgument(2), call.getArgument(3)));
-        groups = new GroupService(server.catalogStore, server.openLogs, offsets, server.starts, server.clock, 10);
         claims = new ClaimService(server.catalogStore, server.openLogs, router, server.starts, readers, LONG);
         workers = new WorkerService(server.catalogStore, mock(JobService.class), registry, AllBrokers.ONLY_THIS);
         lags = new LagService(
@@ -105,7 +94,7 @@ class GroupAttentionTest {
                 new PartitionLags(
                         server.catalogStore,
                         server.openLogs,
-                        offsets,
+                        server.offsetStore,
                         router,
                         server.retention,
                         () -> new Now(elapsed.toMillis(), server.clock.millis())),
@@ -116,7 +105,6 @@ class GroupAttentionTest {
     @AfterEach
     void stop() {
         readers.stop();
-        offsets.close();
     }
 
     private GroupLag standing() {

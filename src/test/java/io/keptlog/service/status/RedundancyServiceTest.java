@@ -23,12 +23,13 @@ import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.storage.AllBrokers;
-import io.keptlog.storage.InMemoryCatalog;
 import io.keptlog.storage.Replication;
+import io.keptlog.storage.StoreNode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.json.JsonMapper;
@@ -36,6 +37,9 @@ import tools.jackson.databind.json.JsonMapper;
 /** Three nodes with one partition, which the first one owns. */
 class RedundancyServiceTest {
     private static final List<String> NODES = List.of("one", "two", "three");
+
+    @AutoClose
+    private final StoreNode store = StoreNode.simulated();
 
     private final Replication cluster = mock(Replication.class);
     private final List<ZooKeeperView> zooKeepers = new ArrayList<>();
@@ -60,7 +64,7 @@ class RedundancyServiceTest {
         AllBrokers brokers = mock(AllBrokers.class);
         when(brokers.<String, BrokerCopies>register(any(), any(), any(), any()))
                 .thenReturn((request, deadline) -> new AllBrokers.Replies<>(replies, replies.size() == NODES.size()));
-        var catalog = new InMemoryCatalog();
+        var catalog = store.catalog;
         catalog.change(state -> new CatalogChange.StreamCreated(0, 1, "shop", Map.of()));
         catalog.change(state -> new CatalogChange.TopicCreated(
                 0, 0, 1, "orders", TopicOptions.DEFAULT, List.of(new PartitionEntry(0, 1, 99))));

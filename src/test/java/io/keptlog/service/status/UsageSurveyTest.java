@@ -19,6 +19,7 @@ import io.keptlog.service.workers.WorkerCounts;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
 import java.util.Map;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 class UsageSurveyTest {
@@ -29,7 +30,9 @@ class UsageSurveyTest {
         }
     };
 
+    @AutoClose
     private final ServiceFixture server = new ServiceFixture();
+
     private final PartitionLags lags = new PartitionLags(
             server.catalogStore,
             server.openLogs,

@@ -21,12 +21,14 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class AccessKeyServiceTest {
     private static final String MASTER = "a made-up master secret for this test";
 
+    @AutoClose
     private final ServiceFixture server = new ServiceFixture();
 
     @BeforeEach

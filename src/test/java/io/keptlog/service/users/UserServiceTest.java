@@ -9,11 +9,13 @@ import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.Refusal;
 import io.keptlog.service.ServiceFixture;
-import io.keptlog.storage.InMemoryCatalog;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.StoreNode;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.Map;
 import java.util.TreeMap;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -23,7 +25,10 @@ class UserServiceTest {
     private static final Permissions.TopicPermissions POLL_TOPIC =
             new Permissions.TopicPermissions(false, false, true, false);
 
-    private final InMemoryCatalog catalog = new InMemoryCatalog();
+    @AutoClose
+    private final StoreNode node = StoreNode.simulated();
+
+    private final Catalog catalog = node.catalog;
     private final UserService users =
             new UserService(catalog, ServiceFixture.NO_HASHING, () -> Instant.parse("2026-11-30T10:00:00Z"));
 
@@ -51,25 +56,27 @@ class UserServiceTest {
 
     @Test
     void ofTwoBrokersThatStartAtTheSameTimeOneCreatesTheFirstUser() {
-        var shared = new InMemoryCatalog();
-        var faster = new UserService(shared, ServiceFixture.NO_HASHING, InstantSource.system());
-        var slower = new UserService(
-                shared,
-                new UserService.PasswordHashing() {
-                    @Override
-                    public String hash(String password) {
-                        assertThat(faster.createRoot("root", password)).isTrue();
-                        return password;
-                    }
+        try (var empty = StoreNode.simulated()) {
+            var shared = empty.catalog;
+            var faster = new UserService(shared, ServiceFixture.NO_HASHING, InstantSource.system());
+            var slower = new UserService(
+                    shared,
+                    new UserService.PasswordHashing() {
+                        @Override
+                        public String hash(String password) {
+                            assertThat(faster.createRoot("root", password)).isTrue();
+                            return password;
+                        }
 
-                    @Override
-                    public boolean matches(String password, String hash) {
-                        return password.equals(hash);
-                    }
-                },
-                InstantSource.system());
-        assertThat(slower.createRoot("admin", "word")).isFalse();
-        assertThat(shared.state().users().values()).singleElement().matches(UserEntry::isRoot);
+                        @Override
+                        public boolean matches(String password, String hash) {
+                            return password.equals(hash);
+                        }
+                    },
+                    InstantSource.system());
+            assertThat(slower.createRoot("admin", "word")).isFalse();
+            assertThat(shared.state().users().values()).singleElement().matches(UserEntry::isRoot);
+        }
     }
 
     @Test

@@ -146,6 +146,10 @@ final class SimulatedContent implements Node {
         views.removeIf(v -> v == view);
     }
 
+    int viewCount() {
+        return views.size();
+    }
+
     void forgetViews() {
         views.clear();
     }

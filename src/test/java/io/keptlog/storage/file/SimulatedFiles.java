@@ -113,6 +113,13 @@ public final class SimulatedFiles implements FileLayer {
         return options.spaceBytes() - freeBlocks() * SimulatedContent.PAGE;
     }
 
+    /** How many mappings are open, of the files that still have a name. */
+    public synchronized int mappings() {
+        var open = new int[1];
+        names.forEachContent(content -> open[0] += content.viewCount());
+        return open[0];
+    }
+
     /** From now on syncs answer "fine" and do nothing (or do their work again). */
     public synchronized void lie(boolean lie) {
         lying = lie;

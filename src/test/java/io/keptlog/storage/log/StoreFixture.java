@@ -8,8 +8,8 @@ import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.StoreObserver;
 import io.keptlog.domain.StoreObserver.SyncReason;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
-import io.keptlog.storage.InMemoryReports;
 import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.TestLogs;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.log.format.PartitionPaths;
 import io.keptlog.storage.log.recovery.CatalogView;
@@ -93,7 +93,7 @@ final class StoreFixture implements AutoCloseable {
     }
 
     private StoreEnvironment environment() {
-        var kept = new InMemoryReports(reports);
+        var kept = TestLogs.reportingTo(reports);
         return new StoreEnvironment(
                 dataDir,
                 files,

@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.RecoveryReport.Action;
 import io.keptlog.domain.RecoveryReport.Found;
-import io.keptlog.storage.InMemoryReports;
 import io.keptlog.storage.PartitionLog.LogStatus.State;
+import io.keptlog.storage.TestLogs;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.log.format.CleanShutdownFile;
 import java.io.IOException;
@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -87,7 +88,7 @@ class RealFilesRecoveryTest {
                 files.delete(logs.getLast().activeFile());
             }
         }
-        var reports = new InMemoryReports();
+        var reports = TestLogs.reportingTo(new CopyOnWriteArrayList<>());
         var recovery = Recovered.recovery(files, dataDir, reports, CutListener.NONE);
         try (var pool = Executors.newFixedThreadPool(8)) {
             List<Callable<RecoveredLog>> tasks = logs.stream()

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.StoreObserver;
-import io.keptlog.storage.InMemoryReports;
 import io.keptlog.storage.PartitionLog.LogStatus.State;
 import io.keptlog.storage.RecoveryReports;
+import io.keptlog.storage.TestLogs;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.log.format.CleanShutdownFile;
@@ -22,28 +22,29 @@ import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 
 /** Runs recovery and compares what it gives back with what a fixture wrote. */
 final class Recovered {
     final RecoveredLog partition;
-    final InMemoryReports reports;
+    final RecoveryReports reports;
     final List<Long> cuts;
 
-    private Recovered(RecoveredLog partition, InMemoryReports reports, List<Long> cuts) {
+    private Recovered(RecoveredLog partition, RecoveryReports reports, List<Long> cuts) {
         this.partition = partition;
         this.reports = reports;
         this.cuts = cuts;
     }
 
     static Recovered from(LogFixture log) throws IOException {
-        return from(log.files, log.dataDir, log.spec, new InMemoryReports());
+        return from(log.files, log);
     }
 
     static Recovered from(FileLayer files, LogFixture log) throws IOException {
-        return from(files, log.dataDir, log.spec, new InMemoryReports());
+        return from(files, log.dataDir, log.spec, TestLogs.reportingTo(new CopyOnWriteArrayList<>()));
     }
 
-    static Recovered from(FileLayer files, Path dataDir, PartitionSpec spec, InMemoryReports reports)
+    static Recovered from(FileLayer files, Path dataDir, PartitionSpec spec, RecoveryReports reports)
             throws IOException {
         var cuts = new ArrayList<Long>();
         CleanShutdownFile marker = CleanShutdownFile.take(files, dataDir);
