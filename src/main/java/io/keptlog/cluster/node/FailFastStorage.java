@@ -6,8 +6,11 @@ import io.keptlog.cluster.bookies.RepairableLedgerStorage;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import org.apache.bookkeeper.bookie.CheckpointSource;
 import org.apache.bookkeeper.bookie.CheckpointSource.Checkpoint;
+import org.apache.bookkeeper.bookie.Checkpointer;
 import org.apache.bookkeeper.bookie.DefaultEntryLogger;
 import org.apache.bookkeeper.bookie.LedgerDirsManager;
 import org.apache.bookkeeper.bookie.StateManager;
@@ -15,6 +18,7 @@ import org.apache.bookkeeper.bookie.storage.EntryLogger;
 import org.apache.bookkeeper.conf.ServerConfiguration;
 import org.apache.bookkeeper.meta.LedgerManager;
 import org.apache.bookkeeper.stats.StatsLogger;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A bookie's entry logs and indexes, behind a {@link WriteGuard}. BookKeeper only logs their failed writes and syncs.
@@ -24,6 +28,9 @@ import org.apache.bookkeeper.stats.StatsLogger;
 public final class FailFastStorage extends RepairableLedgerStorage {
     private final CompletableFuture<IOException> failure;
     private final WriteGuard guard;
+    private final GuardedFiles files;
+    private CheckpointSource journal = CheckpointSource.DEFAULT;
+    private Checkpointer checkpointer = Checkpointer.NULL;
 
     public FailFastStorage() {
         this(new GuardedFiles());
@@ -31,6 +38,7 @@ public final class FailFastStorage extends RepairableLedgerStorage {
 
     private FailFastStorage(GuardedFiles files) {
         super(files);
+        this.files = files;
         failure = files.failure;
         guard = files.guard;
     }
@@ -51,8 +59,30 @@ public final class FailFastStorage extends RepairableLedgerStorage {
     }
 
     @Override
+    public void setCheckpointSource(CheckpointSource journal) {
+        super.setCheckpointSource(journal);
+        this.journal = journal;
+    }
+
+    @Override
+    public void setCheckpointer(Checkpointer checkpointer) {
+        super.setCheckpointer(checkpointer);
+        this.checkpointer = checkpointer;
+    }
+
+    @Override
+    public void start() {
+        super.start();
+        new JournalTrimmer(Objects.requireNonNull(files.settings), this, journal, checkpointer).start();
+    }
+
+    /**
+     * Only syncs, because the thread for flushes starts a checkpoint after it has written all earlier entries. The inherited
+     * method could also flush later ones, and would then end the entry log while that thread writes to it.
+     */
+    @Override
     public void checkpoint(Checkpoint checkpoint) throws IOException {
-        guard.run(() -> super.checkpoint(checkpoint));
+        guard.run(() -> files.checkpoint(checkpoint));
     }
 
     /** The storage asks for the read-only mode only after a failed flush, and has no other sign of a failed roll-over. */
@@ -71,6 +101,9 @@ public final class FailFastStorage extends RepairableLedgerStorage {
         final CompletableFuture<IOException> failure = new CompletableFuture<>();
         final WriteGuard guard = new WriteGuard(failure::complete, FailFastStorage::isRefusal);
 
+        @Nullable
+        ServerConfiguration settings;
+
         @Override
         public void initializeWithEntryLogger(
                 ServerConfiguration conf,
@@ -80,6 +113,7 @@ public final class FailFastStorage extends RepairableLedgerStorage {
                 EntryLogger unguarded,
                 StatsLogger stats)
                 throws IOException {
+            settings = conf;
             unguarded.close();
             var entryLogs = new DefaultEntryLogger(conf, ledgerDirs) {
                 @Override
