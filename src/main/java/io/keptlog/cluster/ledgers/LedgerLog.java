@@ -373,6 +373,11 @@ public final class LedgerLog extends OwnedLog {
         roller.endLedger();
     }
 
+    /** Whether the open ledger began some hours ago. */
+    public boolean isOpenLedgerOld() {
+        return roller.isOld();
+    }
+
     public boolean canCreateLedger() {
         return roller.nextCanBeCreated();
     }

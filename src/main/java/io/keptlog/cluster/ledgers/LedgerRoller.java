@@ -2,13 +2,14 @@
 package io.keptlog.cluster.ledgers;
 
 import io.keptlog.cluster.bookies.Bookies;
+import io.keptlog.cluster.support.SlowTimers;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.QuorumPolicy;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.bookkeeper.client.LedgerHandle;
 import org.apache.bookkeeper.mledger.impl.ManagedLedgerImpl;
@@ -17,13 +18,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides when a partition goes on to its next ledger: when the present one is full or old, when the policy has changed, and when a bookie of its ensemble is
+ * Decides when a partition goes on to its next ledger: when the present one is full, or both old and large, when the policy has changed, and when a bookie of its ensemble is
  * gone or holds up writes. It does so only while there are enough bookies for the next ledger, because a failed roll fails all appends in flight. Thread-safe.
+ *
+ * <p>Each ledger costs a znode and some heap for as long as it exists, so age alone ends none. Retention ends those that it needs to.
  */
 final class LedgerRoller {
     private static final Logger LOG = LoggerFactory.getLogger(LedgerRoller.class);
-    /** A partition starts a new ledger after this time, so that the loss of a bookie affects less data. */
-    private static final long LEDGER_AGE_MAX_MILLIS = 4L * 3600 * 1000;
+    private static final Duration OLD = SlowTimers.scaled(Duration.ofHours(4));
+    /** Only the copies of a closed ledger can be moved. */
+    private static final long LARGE_BYTES = 64 << 20;
+    /** The audit lists all entries of the open ledger every few seconds. */
+    private static final long LARGE_ENTRIES = 50_000;
 
     private static final int LOOKUP_MILLIS = 2_000;
 
@@ -102,6 +108,10 @@ final class LedgerRoller {
         return ledger.getCurrentLedgerEntries() == 0 || ledger.getState() == ManagedLedgerImpl.State.ClosedLedger;
     }
 
+    boolean isOld() {
+        return System.nanoTime() - startedNanos > OLD.toNanos();
+    }
+
     boolean isOpenAndEmpty() {
         return ledger.getCurrentLedgerEntries() == 0 && ledger.getState() == ManagedLedgerImpl.State.LedgerOpened;
     }
@@ -167,9 +177,8 @@ final class LedgerRoller {
         if (bytes.get() >= fullBytes) {
             return "full";
         }
-        if (bytes.get() > 0
-                && System.nanoTime() - startedNanos > TimeUnit.MILLISECONDS.toNanos(LEDGER_AGE_MAX_MILLIS)) {
-            return "old";
+        if (isOld() && (bytes.get() >= LARGE_BYTES || ledger.getCurrentLedgerEntries() >= LARGE_ENTRIES)) {
+            return "old and large";
         }
         if (!client.policy(current, deadline).equals(policy)) {
             return "another policy";

@@ -271,12 +271,18 @@ final class PartitionAudit {
         if (complete && known.missing().isEmpty()) {
             steps.nothingIsMissing();
         } else if (complete
-                && restore
+                && (restore || hasOldLedger(partition))
                 && ledger.open()
                 && known.missing().stream().anyMatch(range -> steps.canBeRestored(ledger, range))) {
             steps.endLedger(partition);
         }
         return complete;
+    }
+
+    /** A repair on request needs a closed ledger too, and a small one might stay open for months. */
+    private static boolean hasOldLedger(OwnedPartition partition) {
+        LedgerLog log = partition.writableLog();
+        return log != null && log.isOpenLedgerOld();
     }
 
     /** Whether a live bookie lacks copies that the ack quorum needs. AutoRecovery only reacts to bookies that are away. */

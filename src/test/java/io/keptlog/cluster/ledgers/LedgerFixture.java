@@ -41,6 +41,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Stream;
 import org.apache.bookkeeper.client.BKException;
 import org.apache.pulsar.metadata.api.extended.MetadataStoreExtended;
+import org.springframework.test.util.ReflectionTestUtils;
 
 /** One broker's client against a local cluster, and small messages. */
 public final class LedgerFixture implements AutoCloseable {
@@ -144,6 +145,14 @@ public final class LedgerFixture implements AutoCloseable {
                 .map(payload -> TestBatches.record(1, payload.getBytes(StandardCharsets.UTF_8)))
                 .toList();
         return log.append(TestBatches.batch(records), soon());
+    }
+
+    /** Makes the open ledger five hours old. */
+    public static void age(LedgerLog log) {
+        ReflectionTestUtils.setField(
+                ReflectionTestUtils.getField(log, "roller"),
+                "startedNanos",
+                System.nanoTime() - Duration.ofHours(5).toNanos());
     }
 
     /** Also waits for BookKeeper's placement, which learns of bookies from a watch of its own. */

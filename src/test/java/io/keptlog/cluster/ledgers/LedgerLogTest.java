@@ -18,7 +18,9 @@ import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.PartitionSpec.LogOptions;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.StoredCompression;
@@ -53,6 +55,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.springframework.test.util.ReflectionTestUtils;
 
 /** One partition on real bookies. */
 @Tag("long")
@@ -100,6 +103,38 @@ class LedgerLogTest {
             assertThat(append(log, "next").baseOffset()).isEqualTo(90);
             assertThat(log.syncTarget().awaitPersisted(31, soon()).entryId()).isEqualTo(10);
         }
+    }
+
+    @Test
+    void ageEndsOnlyALargeLedger() {
+        var spec = new PartitionSpec(new PartitionRef(0, 0, 0), 4, LogOptions.defaults(Durability.REPLICATED));
+        try (LedgerLog log = broker.create(spec, POLICY)) {
+            append(log, "small");
+            LedgerFixture.age(log);
+            assertThat(ledgersAfterMaintenance(log)).as("old and small").isEqualTo(1);
+
+            // So many appends would take minutes.
+            ReflectionTestUtils.setField(ReflectionTestUtils.getField(log, "ledger"), "currentLedgerEntries", 50_000L);
+            assertThat(ledgersAfterMaintenance(log))
+                    .as("old, with many entries")
+                    .isEqualTo(2);
+
+            for (int i = 0; i < 64; i++) {
+                append(log, "x".repeat(1 << 20));
+            }
+            assertThat(ledgersAfterMaintenance(log))
+                    .as("young, with many bytes")
+                    .isEqualTo(2);
+            LedgerFixture.age(log);
+            assertThat(ledgersAfterMaintenance(log)).as("old, with many bytes").isEqualTo(3);
+        }
+    }
+
+    private static int ledgersAfterMaintenance(LedgerLog log) {
+        log.maintain(POLICY);
+        append(log, "this may be the last entry of a ledger that ends");
+        append(log, "and this is then in the next one");
+        return log.entries().size();
     }
 
     /** Retention may go by this time, so a machine whose clock is behind must not set it. */

@@ -88,6 +88,25 @@ class CopiesComeBackTest {
         }
     }
 
+    @Test
+    void anOldLedgerThatLacksCopiesEndsSoThatItCanBeRepairedOnRequest(@TempDir Path directory) throws Exception {
+        try (var cluster = new LocalCluster(directory, 3);
+                var broker = new LedgerFixture(cluster);
+                LedgerLog log = broker.create(spec, new QuorumPolicy(3, 3, 2));
+                OffsetLedger offsets = broker.storage.openOffsets(spec, POLICY);
+                ReplicaAuditor auditor = auditor(broker, new OwnedPartition(log, () -> offsets), new AtomicBoolean())) {
+            LedgerFixture.append(log, "message");
+            cluster.replaceDisk(0);
+            broker.awaitWritableBookies(3);
+            LedgerFixture.age(log);
+            auditor.start();
+
+            Awaitility.await("the end of the ledger")
+                    .atMost(Duration.ofMinutes(1))
+                    .until(() -> !log.ledgers().getFirst().open());
+        }
+    }
+
     private static MessageBatch idempotentBatch() {
         return TestBatches.stamped(0, List.of(TestBatches.record(1, new byte[] {1})));
     }
