@@ -89,6 +89,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the disk is full, and writes are refused"
           description: "Acknowledged messages are safe, and reads continue. Free some space, and writes resume within seconds."
+      - alert: KeptlogDiskStalled
+        expr: keptlog_attention{reason="disk_stalled"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: a disk does not answer"
+          description: "Check the disk, and whether a snapshot has left its file system frozen. A restart does not help, and writes go on by themselves when the disk answers. For a node, see docs/reference/runbooks.md, Nodes."
+      - alert: KeptlogThreadStalled
+        expr: keptlog_attention{reason="thread_stalled"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a thread stands still"
+          description: "keptlog status on this server shows its stack. If the machine is not short of processors, report that stack and restart the server."
+      - alert: KeptlogLogBlocked
+        expr: keptlog_attention{reason="log_blocked"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the log is not being read, so lines are dropped"
+          description: "Repair or restart the program that reads the standard output. keptlog_log_dropped_total counts the lost audit entries."
       - alert: KeptlogDiskNearlyFull
         expr: 1 - keptlog_disk_free_bytes / keptlog_disk_size_bytes and on (job, instance) keptlog_attention{reason="disk_nearly_full"}
         for: 10m

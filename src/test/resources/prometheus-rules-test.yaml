@@ -146,6 +146,33 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="KeptlogNoSpace", instance="broker-1"}', value: 1}]
+  - name: KeptlogDiskStalled
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_attention{job="keptlog", instance="broker-1", reason="disk_stalled"}', values: '_x21 1x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogDiskStalled", instance="broker-1"}', value: 1}]
+  - name: KeptlogThreadStalled
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_attention{job="keptlog", instance="broker-1", reason="thread_stalled"}', values: '_x21 1x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogThreadStalled", instance="broker-1"}', value: 1}]
+  - name: KeptlogLogBlocked
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_attention{job="keptlog", instance="broker-1", reason="log_blocked"}', values: '_x21 1x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogLogBlocked", instance="broker-1"}', value: 1}]
   - name: KeptlogDiskNearlyFull
     interval: 1m
     input_series:
