@@ -40,8 +40,11 @@ class BlockedLogIT {
         var command = new ArrayList<>(List.of("sh", "-c", "exec \"$@\" >\"$0\" 2>&1", pipe.toString()));
         command.addAll(List.of(ServerProcess.java(), "-Xmx256m", "-XX:TieredStopAtLevel=1"));
         command.addAll(UnpackedJar.command());
-        command.addAll(List.of(ServerProcess.SHOW_PORT, "--server.port=0", "--keptlog.data-dir=" + data));
-
+        command.addAll(List.of(
+                ServerProcess.SHOW_PORT,
+                "--server.port=0",
+                "--keptlog.access-log=stdout",
+                "--keptlog.data-dir=" + data));
         long unreported;
         try (ServerProcess server = ServerProcess.spawn(command, ServerProcess.ROOT, log);
                 ServerProcess reader = ServerProcess.spawn(List.of("cat", pipe.toString()), ServerProcess.ROOT, log)) {
@@ -59,6 +62,7 @@ class BlockedLogIT {
                         .count();
                 return written + dropped == audited && text.contains("audit_entries=" + dropped + " ");
             });
+            assertThat(server.log()).contains("\"path\":\"/users/login\"");
 
             reader.signal("STOP");
             auditUntil(client, WAITING);

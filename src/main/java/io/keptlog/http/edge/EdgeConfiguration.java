@@ -5,13 +5,11 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.access.Authenticator;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Secrets;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.ByteArrayInputStream;
-import java.io.CharArrayWriter;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.reflect.Type;
@@ -24,7 +22,6 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.apache.catalina.Valve;
 import org.apache.catalina.core.StandardHost;
-import org.apache.catalina.valves.JsonAccessLogValve;
 import org.apache.coyote.ContinueResponseTiming;
 import org.apache.tomcat.util.buf.EncodedSolidusHandling;
 import org.jspecify.annotations.Nullable;
@@ -70,8 +67,6 @@ public class EdgeConfiguration implements WebMvcConfigurer {
      * filling them.
      */
     private static final int SOCKET_SEND_BUFFER_BYTES = 512 << 10;
-    /** Daily files of the access log. */
-    private static final int ACCESS_LOG_DAYS_KEPT = 30;
     /** How long the rest of a refused body is read and discarded, so that the client sees the reply instead of a connection reset. */
     private static final int UNREAD_BODY_MAX_MILLIS = 10_000;
 
@@ -88,7 +83,7 @@ public class EdgeConfiguration implements WebMvcConfigurer {
             factory.getSettings().getSession().setTrackingModes(Set.of());
             factory.addEngineValves(new UnreadBody(Duration.ofMillis(UNREAD_BODY_MAX_MILLIS)));
             if (settings.accessLog() != null) {
-                factory.addEngineValves(accessLog(settings.accessLog()));
+                factory.addEngineValves(new AccessLog(settings.accessLog()));
             }
             factory.addEngineValves(proxies.valves().toArray(Valve[]::new));
             factory.addConnectorCustomizers(connector -> {
@@ -120,40 +115,6 @@ public class EdgeConfiguration implements WebMvcConfigurer {
     @Bean
     ConnectionDrain connectionDrain() {
         return new ConnectionDrain();
-    }
-
-    /**
-     * Tomcat's access log, with one JSON object for each request.
-     *
-     * @param where a directory, which gets one file a day, or {@link HttpSettings#TO_STANDARD_OUTPUT}
-     */
-    private static Valve accessLog(String where) {
-        var valve = new JsonAccessLogValve() {
-            @Override
-            public void log(CharArrayWriter line) {
-                String hidden = Secrets.hidden(line.toString());
-                line.reset();
-                super.log(line.append(hidden));
-            }
-        };
-        valve.setPattern("%h %t %m %U %H %s %B %D %{" + RequestId.HEADER + "}o");
-        // Logs the client's address as reported by a trusted proxy.
-        valve.setRequestAttributesEnabled(true);
-        if (where.equals(HttpSettings.TO_STANDARD_OUTPUT)) {
-            // Standard output, as a file that is never rotated.
-            valve.setDirectory("/dev");
-            valve.setPrefix("stdout");
-            valve.setSuffix("");
-            valve.setFileDateFormat("");
-            valve.setRotatable(false);
-            valve.setBuffered(false);
-        } else {
-            valve.setDirectory(where);
-            valve.setPrefix("access");
-            valve.setSuffix(".json");
-            valve.setMaxDays(ACCESS_LOG_DAYS_KEPT);
-        }
-        return valve;
     }
 
     @Bean
