@@ -29,7 +29,7 @@ import org.springframework.util.unit.DataSize;
  *
  * @param dataDir The directory for all data. It is created if it does not exist, and only one process at a time can use it.
  * @param writeTimeout How long a write waits for its durability before the reply is "outcome unknown" (504), from 100 ms to 1 min. Keep
- *     it shorter than your clients' timeouts. If the disk stalls, one request at a time may wait longer.
+ *     it shorter than your clients' timeouts. If the disk stalls, a few requests may wait longer.
  * @param flushAge The longest time between writing a message and its fsync, from 10 ms to 1 h. That is what a power failure can take
  *     from {@code replicated} topics.
  * @param retentionInterval How often retention looks for segments to delete, from 10 ms to 1 day.

@@ -24,6 +24,7 @@ import io.keptlog.storage.journal.JournalRecovery.LoadedJournal.Condition;
 import io.keptlog.storage.sync.GroupCommit;
 import io.keptlog.storage.sync.GroupCommit.Outcome;
 import io.keptlog.storage.sync.GroupCommit.Syncable;
+import io.keptlog.storage.sync.StallBreaker;
 import io.keptlog.storage.sync.SyncPool;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -69,6 +70,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
     final JournalEnvironment environment;
     private final Supplier<Iterable<byte[]>> state;
     private final SyncPool syncs;
+    private final StallBreaker breaker = new StallBreaker();
     final GroupCommit groupCommit;
     /** Two threads, so that a compaction does not delay the fsyncs of records that nobody waits for. */
     private final ScheduledThreadPoolExecutor background;
@@ -249,7 +251,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
 
     /** Takes the {@link #lock} for a request. A stalled write holds it, and requests must not pile up behind that. */
     void lockOrRefuse() {
-        if (!Deadline.inMillis(LOCK_WAIT_MILLIS).tryLock(lock)) {
+        if (!breaker.acquire(Deadline.inMillis(LOCK_WAIT_MILLIS), until -> until.tryLock(lock))) {
             throw KeptlogException.retryable(
                     ErrorCode.TRANSIENT_NOT_ACCEPTED,
                     "The disk has not finished an earlier write to the " + settings.component
@@ -300,6 +302,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
 
     /** Call with the lock held. */
     private void wrote(int writes) {
+        breaker.reset();
         appended += writes;
         if (!flushScheduled) {
             flushScheduled = true;

@@ -28,6 +28,7 @@ import io.keptlog.storage.log.recovery.RecoveredLog;
 import io.keptlog.storage.producer.ProducerVerdict;
 import io.keptlog.storage.sync.GroupCommit;
 import io.keptlog.storage.sync.GroupCommit.Syncable;
+import io.keptlog.storage.sync.StallBreaker;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -58,6 +59,7 @@ final class LogAppender implements SyncTarget {
     /** Signalled when space is ready, a new segment has begun, a sealed one can be deleted, or the log takes no more appends. */
     private final Condition changed = lock.newCondition();
 
+    private final StallBreaker breaker = new StallBreaker();
     private final GroupCommit groupCommit;
     private final SegmentPreallocator space;
     private final ProducerStateManager producers;
@@ -107,25 +109,28 @@ final class LogAppender implements SyncTarget {
         FrameBody body = FrameBody.of(batch);
         try (FrameBuffer frame = context.buffers().fill(body)) {
             Attempt attempt = null;
-            if (deadline.tryLock(lock)) {
+            if (lock.tryLock() || breaker.acquire(deadline, until -> until.tryLock(lock))) {
                 try {
-                    attempt = deadline.awaitResult(changed, () -> tryAppend(frame, body, batch));
+                    attempt = deadline.awaitResult(changed, () -> tryAppend(frame, body, batch, deadline));
                 } finally {
+                    breaker.reset();
                     lock.unlock();
                 }
             }
             if (attempt == null) {
-                throw KeptlogException.retryable(
-                        ErrorCode.TRANSIENT_NOT_ACCEPTED,
-                        "The disk did not accept the write in time; nothing was stored.",
-                        1);
+                throw notAccepted();
             }
             return attempt;
         }
     }
 
+    private static KeptlogException notAccepted() {
+        return KeptlogException.retryable(
+                ErrorCode.TRANSIENT_NOT_ACCEPTED, "The disk did not accept the write in time; nothing was stored.", 1);
+    }
+
     /** Returns null when the append must wait for space or for the next segment. Call with the lock held. */
-    private @Nullable Attempt tryAppend(FrameBuffer frame, FrameBody body, MessageBatch batch) {
+    private @Nullable Attempt tryAppend(FrameBuffer frame, FrameBody body, MessageBatch batch, Deadline deadline) {
         while (true) {
             log.requireWritable();
             Tail tail = log.end();
@@ -146,7 +151,15 @@ final class LogAppender implements SyncTarget {
                     && tail.endOffset() - tail.active().baseOffset() <= context.segmentMessagesMax();
             if (fits || tail.position() == SegmentHeader.FIRST_FRAME_POSITION) {
                 if (end <= tail.active().space().readyEnd()) {
-                    return new Attempt(write(frame, body, batch, tail), 0);
+                    if (!context.writes().tryAcquire(deadline)) {
+                        throw notAccepted();
+                    }
+                    try {
+                        log.requireWritable();
+                        return new Attempt(write(frame, body, batch, tail), 0);
+                    } finally {
+                        context.writes().release();
+                    }
                 }
                 space.want(end);
                 space.requireSpaceToCome();

@@ -35,6 +35,7 @@ record LogContext(
         InflatedBlocks inflatedBlocks,
         SharedBytes inflatedUnread,
         FrameBuffers buffers,
+        WritePermits writes,
         int segmentMessagesMax)
         implements AutoCloseable {
     static LogContext of(StoreEnvironment environment, LogSettings settings) {
@@ -55,6 +56,7 @@ record LogContext(
                 new InflatedBlocks(),
                 new SharedBytes(HeapBudget.ofNode().bytes(HeapBudget.Share.UNREAD_MESSAGES)),
                 new FrameBuffers(),
+                new WritePermits(),
                 settings.segmentMessagesMax());
     }
 
