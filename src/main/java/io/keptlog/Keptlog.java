@@ -12,6 +12,7 @@ import io.keptlog.config.ServerConfiguration;
 import io.keptlog.config.ServerLifecycle;
 import io.keptlog.config.StartFailure;
 import io.keptlog.config.StartupChecks;
+import io.keptlog.config.WatchdogConfiguration;
 import io.keptlog.domain.Shutdown;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
@@ -72,8 +73,10 @@ public class Keptlog {
                 ContextRefreshedEvent.class,
                 e -> lifecycle.set(e.getApplicationContext().getBean(ServerLifecycle.class))));
         server.addListeners(
-                GenericApplicationListener.forEventType(
-                        ApplicationEnvironmentPreparedEvent.class, e -> ProcessLog.install()),
+                GenericApplicationListener.forEventType(ApplicationEnvironmentPreparedEvent.class, e -> {
+                    ProcessLog.install();
+                    WatchdogConfiguration.start(e.getEnvironment());
+                }),
                 GenericApplicationListener.forEventType(
                         ApplicationStartedEvent.class,
                         e -> ProcessLog.useDirectory(e.getApplicationContext()

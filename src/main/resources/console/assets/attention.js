@@ -26,6 +26,10 @@ function content(finding, topicName) {
   if (bookie) {
     return ['Bookie ', link('#/cluster', bookie), `: ${text}.`];
   }
+  if (reason.endsWith('_stalled')) {
+    const [first, ...stack] = text.split('\n');
+    return h('details', {}, h('summary', {}, first), h('pre', {class: 'verbatim'}, stack.join('\n')));
+  }
   const p = partitionOf(finding);
   if (p) {
     return [link(`#/streams/${p.stream_id}/topics/${p.topic_id}/durability`, `${topicName(p.stream_id, p.topic_id)}, partition ${p.id}`), p.rest];

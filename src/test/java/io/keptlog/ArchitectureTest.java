@@ -101,6 +101,7 @@ class ArchitectureTest {
         mayOnlyKnow("access", "service", "domain");
         mayOnlyKnow("http", "service", "access", "domain");
         mayOnlyKnow("metrics", "domain");
+        mayOnlyKnow("watchdog", "storage.file", "domain");
         holds(noClasses()
                 .that()
                 .resideInAPackage("io.keptlog.service..")

@@ -5,6 +5,7 @@ import io.keptlog.claims.ClaimRouter;
 import io.keptlog.claims.JobTimer;
 import io.keptlog.claims.Now;
 import io.keptlog.domain.PeriodicTask;
+import io.keptlog.domain.Stall;
 import io.keptlog.domain.Usage;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -51,6 +52,7 @@ import org.springframework.context.annotation.Import;
     LagService.class,
     UsageSurvey.class,
     ServerAttention.class,
+    AttentionGauge.class,
     UserAttention.class,
     AttentionService.class,
     ExpiryConfiguration.class,
@@ -99,14 +101,19 @@ class GroupsConfiguration {
     }
 
     @Bean
+    PeriodicTask stallGauges(AttentionGauge attention, Stall.Source watchdog) {
+        return ServerConfiguration.refreshing("stall-gauges", () -> attention.showStalls(watchdog.findings()));
+    }
+
+    @Bean
     PeriodicTask usageGauges(
             UsageSurvey survey,
             AttentionService server,
+            AttentionGauge attention,
             JobDurations durations,
             Optional<DataDirectory> data,
             MeterRegistry registry) {
         var meters = new UsageMeters(registry);
-        var attention = new AttentionGauge(registry);
         return ServerConfiguration.refreshing("usage-gauges", () -> {
             data.map(directory -> directory.root().toFile())
                     .ifPresent(root -> meters.showDisk(root.getUsableSpace(), root.getTotalSpace()));

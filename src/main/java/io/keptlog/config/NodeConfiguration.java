@@ -55,7 +55,10 @@ public class NodeConfiguration {
     @Bean
     Node node(KeptlogProperties properties, NodeLogin login) throws IOException {
         RepeatedWarnings.limit();
-        return Node.start(settings(properties), login, NodeConfiguration::end);
+        NodeSettings settings = settings(properties);
+        WatchdogConfiguration.takeTurn(
+                settings.nodes().indexOf(settings.self()), settings.nodes().size());
+        return Node.start(settings, login, NodeConfiguration::end);
     }
 
     @Bean

@@ -27,7 +27,6 @@ import io.keptlog.http.edge.FastRoutes;
 import io.keptlog.http.edge.HttpSettings;
 import io.keptlog.http.edge.TrustedProxies;
 import io.keptlog.metrics.AtRiskGauges;
-import io.keptlog.metrics.LogMeters;
 import io.keptlog.metrics.MessageTimes;
 import io.keptlog.metrics.ServiceMeters;
 import io.keptlog.metrics.StatsSampler;
@@ -103,7 +102,7 @@ import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
     EventsConfiguration.class,
     StoreMeters.class,
     ServiceMeters.class,
-    LogMeters.class,
+    WatchdogConfiguration.class,
     OpenLogs.class,
     RetentionConfiguration.class,
     CatalogService.class,

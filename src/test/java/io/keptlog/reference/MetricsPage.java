@@ -20,6 +20,7 @@ import io.keptlog.metrics.IdempotencyMeters;
 import io.keptlog.metrics.JobDurations;
 import io.keptlog.metrics.LogMeters;
 import io.keptlog.metrics.ServiceMeters;
+import io.keptlog.metrics.StallMeters;
 import io.keptlog.metrics.StoreMeters;
 import io.keptlog.metrics.UsageMeters;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
@@ -95,6 +96,7 @@ final class MetricsPage {
         AtRisk atRisk = Samples.of(AtRisk.class);
         new ServiceMeters(registry).liveReaders(() -> 0);
         var unusedLog = new LogMeters(registry);
+        var unusedStalls = new StallMeters(registry, List::of);
         var store = new StoreMeters(registry);
         store.watch(() -> atRisk, () -> 0, () -> 0);
         store.watchRecovery(() -> 0, () -> 0, () -> 0);

@@ -9,9 +9,11 @@ import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.Table;
 import java.io.IOException;
 import java.util.List;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.StringNode;
 
 @Command(
         name = "status",
@@ -29,7 +31,28 @@ public final class StatusCommand extends ServerCommand {
         JsonNode findings = client.get("/attention").path("findings");
         output.print(
                 findings,
-                findings.isEmpty() ? "Nothing needs attention." : FINDINGS.text(findings, StatusCommand::row));
+                findings.isEmpty()
+                        ? "Nothing needs attention."
+                        : FINDINGS.text(findings, StatusCommand::row) + stacks(findings));
+    }
+
+    /** In the finding of a stall, a stack follows the first line. */
+    private static List<String> lines(JsonNode finding) {
+        JsonNode text = finding.path("text");
+        return finding.path("reason").asString().endsWith("_stalled")
+                ? text.asString()
+                        .lines()
+                        .map(line -> safe(StringNode.valueOf(line)))
+                        .toList()
+                : List.of(safe(text));
+    }
+
+    private static String stacks(JsonNode findings) {
+        return findings.valueStream()
+                .map(StatusCommand::lines)
+                .filter(lines -> lines.size() > 1)
+                .map(lines -> "\n\n" + String.join("\n", lines.subList(1, lines.size())))
+                .collect(Collectors.joining());
     }
 
     private static List<String> row(JsonNode finding) {
@@ -37,7 +60,7 @@ public final class StatusCommand extends ServerCommand {
                 safe(finding.path("severity")),
                 safe(finding.path("reason")),
                 where(finding),
-                safe(finding.path("text")));
+                lines(finding).getFirst());
     }
 
     private static String where(JsonNode finding) {

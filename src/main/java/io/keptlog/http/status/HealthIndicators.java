@@ -3,7 +3,9 @@ package io.keptlog.http.status;
 
 import io.keptlog.domain.ArchiveStatus;
 import io.keptlog.domain.Fault;
+import io.keptlog.domain.Finding;
 import io.keptlog.domain.RecoveryReport.KeptReport;
+import io.keptlog.domain.Stall;
 import io.keptlog.http.WireValues;
 import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.status.DiskProbeCache;
@@ -20,7 +22,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 
 /**
- * The components of {@code /actuator/health}, each named after its bean. Only {@code storage}, {@code archive}, {@code writable} and {@code connected} can be DOWN: the others
+ * The components of {@code /actuator/health}, each named after its bean. Only {@code storage}, {@code archive}, {@code progress}, {@code writable} and {@code connected} can be DOWN: the others
  * report what somebody should look at, while the server serves as before.
  */
 @Configuration(proxyBeanMethods = false)
@@ -66,6 +68,22 @@ class HealthIndicators {
             return Health.down()
                     .withDetail("count", faults.size())
                     .withDetail("faults", shown)
+                    .build();
+        };
+    }
+
+    /** DOWN while a disk or an essential thread stands still. No probe includes it, because the watchdog ends the process if that can help. */
+    @Bean
+    HealthIndicator progressHealthIndicator(Stall.Source watchdog) {
+        return () -> {
+            List<Finding> found = watchdog.findings();
+            boolean stuck = found.stream().anyMatch(one -> one.severity() == Finding.Severity.CRITICAL);
+            return (stuck ? Health.down() : Health.up())
+                    .withDetail(
+                            "findings",
+                            found.stream()
+                                    .flatMap(one -> one.text().lines().limit(1))
+                                    .toList())
                     .build();
         };
     }

@@ -5,6 +5,7 @@ import static io.keptlog.domain.Finding.warning;
 
 import io.keptlog.domain.Finding;
 import io.keptlog.domain.Finding.Reason;
+import io.keptlog.domain.Stall;
 import io.keptlog.service.groups.GroupService;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.groups.LagService;
@@ -24,6 +25,7 @@ public final class AttentionService {
     private final GroupAttention attention;
     private final GroupService groups;
     private final LagService lags;
+    private final Stall.Source watchdog;
 
     public AttentionService(
             ServerAttention server,
@@ -31,13 +33,15 @@ public final class AttentionService {
             Certificates certificates,
             GroupAttention attention,
             GroupService groups,
-            LagService lags) {
+            LagService lags,
+            Stall.Source watchdog) {
         this.server = server;
         this.users = users;
         this.certificates = certificates;
         this.attention = attention;
         this.groups = groups;
         this.lags = lags;
+        this.watchdog = watchdog;
     }
 
     /** @param group null unless the finding is about one */
@@ -53,9 +57,23 @@ public final class AttentionService {
     /** The worst first. Only the groups that this user may read are checked. */
     public List<Item> list(int userId) {
         var items = new ArrayList<Item>();
+        watchdog.findings().forEach(finding -> items.add(new Item(finding, null)));
         server.all().forEach(finding -> items.add(new Item(finding, null)));
         certificates.allFindings().forEach(finding -> items.add(new Item(finding, null)));
         users.list(userId).forEach(finding -> items.add(new Item(finding, null)));
+        // Looking at a group can store its expired leases, and would then wait for the disk.
+        items.addAll(
+                watchdog.isDiskStalled()
+                        ? List.of(new Item(
+                                warning(Reason.INCOMPLETE, "The groups are not checked while a disk is stalled."),
+                                null))
+                        : ofGroups(userId));
+        items.sort(Comparator.comparing(item -> item.finding.severity()));
+        return items;
+    }
+
+    private List<Item> ofGroups(int userId) {
+        var items = new ArrayList<Item>();
         List<GroupView> readable = groups.readableBy(userId, GROUPS_MAX + 1);
         GroupAttention.Check check = attention.check();
         for (LagService.GroupLag one :
@@ -66,7 +84,6 @@ public final class AttentionService {
             items.add(new Item(
                     warning(Reason.INCOMPLETE, "Only the first " + GROUPS_MAX + " groups were checked."), null));
         }
-        items.sort(Comparator.comparing(item -> item.finding.severity()));
         return items;
     }
 }
