@@ -5,13 +5,16 @@ import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import com.google.common.base.Throwables;
 import com.google.common.collect.ImmutableList;
+import com.google.common.collect.Range;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.PrimitiveIterator;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -20,9 +23,15 @@ import org.apache.bookkeeper.bookie.BookieException;
 import org.apache.bookkeeper.bookie.EntryLocation;
 import org.apache.bookkeeper.bookie.InterleavedLedgerStorage;
 import org.apache.bookkeeper.bookie.LedgerCache;
+import org.apache.bookkeeper.bookie.LedgerDirsManager;
 import org.apache.bookkeeper.bookie.LedgerEntryPage;
 import org.apache.bookkeeper.bookie.SortedLedgerStorage;
+import org.apache.bookkeeper.bookie.storage.EntryLogger;
+import org.apache.bookkeeper.conf.ServerConfiguration;
+import org.apache.bookkeeper.meta.LedgerManager;
 import org.apache.bookkeeper.proto.BookieProtocol;
+import org.apache.bookkeeper.stats.StatsLogger;
+import org.jspecify.annotations.Nullable;
 
 /**
  * BookKeeper's sorted storage, in which the replacement of a bad copy takes effect at once and lasts. The original reads
@@ -44,6 +53,7 @@ public class RepairableLedgerStorage extends SortedLedgerStorage {
     private final Cache<Long, Boolean> deleted =
             Caffeine.newBuilder().maximumSize(100_000).build();
 
+    private final Map<Long, Range<Long>> badCopies = new ConcurrentHashMap<>();
     private volatile long deleting = -1;
 
     public RepairableLedgerStorage() {
@@ -53,6 +63,48 @@ public class RepairableLedgerStorage extends SortedLedgerStorage {
     protected RepairableLedgerStorage(EntryLogs logs) {
         super(logs);
         this.logs = logs;
+    }
+
+    @Override
+    public void initialize(
+            ServerConfiguration conf,
+            LedgerManager ledgers,
+            LedgerDirsManager ledgerDirs,
+            LedgerDirsManager indexDirs,
+            StatsLogger stats,
+            ByteBufAllocator allocator)
+            throws IOException {
+        logs.logger = newEntryLogger(conf, ledgerDirs);
+        super.initialize(conf, ledgers, ledgerDirs, indexDirs, stats, allocator);
+    }
+
+    protected CheckedEntryLogger newEntryLogger(ServerConfiguration conf, LedgerDirsManager disks) throws IOException {
+        return new CheckedEntryLogger(conf, disks, this);
+    }
+
+    /** Ledger → the entries among which compaction has found bad copies since the last call. */
+    public Map<Long, Range<Long>> takeBadCopies() {
+        Map<Long, Range<Long>> found = Map.copyOf(badCopies);
+        found.forEach(badCopies::remove);
+        return found;
+    }
+
+    void foundBadCopies(long ledgerId, Range<Long> entries) {
+        badCopies.merge(ledgerId, entries, Range::span);
+    }
+
+    /** The stored copy, or its replacement in the memory table. Fails if there is only a bad one. */
+    ByteBuf goodCopy(long ledgerId, long entryId) throws IOException {
+        try {
+            return super.getEntry(ledgerId, entryId);
+        } catch (BookieException e) {
+            throw new IOException(e);
+        }
+    }
+
+    /** Ends early if the ledger is deleted. */
+    void readIndex(long ledgerId, LedgerEntryPage.EntryVisitor visitor) throws IOException {
+        boolean unused = logs.readIndex(ledgerId, visitor);
     }
 
     public List<Long> ledgers() {
@@ -164,6 +216,31 @@ public class RepairableLedgerStorage extends SortedLedgerStorage {
     }
 
     protected static class EntryLogs extends InterleavedLedgerStorage {
+        private final Object listing = new Object();
+        private @Nullable CheckedEntryLogger logger;
+
+        @Override
+        public void initializeWithEntryLogger(
+                ServerConfiguration conf,
+                LedgerManager ledgers,
+                LedgerDirsManager ledgerDirs,
+                LedgerDirsManager indexDirs,
+                EntryLogger unchecked,
+                StatsLogger stats)
+                throws IOException {
+            unchecked.close();
+            super.initializeWithEntryLogger(
+                    conf, ledgers, ledgerDirs, indexDirs, Objects.requireNonNull(logger), stats);
+        }
+
+        /** The inherited method can forget ledgers if two threads call it at once. */
+        @Override
+        public Iterable<Long> getActiveLedgersInRange(long first, long end) {
+            synchronized (listing) {
+                return super.getActiveLedgersInRange(first, end);
+            }
+        }
+
         ByteBuf unchecked(long ledgerId, long entryId) throws IOException {
             return super.getEntry(ledgerId, entryId);
         }
@@ -193,22 +270,31 @@ public class RepairableLedgerStorage extends SortedLedgerStorage {
          * bookie would wait for a free one for ever.
          */
         @Override
-        @SuppressWarnings("try") // These close() methods declare Exception.
         public PrimitiveIterator.OfLong getListOfEntriesOfLedger(long ledgerId) throws IOException {
             var entries = new BitSet();
+            boolean exists = readIndex(ledgerId, (entryId, location) -> {
+                entries.set(Math.toIntExact(entryId));
+                return true;
+            });
+            return (exists ? entries : new BitSet()).stream().asLongStream().iterator();
+        }
+
+        /** Returns whether the ledger exists. */
+        @SuppressWarnings("try") // These close() methods declare Exception.
+        boolean readIndex(long ledgerId, LedgerEntryPage.EntryVisitor visitor) throws IOException {
             try (LedgerCache.PageEntriesIterable pages = getIndexEntries(ledgerId)) {
                 for (LedgerCache.PageEntries one : pages) {
                     try (LedgerEntryPage page = one.getLEP()) {
-                        page.getEntriesIterator().forEachRemaining((long id) -> entries.set(Math.toIntExact(id)));
+                        page.getEntries(visitor);
                     }
                 }
+                return true;
             } catch (Bookie.NoLedgerException absent) {
-                entries.clear();
+                return false;
             } catch (Exception e) {
                 Throwables.throwIfInstanceOf(e, IOException.class);
                 throw new IOException(e);
             }
-            return entries.stream().asLongStream().iterator();
         }
 
         /** A compaction calls this with the entries that it has copied. */

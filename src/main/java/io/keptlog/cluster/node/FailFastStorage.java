@@ -2,6 +2,7 @@
 package io.keptlog.cluster.node;
 
 import com.google.common.reflect.Reflection;
+import io.keptlog.cluster.bookies.CheckedEntryLogger;
 import io.keptlog.cluster.bookies.RepairableLedgerStorage;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
@@ -11,13 +12,9 @@ import java.util.concurrent.CompletableFuture;
 import org.apache.bookkeeper.bookie.CheckpointSource;
 import org.apache.bookkeeper.bookie.CheckpointSource.Checkpoint;
 import org.apache.bookkeeper.bookie.Checkpointer;
-import org.apache.bookkeeper.bookie.DefaultEntryLogger;
 import org.apache.bookkeeper.bookie.LedgerDirsManager;
 import org.apache.bookkeeper.bookie.StateManager;
-import org.apache.bookkeeper.bookie.storage.EntryLogger;
 import org.apache.bookkeeper.conf.ServerConfiguration;
-import org.apache.bookkeeper.meta.LedgerManager;
-import org.apache.bookkeeper.stats.StatsLogger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +28,7 @@ public final class FailFastStorage extends RepairableLedgerStorage {
     private final GuardedFiles files;
     private CheckpointSource journal = CheckpointSource.DEFAULT;
     private Checkpointer checkpointer = Checkpointer.NULL;
+    private @Nullable ServerConfiguration settings;
 
     public FailFastStorage() {
         this(new GuardedFiles());
@@ -54,6 +52,22 @@ public final class FailFastStorage extends RepairableLedgerStorage {
     }
 
     @Override
+    protected CheckedEntryLogger newEntryLogger(ServerConfiguration conf, LedgerDirsManager disks) throws IOException {
+        settings = conf;
+        return new CheckedEntryLogger(conf, disks, this) {
+            @Override
+            public long addEntry(long ledgerId, ByteBuf entry) throws IOException {
+                return guard.call(() -> super.addEntry(ledgerId, entry));
+            }
+
+            @Override
+            public void flush() throws IOException {
+                guard.run(super::flush);
+            }
+        };
+    }
+
+    @Override
     public void process(long ledgerId, long entryId, ByteBuf entry) throws IOException {
         guard.run(() -> super.process(ledgerId, entryId, entry));
     }
@@ -73,7 +87,7 @@ public final class FailFastStorage extends RepairableLedgerStorage {
     @Override
     public void start() {
         super.start();
-        new JournalTrimmer(Objects.requireNonNull(files.settings), this, journal, checkpointer).start();
+        new JournalTrimmer(Objects.requireNonNull(settings), this, journal, checkpointer).start();
     }
 
     /**
@@ -100,34 +114,6 @@ public final class FailFastStorage extends RepairableLedgerStorage {
     private static final class GuardedFiles extends EntryLogs {
         final CompletableFuture<IOException> failure = new CompletableFuture<>();
         final WriteGuard guard = new WriteGuard(failure::complete, FailFastStorage::isRefusal);
-
-        @Nullable
-        ServerConfiguration settings;
-
-        @Override
-        public void initializeWithEntryLogger(
-                ServerConfiguration conf,
-                LedgerManager ledgers,
-                LedgerDirsManager ledgerDirs,
-                LedgerDirsManager indexDirs,
-                EntryLogger unguarded,
-                StatsLogger stats)
-                throws IOException {
-            settings = conf;
-            unguarded.close();
-            var entryLogs = new DefaultEntryLogger(conf, ledgerDirs) {
-                @Override
-                public long addEntry(long ledgerId, ByteBuf entry) throws IOException {
-                    return guard.call(() -> super.addEntry(ledgerId, entry));
-                }
-
-                @Override
-                public void flush() throws IOException {
-                    guard.run(super::flush);
-                }
-            };
-            super.initializeWithEntryLogger(conf, ledgers, ledgerDirs, indexDirs, entryLogs, stats);
-        }
 
         @Override
         public void flushEntriesLocationsIndex() throws IOException {
