@@ -7,6 +7,7 @@ import io.keptlog.cluster.ClusterSettings.PeerEndpoint;
 import io.keptlog.cluster.bookies.BookieMonitor;
 import io.keptlog.cluster.bookies.BookieRacks;
 import io.keptlog.cluster.bookies.LeavingBookies;
+import io.keptlog.cluster.bookies.OwnBookie;
 import io.keptlog.cluster.bookies.RepairRoom;
 import io.keptlog.cluster.ledgers.LedgerClient;
 import io.keptlog.cluster.ledgers.PartitionStorage;
@@ -40,6 +41,7 @@ import io.keptlog.cluster.peer.PeerServer;
 import io.keptlog.cluster.peer.PeerService;
 import io.keptlog.cluster.replication.AuditSettings;
 import io.keptlog.cluster.replication.ClusterReplication;
+import io.keptlog.cluster.replication.NodeCopies;
 import io.keptlog.cluster.replication.ReplicaAuditor;
 import io.keptlog.cluster.support.ClockWitnesses;
 import io.keptlog.cluster.support.ClusterErrors;
@@ -126,6 +128,7 @@ public final class BookKeeperStore implements AutoCloseable {
     private final PeerClient peers;
     private final BrokerQueries queries;
     private final ReplicaAuditor auditor;
+    private final NodeCopies nodeCopies;
     private final ClusterReplication replication;
     private final ServedPartitions served;
     private final ArchiveClusterView forArchive;
@@ -231,6 +234,7 @@ public final class BookKeeperStore implements AutoCloseable {
                         settings.auditBytesPerSecond(),
                         settings.scrubEvery(),
                         !nodes.isEmpty()));
+        nodeCopies = new NodeCopies(auditor, client, metadata, catalog, room, queries, bookieMonitor);
         replication = new ClusterReplication(
                 catalog,
                 logs,
@@ -535,6 +539,16 @@ public final class BookKeeperStore implements AutoCloseable {
     /** @param findings is asked every second */
     public void watchMachine(Supplier<List<Finding>> findings) {
         fitness.watchMachine(findings);
+    }
+
+    /** For a node; see {@link NodeCopies}. */
+    public void useOwnBookie(OwnBookie bookie) {
+        nodeCopies.start(bookie);
+    }
+
+    /** See {@link ReplicaAuditor#takeScrubbedBytes}. */
+    public long takeScrubbedBytes() {
+        return auditor.takeScrubbedBytes();
     }
 
     /** See {@link Brokers#explainOutagesWith}. */

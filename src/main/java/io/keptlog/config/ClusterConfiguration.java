@@ -21,6 +21,7 @@ import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.StartRetry;
 import io.keptlog.metrics.ClusterMeters;
 import io.keptlog.metrics.ServiceMeters;
+import io.keptlog.metrics.StoreMeters;
 import io.keptlog.service.FormatGate;
 import io.keptlog.service.status.Certificates;
 import io.keptlog.service.status.RedundancyService;
@@ -97,6 +98,7 @@ public class ClusterConfiguration {
                                 .whyInvalid(UsedBundles.OF_CLUSTER)
                                 .map(text -> new Fitness.Finding(Fitness.Cause.CERTIFICATE_INVALID, text)))
                 .toList());
+        node.map(Node::bookie).ifPresent(store::useOwnBookie);
         return store;
     }
 
@@ -281,10 +283,17 @@ public class ClusterConfiguration {
 
     @Bean
     PeriodicTask clusterGauges(
-            BookKeeperStore store, Replication replication, MeterRegistry registry, ServiceMeters service) {
+            BookKeeperStore store,
+            Replication replication,
+            MeterRegistry registry,
+            ServiceMeters service,
+            StoreMeters storeMeters,
+            RedundancyService redundancy) {
         service.alsoUnderPulsarsName();
         var meters = new ClusterMeters(registry, store::status);
         return ServerConfiguration.refreshing("cluster-gauges", () -> {
+            storeMeters.scrubbed(store.takeScrubbedBytes());
+            meters.showOldestCheck(redundancy.last().oldestCheck());
             if (store.status().session()) {
                 meters.showStreams(replication.streamDepths());
                 meters.showMissingBookies(replication.missingBookies());

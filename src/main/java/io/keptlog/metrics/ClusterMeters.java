@@ -10,6 +10,7 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
 import io.micrometer.core.instrument.MultiGauge.Row;
 import io.micrometer.core.instrument.Tags;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
@@ -33,6 +34,7 @@ public final class ClusterMeters {
     private final MeterRegistry registry;
     private final Map<String, MultiGauge> gauges = new HashMap<>();
     private volatile double underReplicated = Double.NaN;
+    private volatile double oldestCheckSeconds = Double.NaN;
 
     /** @param broker is called when the metrics are scraped, and must return at once */
     public ClusterMeters(MeterRegistry registry, Supplier<BrokerStatus> broker) {
@@ -53,8 +55,13 @@ public final class ClusterMeters {
                 .baseUnit("bytes")
                 .description("The size at which this broker refuses writes: keptlog.cluster.pending-bytes")
                 .register(registry);
+        Gauge.builder("keptlog.cluster.oldest.check", () -> oldestCheckSeconds)
+                .baseUnit("seconds")
+                .description(
+                        "Every copy in the cluster was read or written within this time. NaN until all were read once, and while a broker does not answer")
+                .register(registry);
         Gauge.builder("keptlog.under.replicated.ledgers", () -> underReplicated)
-                .description("Copies of ledgers that BookKeeper has marked as missing, on all bookies")
+                .description("Copies of ledgers that are missing, on all bookies")
                 .register(registry);
         Gauge.builder("auditor_NUM_UNDER_REPLICATED_LEDGERS", () -> underReplicated)
                 .description("The same as keptlog_under_replicated_ledgers, under BookKeeper's name")
@@ -126,6 +133,11 @@ public final class ClusterMeters {
         return Tags.of("bookie", bookie.id());
     }
 
+    /** @param age null if it is not known */
+    public void showOldestCheck(@Nullable Duration age) {
+        oldestCheckSeconds = age == null ? Double.NaN : age.toMillis() / MILLIS_PER_SECOND;
+    }
+
     /** Sets for each stream how many more writable bookies it needs before it can get a new ledger. */
     public void showMissingBookies(SortedMap<Integer, Integer> byStream) {
         show(
@@ -171,7 +183,7 @@ public final class ClusterMeters {
         bookie(
                 shown,
                 "keptlog.bookie.under.replicated.ledgers",
-                "Ledgers that BookKeeper has marked because copies on this bookie are missing",
+                "Ledgers whose copies on this bookie are missing, as the audit of nodes or AutoRecovery has found",
                 BookieView::underReplicatedLedgers);
         show(
                 "keptlog.bookie.disk.used",

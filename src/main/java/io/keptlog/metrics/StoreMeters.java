@@ -51,7 +51,10 @@ public final class StoreMeters implements StoreObserver {
                 .register(registry);
         recoveryRead = counter("keptlog.recovery.read", "bytes", "Bytes read by recovery");
         recoveryReports = counter("keptlog.recovery.reports", null, "Recovery reports since the start");
-        scrubbed = counter("keptlog.scrub.read", "bytes", "Bytes of sealed segments verified in the background");
+        scrubbed = counter(
+                "keptlog.scrub.read",
+                "bytes",
+                "Bytes verified in the background: of sealed segments, or of a cluster's copies with at least 1 KiB for each");
         gauge("keptlog.recovery.open.reports", null, "Recovery reports that nobody has resolved", () -> openReports);
         scrubDamage = counter(
                 "keptlog.scrub.damaged", null, "Damaged segments that the background check has found; alert above 0");

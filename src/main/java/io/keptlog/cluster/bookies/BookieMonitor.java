@@ -88,6 +88,7 @@ public final class BookieMonitor implements AutoCloseable {
     private volatile @Nullable Set<String> writable;
 
     private volatile Map<String, Long> underReplicated = Map.of();
+    private volatile Supplier<Map<String, Long>> audited = Map::of;
 
     public BookieMonitor(Bookies registered, Executor executor) {
         this.registered = registered;
@@ -133,9 +134,9 @@ public final class BookieMonitor implements AutoCloseable {
                 .map(bookie -> CompletableFuture.runAsync(() -> ask(bookie), executor))
                 .toArray(CompletableFuture[]::new);
         // Only AutoRecovery marks ledgers, and nodes run none.
-        if (NodeLogin.current().isEmpty()) {
-            underReplicated = registered.underReplicated(UNDER_REPLICATED_COUNTED_MAX);
-        }
+        underReplicated = NodeLogin.current().isEmpty()
+                ? registered.underReplicated(UNDER_REPLICATED_COUNTED_MAX)
+                : audited.get();
         try {
             // Each request has its own deadline; this one limits the wait for a turn.
             Deadline.in(BookieAdminClient.ANSWER.plusSeconds(1).multipliedBy(2L + live.size() / AT_ONCE))
@@ -214,7 +215,12 @@ public final class BookieMonitor implements AutoCloseable {
                 && !registered.enough(policy.get(), Sets.difference(known, nearlyFull));
     }
 
-    /** Bookie → number of ledgers that BookKeeper has marked because copies on this bookie are missing. */
+    /** @param audits what all nodes have found, in the form of {@link #underReplicated} */
+    public void countUnderReplicatedWith(Supplier<Map<String, Long>> audits) {
+        audited = audits;
+    }
+
+    /** Bookie → number of ledgers whose copies on this bookie are missing. */
     public Map<String, Long> underReplicated() {
         return underReplicated;
     }

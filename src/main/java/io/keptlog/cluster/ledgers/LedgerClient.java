@@ -359,6 +359,12 @@ public final class LedgerClient implements AutoCloseable {
         }
     }
 
+    /** The bytes of a closed ledger; 0 for any other. */
+    public long length(long ledgerId, Deadline deadline) {
+        LedgerMetadata ledger = find(ledgerId, deadline);
+        return ledger == null ? 0 : ledger.getLength();
+    }
+
     /** The policy that a ledger was created with. */
     QuorumPolicy policy(long ledgerId, Deadline deadline) {
         QuorumPolicy known = policies.getIfPresent(ledgerId);

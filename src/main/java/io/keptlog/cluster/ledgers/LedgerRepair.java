@@ -27,6 +27,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongConsumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.LongStream;
 import org.apache.bookkeeper.client.LedgerMetadataBuilder;
@@ -199,6 +200,11 @@ public final class LedgerRepair {
      * @throws KeptlogException QUORUM_UNAVAILABLE, with the reason
      */
     public boolean moveOff(long ledgerId, String bookie, Deadline deadline) {
+        return moveOff(ledgerId, bookie, target -> true, deadline);
+    }
+
+    /** As {@link #moveOff(long, String, Deadline)}, but only to these bookies. */
+    public boolean moveOff(long ledgerId, String bookie, Predicate<String> targets, Deadline deadline) {
         while (true) {
             Versioned<LedgerMetadata> stored = client.findVersioned(ledgerId, lookUp());
             Place place = stored == null ? null : firstPlace(stored.getValue(), bookie);
@@ -209,7 +215,9 @@ public final class LedgerRepair {
                 throw ClusterErrors.unavailable("Ledger " + ledgerId + " is still in use.");
             }
             Move move = moves.getIfPresent(place);
-            move = move != null && mayGoOn(move) ? move : begin(place, stored.getValue());
+            move = move != null && targets.test(move.target()) && mayGoOn(move)
+                    ? move
+                    : begin(place, stored.getValue(), targets);
             client.moves().raise();
             move = advance(place, move, deadline);
             if (move.next() < place.end()) {
@@ -266,16 +274,17 @@ public final class LedgerRepair {
     }
 
     /** Prefers a bookie that has copies from an earlier move. Any other must have room for all of them. */
-    private Move begin(Place place, LedgerMetadata ledger) {
+    private Move begin(Place place, LedgerMetadata ledger, Predicate<String> targets) {
         Set<String> spares = Sets.difference(client.bookies().writable(lookUp()), Set.copyOf(place.ensemble()));
         long bytes = (long) ((double) ledger.getLength()
                 * Math.max(0, place.end() - place.first())
                 / Math.max(1, ledger.getLastEntryId() + 1)
                 * place.policy().writeQuorum()
                 / place.policy().ensembleSize());
-        String target = choose(place, spares, withFirstEntry(place, spares));
+        Set<String> wanted = Sets.filter(spares, targets::test);
+        String target = choose(place, spares, withFirstEntry(place, wanted));
         if (target == null) {
-            target = choose(place, spares, Sets.filter(spares, spare -> room.bytesOn(spare) >= bytes));
+            target = choose(place, spares, Sets.filter(wanted, spare -> room.bytesOn(spare) >= bytes));
         }
         if (target == null) {
             throw ClusterErrors.unavailable("Ledger " + place.ledgerId() + " needs another bookie in place of "

@@ -102,6 +102,8 @@ final class BookieTuning {
         conf.setGcWaitTime(collection.toMillis());
         conf.setMinorCompactionInterval(collection.multipliedBy(2).toSeconds());
         conf.setMajorCompactionInterval(collection.multipliedBy(8).toSeconds());
+        // A fifth node takes a fifth of the copies, and by default that much of a file may stay unused for ever.
+        conf.setMajorCompactionThreshold(0.9);
         conf.setIsThrottleByBytes(true);
         conf.setCompactionRateByBytes((int) (32 * MIB));
         // Asks once more for each ledger before it is deleted.

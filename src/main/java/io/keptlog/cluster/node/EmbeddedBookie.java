@@ -1,13 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.node;
 
+import com.google.common.base.Suppliers;
+import com.google.common.collect.Range;
+import io.keptlog.cluster.bookies.OwnBookie;
+import io.keptlog.cluster.support.ClusterErrors;
 import java.io.File;
 import java.io.IOException;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.bookkeeper.bookie.BookieImpl;
 import org.apache.bookkeeper.conf.ServerConfiguration;
 import org.apache.bookkeeper.http.HttpRouter;
@@ -17,22 +25,29 @@ import org.apache.bookkeeper.server.conf.BookieConfiguration;
 import tools.jackson.databind.json.JsonMapper;
 
 /** A node's bookie. It runs no AutoRecovery, because the brokers restore missing copies. Thread-safe. */
-final class EmbeddedBookie implements AutoCloseable {
+final class EmbeddedBookie implements OwnBookie, AutoCloseable {
+    private static final Duration SPACE_FRESH = Duration.ofSeconds(15);
+
     private final ServerConfiguration conf;
     private final EmbeddedServer server;
     private final SurplusCopies surplus;
+    private final FailFastStorage storage;
+    private final boolean hasOneDisk;
+    private final Supplier<Space> space = Suppliers.memoizeWithExpiration(this::measure, SPACE_FRESH);
 
     /** @param failed is told of the first failed write or sync of the ledgers. One of the journal ends the bookie */
     EmbeddedBookie(ServerConfiguration conf, BookieRegistration registration, Consumer<IOException> failed)
             throws Exception {
         this.conf = conf;
+        hasOneDisk = Files.getFileStore(conf.getLedgerDirs()[0].toPath())
+                .equals(Files.getFileStore(conf.getJournalDirs()[0].toPath()));
         LedgerManagerFactory ledgers = registration.ledgers();
         this.server = EmbeddedServer.builder(new BookieConfiguration(conf))
                 .registrationManager(registration)
                 .ledgerManagerFactory(ledgers)
                 .diskChecker(new GrowingDiskChecker(conf))
                 .build();
-        var storage = (FailFastStorage)
+        storage = (FailFastStorage)
                 server.getBookieService().getServer().getBookie().getLedgerStorage();
         var unused = storage.failure().thenAccept(failed);
         surplus = new SurplusCopies(
@@ -41,6 +56,33 @@ final class EmbeddedBookie implements AutoCloseable {
 
     SurplusCopies surplus() {
         return surplus;
+    }
+
+    @Override
+    public Map<Long, Range<Long>> takeBadCopies() {
+        return storage.takeBadCopies();
+    }
+
+    @Override
+    public Space space() {
+        return space.get();
+    }
+
+    private Space measure() {
+        File disk = conf.getLedgerDirs()[0];
+        long ownBytes = bytesIn(disk) + (hasOneDisk ? bytesIn(conf.getJournalDirs()[0]) : 0);
+        return new Space(
+                conf.getBookieId(), disk.getTotalSpace(), disk.getTotalSpace() - disk.getUsableSpace() - ownBytes);
+    }
+
+    /** Leaves out the indexes, which are many small files in directories below. */
+    private static long bytesIn(File directory) {
+        try (Stream<Path> files =
+                Files.list(BookieImpl.getCurrentDirectory(directory).toPath())) {
+            return files.mapToLong(file -> file.toFile().length()).sum();
+        } catch (IOException e) {
+            throw ClusterErrors.unavailable(directory + " cannot be listed", e);
+        }
     }
 
     /** Replays the journal, and registers the bookie. */

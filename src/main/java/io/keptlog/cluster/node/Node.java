@@ -2,6 +2,7 @@
 package io.keptlog.cluster.node;
 
 import com.google.common.base.Throwables;
+import io.keptlog.cluster.bookies.OwnBookie;
 import io.keptlog.cluster.metadata.DefaultQuorums;
 import io.keptlog.cluster.metadata.ZooKeeperConnection;
 import io.keptlog.cluster.node.NodeState.Phase;
@@ -85,6 +86,7 @@ public final class Node implements AutoCloseable {
     private volatile @Nullable Repair repair;
     private volatile Phase phase = Phase.WAITING;
     private volatile @Nullable EmbeddedZooKeeper zooKeeper;
+    private volatile @Nullable OwnBookie ownBookie;
     private volatile @Nullable String outage;
     private volatile Deadline lingerUntil = Deadline.inNanos(0);
 
@@ -214,6 +216,7 @@ public final class Node implements AutoCloseable {
         EmbeddedBookie bookie = own(new EmbeddedBookie(conf, registration, e -> writeFailed("Its bookie", e)));
         status.serve(bookie.adminPages());
         bookie.start();
+        ownBookie = bookie;
 
         own(new PeriodicTask("surplus-copies", SurplusCopies.EVERY, bookie.surplus()::collect))
                 .start(SurplusCopies.EVERY);
@@ -409,6 +412,10 @@ public final class Node implements AutoCloseable {
 
     public NodeSettings settings() {
         return settings;
+    }
+
+    public OwnBookie bookie() {
+        return Objects.requireNonNull(ownBookie);
     }
 
     /** See {@link DefaultQuorums}. */

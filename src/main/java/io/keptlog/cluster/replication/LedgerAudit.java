@@ -56,7 +56,7 @@ final class LedgerAudit {
     /** Entries that a bookie lists, but of which a read has found a bad copy. */
     private @Nullable Span doubted;
 
-    private double copiesPerBookie;
+    private int writeQuorum;
     /** Whether a check has ended since it has last started over. */
     private boolean current;
     /** Whether the last check was allowed to repair, and got no further than the one before. */
@@ -105,6 +105,32 @@ final class LedgerAudit {
     /** The ranges with missing copies. */
     List<DepthRange> missing() {
         return missing;
+    }
+
+    /** Whether a check has ended since the last change of its bookies. */
+    boolean isCurrent() {
+        return current;
+    }
+
+    /** Those that are known to lack copies, or to be away. */
+    Set<String> lackingBookies() {
+        if (holes.isEmpty() && missing.isEmpty()) {
+            return Set.of();
+        }
+        var lacking = new HashSet<>(holes.keySet());
+        missing.stream()
+                .filter(range -> range.depth() != DepthRange.Depth.LOST)
+                .forEach(range -> lacking.addAll(range.lacking().keySet()));
+        return lacking;
+    }
+
+    /** Whether each entry has a good copy that stays where it is while another one moves. */
+    boolean mayMove() {
+        return writeQuorum > 1 && missing.stream().allMatch(range -> range.present() > 1);
+    }
+
+    boolean isOpen() {
+        return open;
     }
 
     /** Whether a check since the last change of its bookies has found two copies of all that is not lost. */
@@ -163,14 +189,17 @@ final class LedgerAudit {
         waitMillis = 0;
     }
 
-    /** Starts over if a bookie of this ledger has left or started, because it may have another disk now. */
+    /**
+     * Starts over if a bookie of this ledger has left or started, because it may have another disk now. On nodes, any bookie
+     * may be one, because a former owner can finish a move late.
+     */
     void bookiesChanged(Set<String> changed) {
-        if (!Collections.disjoint(bookies, changed)) {
+        if (listed ? !changed.isEmpty() : !Collections.disjoint(bookies, changed)) {
             startOver();
         }
     }
 
-    private void startOver() {
+    void startOver() {
         current = false;
         from = 0;
         messagesBefore = 0;
@@ -208,7 +237,7 @@ final class LedgerAudit {
 
     /** The part of its bytes that each of them has. */
     double copiesPerBookie() {
-        return copiesPerBookie;
+        return (double) writeQuorum / Math.max(1, bookies.size());
     }
 
     /**
@@ -294,7 +323,7 @@ final class LedgerAudit {
         open = ledger.open();
         bookies = new HashSet<>();
         ledger.ensembles().values().forEach(bookies::addAll);
-        copiesPerBookie = ledger.policy() == null ? 0 : (double) ledger.policy().writeQuorum() / bookies.size();
+        writeQuorum = ledger.policy() == null ? 0 : ledger.policy().writeQuorum();
         away = away();
         messagesBefore += done.messagesBefore;
         from = done.firstMissing < 0 ? done.at : done.firstMissing;

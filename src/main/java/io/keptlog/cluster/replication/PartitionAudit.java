@@ -38,6 +38,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -51,6 +52,9 @@ final class PartitionAudit {
 
     private static final int SECOND_COPY_MILLIS = 1_000;
     private static final int LOGGED_RANGES_MAX = 20;
+
+    /** What an entry log stores beside the data of an entry. */
+    private static final int ENTRY_OVERHEAD_BYTES = 40;
 
     /** What the audits of all partitions share. */
     record Context(
@@ -73,6 +77,10 @@ final class PartitionAudit {
     private final TreeMap<Long, LedgerAudit> ledgers = new TreeMap<>();
     private final StateRepair state = new StateRepair();
     private final SecondCopyCheck secondCopy = new SecondCopyCheck();
+
+    /** The sizes of the ledgers while the log is read-only, and does not know them. */
+    private final Map<Long, Long> lengths = new HashMap<>();
+
     private Set<String> live = Set.of();
     private Set<String> leaving = Set.of();
     private Bookies.@Nullable Sessions sessions;
@@ -85,6 +93,8 @@ final class PartitionAudit {
     private volatile Map<Set<String>, Long> bytesByEnsemble = Map.of();
     private volatile long lackingBytes;
     private volatile boolean awaitsRepair;
+    private volatile boolean settled;
+    private volatile Map<String, Long> lackingLedgers = Map.of();
 
     PartitionAudit(Context context, PartitionSpec spec) {
         this.context = context;
@@ -118,6 +128,36 @@ final class PartitionAudit {
     /** Whether copies will be restored, but not yet: their ledger is still open, or waits for its next check. */
     boolean awaitsRepair() {
         return awaitsRepair;
+    }
+
+    /** Whether all ledgers are checked, and no repair is left that could succeed. */
+    boolean isSettled() {
+        return settled;
+    }
+
+    /** Bookie → the number of ledgers of which it lacks copies. */
+    Map<String, Long> lackingLedgers() {
+        return lackingLedgers;
+    }
+
+    /** For the auditor's thread. */
+    Stream<DiskBalance.Ledger> movableLedgers(OwnedPartition partition) {
+        Map<Long, Long> entries = partition.log().entries();
+        Map<Long, Long> bytes = ledgerBytes(partition.writableLog());
+        return ledgers.entrySet().stream()
+                .filter(one -> one.getValue().mayMove())
+                .map(one -> new DiskBalance.Ledger(
+                        spec,
+                        one.getKey(),
+                        one.getValue().isOpen(),
+                        one.getValue().bookies(),
+                        bytesPerBookie(one.getKey(), bytes, entries)));
+    }
+
+    /** Makes the next turn check the ledger on the bookies that it has by then. */
+    void moved(long ledgerId) {
+        settled = false;
+        ledger(ledgerId).startOver();
     }
 
     /** See {@link Scrub#checkedMillis}. */
@@ -178,9 +218,28 @@ final class PartitionAudit {
     }
 
     private void countRepairs(@Nullable LedgerLog log, boolean guaranteed, Map<Long, Long> entries) {
-        countBytes(log == null ? Map.of() : log.ledgerBytes(), entries);
+        countBytes(ledgerBytes(log), entries);
         Set<String> writable = client.bookies().writable(lookUpDeadline());
         awaitsRepair = guaranteed && ledgers.values().stream().anyMatch(ledger -> ledger.awaitsRepairOn(writable));
+        settled = !awaitsRepair && ledgers.values().stream().allMatch(LedgerAudit::isCurrent);
+        lackingLedgers = ledgers.values().stream()
+                .flatMap(ledger -> ledger.lackingBookies().stream())
+                .collect(Collectors.groupingBy(Function.identity(), Collectors.counting()));
+    }
+
+    private Map<Long, Long> ledgerBytes(@Nullable LedgerLog log) {
+        if (log != null) {
+            lengths.clear();
+            return log.ledgerBytes();
+        }
+        ledgers.keySet()
+                .forEach(ledgerId -> lengths.computeIfAbsent(ledgerId, id -> client.length(id, lookUpDeadline())));
+        return lengths;
+    }
+
+    private long bytesPerBookie(long ledgerId, Map<Long, Long> ledgerBytes, Map<Long, Long> entries) {
+        long bytes = ledgerBytes.getOrDefault(ledgerId, 0L) + entries.getOrDefault(ledgerId, 0L) * ENTRY_OVERHEAD_BYTES;
+        return (long) (bytes * ledger(ledgerId).copiesPerBookie());
     }
 
     private LedgerAudit ledger(long ledgerId) {
@@ -343,8 +402,8 @@ final class PartitionAudit {
 
     private void countBytes(Map<Long, Long> ledgerBytes, Map<Long, Long> entries) {
         var bytes = new HashMap<Set<String>, Long>();
-        ledgers.forEach((id, ledger) -> bytes.merge(
-                ledger.bookies(), (long) (ledgerBytes.getOrDefault(id, 0L) * ledger.copiesPerBookie()), Long::sum));
+        ledgers.forEach(
+                (id, ledger) -> bytes.merge(ledger.bookies(), bytesPerBookie(id, ledgerBytes, entries), Long::sum));
         bytesByEnsemble = bytes;
         lackingBytes = ledgers.entrySet().stream()
                 .mapToLong(ledger -> ledgerBytes.getOrDefault(ledger.getKey(), 0L)

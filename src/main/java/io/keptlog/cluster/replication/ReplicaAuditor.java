@@ -5,6 +5,8 @@ import io.keptlog.cluster.bookies.Bookies;
 import io.keptlog.cluster.bookies.RepairRoom;
 import io.keptlog.cluster.ledgers.BadCopies;
 import io.keptlog.cluster.ledgers.LedgerClient;
+import io.keptlog.cluster.ledgers.LedgerLog;
+import io.keptlog.cluster.ledgers.LedgerRepair;
 import io.keptlog.cluster.ownership.OwnedPartition;
 import io.keptlog.domain.ClusterView.Healing;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
@@ -27,14 +29,18 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -66,6 +72,10 @@ public final class ReplicaAuditor implements AutoCloseable {
     private final AuditPace pace;
     private final PartitionAudit.Context context;
     private final Map<PartitionSpec, PartitionAudit> known = new ConcurrentHashMap<>();
+    private final LedgerRepair mover;
+    private final AtomicLong scrubbedBytes = new AtomicLong();
+    private volatile Runnable afterRepairs = () -> {};
+    private long readBytes;
     private long yieldedMillis;
     private Set<Long> noted = Set.of();
     private Deadline nextPrune = Deadline.in(PRUNE_EVERY);
@@ -92,9 +102,10 @@ public final class ReplicaAuditor implements AutoCloseable {
         this.pace = new AuditPace(settings.bytesPerSecond(), client::isBusy, System::nanoTime, nanos -> {
             boolean ignored = Deadline.inNanos(nanos).await(stopped);
         });
+        this.mover = new LedgerRepair(client, room, pace::copied);
         this.context = new PartitionAudit.Context(
                 client,
-                new ReplicaRepair(client, room, clock, settings.settled(), pace::read, pace::copied),
+                new ReplicaRepair(client, room, clock, settings.settled(), this::read, pace::copied),
                 new AwayBookies(settings.goneAfter()),
                 new LossAcceptance(client.acceptedLosses(), reports, clock),
                 clock,
@@ -103,6 +114,16 @@ public final class ReplicaAuditor implements AutoCloseable {
 
     public void start() {
         task.start(Duration.ZERO);
+    }
+
+    /** @param work runs on the audit's thread in each round */
+    void afterRepairs(Runnable work) {
+        afterRepairs = work;
+    }
+
+    private void read(long bytes) {
+        readBytes += bytes;
+        pace.read(bytes);
     }
 
     /** Guaranteed partitions come first, and again after each second that the others take. */
@@ -124,8 +145,11 @@ public final class ReplicaAuditor implements AutoCloseable {
                 audit(partition);
             }
         }
+        attempt("the balance of the disks", afterRepairs);
         if (!pace.isHealing()) {
+            long before = readBytes;
             scrub(owned);
+            scrubbedBytes.addAndGet(readBytes - before);
         } else if (pace.takeCopied()) {
             task.wake();
         }
@@ -199,6 +223,49 @@ public final class ReplicaAuditor implements AutoCloseable {
         }
     }
 
+    /** What the {@link Scrub} has read since the last call. */
+    public long takeScrubbedBytes() {
+        return scrubbedBytes.getAndSet(0);
+    }
+
+    /** For the audit's thread. */
+    Stream<DiskBalance.Ledger> movableLedgers() {
+        return partitions.get().stream().flatMap(partition -> auditOf(partition).movableLedgers(partition));
+    }
+
+    void endLedger(DiskBalance.Ledger ledger) {
+        partitions.get().stream()
+                .map(OwnedPartition::writableLog)
+                .filter(log -> log != null && Objects.equals(log.openLedger(), ledger.id()))
+                .forEach(LedgerLog::endLedger);
+    }
+
+    /** One turn of a move, on the audit's thread. Returns whether it is done. */
+    boolean move(DiskBalance.Move move) {
+        long ledgerId = move.ledger().id();
+        PartitionAudit audit = Objects.requireNonNull(known.get(move.ledger().partition()));
+        boolean ended = true;
+        try {
+            ended = mover.moveOff(ledgerId, move.from(), move.to()::equals, Deadline.inMillis(TURN_MILLIS));
+            return ended;
+        } finally {
+            // The metadata may have changed despite a failure.
+            if (ended) {
+                audit.moved(ledgerId);
+            }
+        }
+    }
+
+    /** See {@link PartitionAudit#isSettled}. */
+    int settledPartitions() {
+        return (int) known.values().stream().filter(PartitionAudit::isSettled).count();
+    }
+
+    /** See {@link PartitionAudit#lackingLedgers}, for all partitions of this broker. */
+    Map<String, Long> lackingLedgers() {
+        return sum(PartitionAudit::lackingLedgers);
+    }
+
     /** The result of the last check of a partition; empty before the first one. */
     public KeptDepth result(PartitionSpec spec) {
         PartitionAudit audit = known.get(spec);
@@ -246,9 +313,12 @@ public final class ReplicaAuditor implements AutoCloseable {
 
     /** See {@link PartitionAudit#bytesByEnsemble}, for all partitions of this broker. */
     Map<Set<String>, Long> bytesByEnsemble() {
-        var all = new HashMap<Set<String>, Long>();
-        known.values().forEach(audit -> audit.bytesByEnsemble()
-                .forEach((bookies, bytes) -> all.merge(bookies, bytes, Long::sum)));
+        return sum(PartitionAudit::bytesByEnsemble);
+    }
+
+    private <K> Map<K, Long> sum(Function<PartitionAudit, Map<K, Long>> values) {
+        var all = new HashMap<K, Long>();
+        known.values().forEach(audit -> values.apply(audit).forEach((key, value) -> all.merge(key, value, Long::sum)));
         return all;
     }
 

@@ -42,7 +42,8 @@ public final class SpaceGate implements AppendGate {
         if (disk.isFullFor(ref)) {
             throw KeptlogException.retryable(
                     ErrorCode.NO_SPACE,
-                    "The disks of too many nodes are nearly full; nothing was stored. Delete messages, or add a node.",
+                    "The disks of too many nodes are nearly full; nothing was stored. Delete messages or enlarge the disks."
+                            + " A further node helps only after it has taken over copies; see docs/reference/nodes.md#more-nodes.",
                     RETRY_SECONDS);
         }
         return next.admit(ref, bodyBytes, write);

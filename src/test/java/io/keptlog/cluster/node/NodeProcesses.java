@@ -40,6 +40,13 @@ final class NodeProcesses implements AutoCloseable {
         }
     }
 
+    /** Reserves the ports of a node that is not listed, and returns its number. */
+    int addFurther() throws IOException {
+        names.add("127.0.0.1:" + NodePorts.next());
+        ports.add(FreePorts.next());
+        return names.size() - 1;
+    }
+
     void startAll(Path jar) throws IOException {
         for (int node = 0; node < COUNT; node++) {
             launch(node, jar);
@@ -62,7 +69,7 @@ final class NodeProcesses implements AutoCloseable {
                 ServerProcess.SHOW_PORT,
                 "--server.port=" + ports.get(node),
                 "--keptlog.data-dir=" + disk(node),
-                "--keptlog.cluster.nodes=" + String.join(",", names),
+                "--keptlog.cluster.nodes=" + String.join(",", names.subList(0, COUNT)),
                 "--keptlog.cluster.node=" + name(node),
                 "--keptlog.cluster.secret=the-secret-of-a-cluster-under-test"));
         Path log = Files.createTempFile(directory, "node-" + node + "-", ".log");
