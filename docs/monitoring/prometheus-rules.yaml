@@ -274,6 +274,13 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: a stream needs every writable bookie, so its writes stop if one fails"
           description: "keptlog status names the stream. Bring back the node or bookie that is down or full. If there is none, add one, or reduce the stream's ensemble_size (docs/concepts/cluster.md, E, Qw and Qa)."
+      - alert: KeptlogMetadataLarge
+        expr: max by (job) (keptlog_attention{reason="metadata_large"})
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: the cluster has more ledgers and partitions than a node's heap is sized for"
+          description: "keptlog status has the numbers. Give the nodes more heap, or delete old messages or topics (docs/reference/nodes.md, Memory and disk)."
       - alert: KeptlogNotRedundant
         expr: max by (job) (keptlog_attention{reason="not_redundant"})
         for: 10m

@@ -405,6 +405,15 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="KeptlogNoSpareBookie"}', value: 1}]
+  - name: KeptlogMetadataLarge
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_attention{job="keptlog", instance="broker-1", reason="metadata_large"}', values: '_x21 1x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogMetadataLarge"}', value: 1}]
   - name: KeptlogNotRedundant
     interval: 1m
     input_series:

@@ -99,8 +99,13 @@ public final class ClusterView {
      * A ZooKeeper server as this broker sees it.
      *
      * @param role null if it does not answer, or is outside the quorum
+     * @param znodes how many values it holds; 0 if that is not known
      */
-    public record ZooKeeperView(String address, @Nullable String role) {
+    public record ZooKeeperView(String address, @Nullable String role, long znodes) {
+        public ZooKeeperView(String address, @Nullable String role) {
+            this(address, role, 0);
+        }
+
         public boolean up() {
             return role != null;
         }

@@ -33,6 +33,7 @@ public record Finding(Reason reason, Severity severity, String text, @Nullable S
         ZOOKEEPER_DOWN,
         NO_SPARE_BOOKIE,
         NOT_REDUNDANT,
+        METADATA_LARGE,
         BOOKIE_DOWN,
         BOOKIE_READ_ONLY,
         BOOKIE_SILENT,

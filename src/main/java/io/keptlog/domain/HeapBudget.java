@@ -19,6 +19,8 @@ public record HeapBudget(long heapBytes, boolean broker) {
 
     private static final int STORAGE_ROLES_PART = 5;
     private static final long STORAGE_ROLES_MAX_BYTES = 1L << 30;
+    /** What a ledger with its znode costs a node in all three roles. */
+    private static final int LEDGER_BYTES = 1_400;
 
     private static final long DIRECT_MIN_BYTES = 256L << 20;
 
@@ -62,6 +64,11 @@ public record HeapBudget(long heapBytes, boolean broker) {
     /** The part of the heap for a node's ZooKeeper server and bookie. */
     public static long storageRolesBytes() {
         return Math.min(Runtime.getRuntime().maxMemory() / STORAGE_ROLES_PART, STORAGE_ROLES_MAX_BYTES);
+    }
+
+    /** The znodes that fit into ZooKeeper's half of the storage roles' part. It has no upper bound, and nothing enforces it. */
+    public static long znodesOfNode() {
+        return Runtime.getRuntime().maxMemory() / STORAGE_ROLES_PART / 2 / LEDGER_BYTES;
     }
 
     /** The limit on Netty's direct memory in a node, which comes on top of the heap. */

@@ -16,11 +16,10 @@ import org.apache.zookeeper.client.ConnectStringParser;
 import org.apache.zookeeper.client.FourLetterWordMain;
 import org.apache.zookeeper.client.ZKClientConfig;
 import org.apache.zookeeper.common.X509Exception;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Asks each configured ZooKeeper server for its role, because a session shows only one of them. ZooKeeper always allows {@code srvr}. Thread-safe. */
+/** Asks each configured ZooKeeper server for its role and size, because a session shows only one of them. ZooKeeper always allows {@code srvr}. Thread-safe. */
 public final class ZooKeeperServers {
     private static final Logger LOG = LoggerFactory.getLogger(ZooKeeperServers.class);
 
@@ -28,6 +27,8 @@ public final class ZooKeeperServers {
     private static final Duration FRESH = Duration.ofSeconds(2);
     /** A server outside the quorum names no mode, or read-only. */
     private static final Pattern ROLE = Pattern.compile("(?m)^Mode: (leader|follower|observer|standalone)$");
+
+    private static final Pattern ZNODES = Pattern.compile("(?m)^Node count: (\\d{1,18})$");
 
     private final Supplier<List<ZooKeeperView>> views;
 
@@ -50,18 +51,21 @@ public final class ZooKeeperServers {
     private static CompletableFuture<ZooKeeperView> ask(InetSocketAddress server) {
         String address =
                 HostAndPort.fromParts(server.getHostString(), server.getPort()).toString();
-        return CompletableFuture.supplyAsync(() -> new ZooKeeperView(address, role(server)), Thread::startVirtualThread)
+        return CompletableFuture.supplyAsync(() -> view(server, address), Thread::startVirtualThread)
                 .completeOnTimeout(new ZooKeeperView(address, null), ANSWER_MILLIS, TimeUnit.MILLISECONDS);
     }
 
-    private static @Nullable String role(InetSocketAddress server) {
+    private static ZooKeeperView view(InetSocketAddress server, String address) {
         try {
-            var mode = ROLE.matcher(FourLetterWordMain.send4LetterWord(
-                    server.getHostString(), server.getPort(), "srvr", new ZKClientConfig(), ANSWER_MILLIS));
-            return mode.find() ? mode.group(1) : null;
+            String answer = FourLetterWordMain.send4LetterWord(
+                    server.getHostString(), server.getPort(), "srvr", new ZKClientConfig(), ANSWER_MILLIS);
+            var mode = ROLE.matcher(answer);
+            var znodes = ZNODES.matcher(answer);
+            return new ZooKeeperView(
+                    address, mode.find() ? mode.group(1) : null, znodes.find() ? Long.parseLong(znodes.group(1)) : 0);
         } catch (IOException | X509Exception e) {
             LOG.debug("ZooKeeper server {} does not answer: {}", server, e.toString());
-            return null;
+            return new ZooKeeperView(address, null);
         }
     }
 }

@@ -9,10 +9,12 @@ import static io.keptlog.service.status.Wording.span;
 import io.keptlog.domain.ArchiveStatus;
 import io.keptlog.domain.ClusterView.BookieView;
 import io.keptlog.domain.ClusterView.BookieView.BookieSignals.Status;
+import io.keptlog.domain.ClusterView.ZooKeeperView;
 import io.keptlog.domain.DiskProbeResult;
 import io.keptlog.domain.Fault;
 import io.keptlog.domain.Finding;
 import io.keptlog.domain.Finding.Reason;
+import io.keptlog.domain.HeapBudget;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.definitions.StartupDefinitions;
@@ -70,6 +72,9 @@ public final class ServerAttention {
         if (cluster.isCluster()) {
             found.addAll(ofRedundancy());
             found.addAll(ofZooKeeper());
+            if (redundancy.filter(RedundancyService::hasNodes).isPresent()) {
+                found.addAll(ofMetadata(cluster.zooKeeperServers(), HeapBudget.znodesOfNode()));
+            }
             found.addAll(ofSpareBookies());
             found.addAll(checked("The bookies", () -> cluster.bookies().stream()
                     .flatMap(one -> ofBookie(one).stream())
@@ -134,6 +139,18 @@ public final class ServerAttention {
                         Reason.ZOOKEEPER_DOWN,
                         "ZooKeeper server " + server.address() + " does not answer, or is outside the quorum."))
                 .toList();
+    }
+
+    /** Only for nodes, where ZooKeeper shares the heap. Znodes also count the ledgers that no partition lists. */
+    static List<Finding> ofMetadata(List<ZooKeeperView> servers, long znodesMax) {
+        long znodes = servers.stream().mapToLong(ZooKeeperView::znodes).max().orElse(0);
+        return znodes <= znodesMax
+                ? List.of()
+                : List.of(warning(
+                        Reason.METADATA_LARGE,
+                        "The cluster's ledgers and partitions have " + count(znodes, "znode")
+                                + ", and this node's heap is sized for " + count(znodesMax, "znode")
+                                + ". Give the nodes more heap, or delete old messages or topics."));
     }
 
     private List<Finding> ofSpareBookies() {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.domain.ArchiveStatus;
 import io.keptlog.domain.ClusterView.BookieView;
 import io.keptlog.domain.ClusterView.BookieView.BookieSignals;
+import io.keptlog.domain.ClusterView.ZooKeeperView;
 import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.Finding;
 import io.keptlog.domain.Finding.Reason;
@@ -31,6 +32,16 @@ class ServerAttentionTest {
                 List.of(),
                 null,
                 false));
+    }
+
+    @Test
+    void moreZnodesThanTheHeapIsSizedForNeedAttention() {
+        var servers = List.of(new ZooKeeperView("down", null), new ZooKeeperView("up", "leader", 901));
+        assertThat(ServerAttention.ofMetadata(servers, 901)).isEmpty();
+        assertThat(ServerAttention.ofMetadata(servers, 900)).singleElement().satisfies(found -> {
+            assertThat(found.reason()).isEqualTo(Reason.METADATA_LARGE);
+            assertThat(found.text()).contains("have 901 znodes", "for 900 znodes");
+        });
     }
 
     @Test
