@@ -62,9 +62,14 @@ public final class Outage {
             reported.clear();
             reportedSinceNanos = nowNanos;
         }
-        String cause = failure instanceof ServerRefused refused
-                ? refused.status() + refused.code()
-                : String.valueOf(failure.getMessage()).replaceAll("\\d+", "");
-        return reported.size() < CAUSES_MAX && reported.add(cause);
+        return reported.size() < CAUSES_MAX && reported.add(causeOf(failure));
+    }
+
+    /** A restart shows in many ways, which count as one cause. */
+    private static String causeOf(IOException failure) {
+        if (Retry.isTransient(failure)) {
+            return "busy or away";
+        }
+        return failure instanceof ServerRefused refused ? refused.status() + refused.code() : "TLS";
     }
 }
