@@ -92,7 +92,7 @@ final class BroadcastContainer extends ListenerContainer {
             } catch (KeptlogException e) {
                 if (!stop.isDone()) {
                     onFailure(e);
-                    var unused = awaitRetry(stop);
+                    var unused = awaitRetry(stop, RETRY_SECONDS);
                 }
             }
         }

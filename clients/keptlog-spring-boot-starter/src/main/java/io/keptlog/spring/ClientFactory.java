@@ -3,6 +3,7 @@ package io.keptlog.spring;
 
 import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.Producer;
+import java.util.Objects;
 import org.springframework.boot.ssl.SslBundle;
 import org.springframework.util.Assert;
 import org.springframework.util.unit.DataSize;
@@ -18,13 +19,20 @@ final class ClientFactory {
         if (!connection.getUrls().isEmpty()) {
             client.urls(String.join(",", connection.getUrls()));
         }
+        // An application's own details are asked once, because they may call a service each time.
+        boolean reloads = connection instanceof PropertiesConnectionDetails;
         SslBundle bundle = connection.getSslBundle();
         if (bundle != null) {
-            client.sslContext(bundle.createSslContext());
+            client.sslContext(
+                    new BundleContext(() -> reloads ? Objects.requireNonNull(connection.getSslBundle()) : bundle));
         }
         String token = connection.getToken();
         if (token != null) {
-            return client.token(token).build();
+            client.token(token);
+            if (reloads && properties.tokenFile() != null) {
+                client.token(() -> Objects.requireNonNull(connection.getToken()));
+            }
+            return client.build();
         }
         String username = connection.getUsername();
         String password = connection.getPassword();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
+import io.keptlog.client.BatchHandler;
 import io.keptlog.client.EventHandler;
 import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.Worker;
@@ -100,21 +101,33 @@ final class ContainerFactory {
                         .map(events -> isBatch ? Math.max(BATCH_MESSAGES, events) : events))
                 .ifPresent(worker::maxMessages);
         shared(listeners, "lease", ListenerEndpoint::lease).ifPresent(worker::lease);
-        shared(listeners, "start", ListenerEndpoint::start)
-                .ifPresent(start -> worker.groupOptions(Map.of("start", start)));
+        Optional<String> start = shared(listeners, "start", ListenerEndpoint::start);
+        start.ifPresent(where -> worker.groupOptions(Map.of("start", where)));
+        boolean isRelative = start.filter(where -> where.equals("now") || where.endsWith("ms"))
+                .isPresent();
         if (hasVirtualThreads) {
             worker.threadFactory(threads("keptlog-worker-" + first.group()));
         }
         if (isBatch) {
-            return new GroupContainer(listeners, container -> worker.listener(container)
-                    .startBatch(observations.observedBatch(first, new BatchDispatcher(router))));
+            return new GroupContainer(listeners, worker, isRelative, onDelivery -> {
+                BatchHandler observed = observations.observedBatch(first, new BatchDispatcher(router));
+                return worker.startBatch(events -> {
+                    onDelivery.run();
+                    observed.handle(events);
+                });
+            });
         }
         EventHandler handler = event -> {
             ListenerMethod method = router.require(event);
             method.call(List.of(method.read(event)));
         };
-        return new GroupContainer(
-                listeners, container -> worker.listener(container).start(observations.observed(first, handler)));
+        return new GroupContainer(listeners, worker, isRelative, onDelivery -> {
+            EventHandler observed = observations.observed(first, handler);
+            return worker.start(event -> {
+                onDelivery.run();
+                observed.handle(event);
+            });
+        });
     }
 
     private ListenerContainer broadcast(List<ListenerEndpoint> listeners, TypeRouter router) {

@@ -2,6 +2,7 @@
 package io.keptlog.spring;
 
 import io.keptlog.client.KeptlogException;
+import io.keptlog.client.internal.ServerRefused;
 import java.net.HttpURLConnection;
 import java.util.List;
 import java.util.Optional;
@@ -11,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Gets events for one listener, or for the methods that share them by type. It can be stopped and started again. */
 abstract class ListenerContainer {
-    private static final long RETRY_SECONDS = 5;
+    static final long RETRY_SECONDS = 5;
 
     private final List<ListenerEndpoint> listeners;
     private volatile CompletableFuture<Void> resumed = CompletableFuture.allOf();
@@ -56,16 +57,14 @@ abstract class ListenerContainer {
     }
 
     /** False if the container is to stop. */
-    static boolean awaitRetry(CompletableFuture<Boolean> stop) {
-        return !stop.copy()
-                .completeOnTimeout(false, RETRY_SECONDS, TimeUnit.SECONDS)
-                .join();
+    static boolean awaitRetry(CompletableFuture<Boolean> stop, long seconds) {
+        return !stop.copy().completeOnTimeout(false, seconds, TimeUnit.SECONDS).join();
     }
 
-    /** A proxy without a server may answer 404 too, but has no code. */
+    /** A proxy without a server may answer 404 too. */
     static boolean isMissingTopic(KeptlogException why) {
         return why.status() == HttpURLConnection.HTTP_NOT_FOUND
-                && !why.code().isEmpty()
+                && !why.code().equals(ServerRefused.PROXY_ERROR)
                 && !why.code().startsWith("consumer_group_");
     }
 

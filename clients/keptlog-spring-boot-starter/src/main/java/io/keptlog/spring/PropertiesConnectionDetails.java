@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
+import io.keptlog.client.internal.ReloadedFile;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.function.Supplier;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.ssl.SslBundle;
@@ -15,18 +21,31 @@ import org.springframework.boot.ssl.pem.PemSslStore;
 import org.springframework.boot.ssl.pem.PemSslStoreBundle;
 import org.springframework.core.env.Environment;
 import org.springframework.util.Assert;
+import org.springframework.util.function.SingletonSupplier;
 
 /** The connection that the properties describe. The variables mean the same as for the command line. */
 final class PropertiesConnectionDetails implements KeptlogConnectionDetails {
+    private static final Log LOG = LogFactory.getLog(PropertiesConnectionDetails.class);
+
     private final KeptlogClientProperties properties;
     private final Environment environment;
-    private final ObjectProvider<SslBundles> bundles;
+    /** Looked up once, because connections are also made while the context closes. */
+    private final SingletonSupplier<SslBundles> bundles;
+
+    private final Optional<Supplier<String>> tokenFile;
+    private final Optional<Supplier<SslBundle>> caFile;
 
     PropertiesConnectionDetails(
             KeptlogClientProperties properties, Environment environment, ObjectProvider<SslBundles> bundles) {
         this.properties = properties;
         this.environment = environment;
-        this.bundles = bundles;
+        this.bundles = SingletonSupplier.of(() -> bundles.getObject());
+        tokenFile = reloaded(
+                properties.tokenFile(), PropertiesConnectionDetails::tokenIn, "token-file must be a file with a token");
+        caFile = reloaded(
+                properties.caFile(),
+                PropertiesConnectionDetails::trusting,
+                "ca-file must be a PEM file with certificates");
     }
 
     @Override
@@ -50,14 +69,14 @@ final class PropertiesConnectionDetails implements KeptlogConnectionDetails {
 
     @Override
     public @Nullable String getToken() {
-        return value(properties.token()).orElse(null);
+        return tokenFile.map(Supplier::get).or(() -> value(properties.token())).orElse(null);
     }
 
     @Override
     public @Nullable SslBundle getSslBundle() {
         return value(properties.ssl().bundle())
-                .map(name -> checked(bundles.getObject().getBundle(name)))
-                .or(() -> value(properties.caFile()).map(PropertiesConnectionDetails::trusting))
+                .map(name -> checked(bundles.obtain().getBundle(name)))
+                .or(() -> caFile.map(Supplier::get))
                 .orElse(null);
     }
 
@@ -81,15 +100,38 @@ final class PropertiesConnectionDetails implements KeptlogConnectionDetails {
         return bundle;
     }
 
-    private static SslBundle trusting(String file) {
+    /** A file that is never used need not exist. */
+    private static <T> Optional<Supplier<T>> reloaded(
+            @Nullable String property, ReloadedFile.Parser<T> parser, String rule) {
+        return value(property).map(name -> {
+            SingletonSupplier<ReloadedFile<T>> file = SingletonSupplier.of(() -> open(name, parser, rule));
+            return () -> file.obtain().get();
+        });
+    }
+
+    private static <T> ReloadedFile<T> open(String file, ReloadedFile.Parser<T> parser, String rule) {
         try {
-            PemSslStore trusted = PemSslStore.of(PemContent.load(Path.of(file)).getCertificates(), null);
+            return new ReloadedFile<>(Path.of(file), parser, LOG::warn);
+        } catch (IOException e) {
+            throw new IllegalStateException("keptlog.client." + rule + ", but " + file + " cannot be read as one.", e);
+        }
+    }
+
+    private static String tokenIn(Path file) throws IOException {
+        try (BufferedReader lines = Files.newBufferedReader(file)) {
+            return value(lines.readLine())
+                    .map(String::strip)
+                    .filter(token -> token.matches("\\p{Graph}+"))
+                    .orElseThrow(() -> new IOException("The first line is not a token."));
+        }
+    }
+
+    private static SslBundle trusting(Path file) throws IOException {
+        try {
+            PemSslStore trusted = PemSslStore.of(PemContent.load(file).getCertificates(), null);
             return SslBundle.of(new PemSslStoreBundle(null, trusted));
-        } catch (IOException | IllegalStateException e) {
-            throw new IllegalStateException(
-                    "keptlog.client.ca-file must be a PEM file with certificates, but " + file
-                            + " cannot be read as one.",
-                    e);
+        } catch (IllegalStateException | IllegalArgumentException e) {
+            throw new IOException(e.getMessage(), e);
         }
     }
 }

@@ -13,12 +13,15 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.KeyStore;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.X509TrustManager;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -136,6 +139,33 @@ class KeptlogAutoConfigurationTest {
         assertFails(
                 trusting.withPropertyValues("keptlog.client.url=" + url.replace("https", "http")),
                 "must begin with https");
+    }
+
+    @Test
+    void theFilesOfTheTokenAndTheAuthorityAreReadAgain(@TempDir Path directory) throws Exception {
+        var runtime = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+        runtime.init((KeyStore) null);
+        byte[] other = ((X509TrustManager) runtime.getTrustManagers()[0]).getAcceptedIssuers()[0].getEncoded();
+        Path authority = Files.writeString(
+                directory.resolve("ca.pem"),
+                "-----BEGIN CERTIFICATE-----\n" + Base64.getMimeEncoder().encodeToString(other)
+                        + "\n-----END CERTIFICATE-----\n");
+        Path token = Files.writeString(directory.resolve("token"), "old\n");
+        withToken()
+                .withPropertyValues("keptlog.client.ca-file=" + authority, "keptlog.client.token-file=" + token)
+                .run(context -> {
+                    KeptlogClient client = context.getBean(KeptlogClient.class);
+                    assertThat(context.getBean(HealthIndicator.class).health())
+                            .asString()
+                            .contains("trusted CA");
+
+                    Files.writeString(authority, Files.readString(certificate));
+                    for (String content : List.of("", "new\r\n")) {
+                        Files.writeString(token, content);
+                        client.admin().ping();
+                    }
+                    assertThat(REQUESTS).containsExactly("Bearer old ", "Bearer new ");
+                });
     }
 
     @Test

@@ -54,6 +54,8 @@ final class EmbeddedKeptlogCustomizerFactory implements ContextCustomizerFactory
                                     server.password(),
                                     "keptlog.client.token",
                                     "",
+                                    "keptlog.client.token-file",
+                                    "",
                                     "keptlog.client.ca-file",
                                     "",
                                     "keptlog.client.ssl.bundle",
