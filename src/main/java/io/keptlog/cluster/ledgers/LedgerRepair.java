@@ -45,6 +45,7 @@ public final class LedgerRepair {
     public static final int ENTRIES_AT_ONCE_MAX = 128;
     public static final int BYTES_AT_ONCE = 2 << 20;
 
+    private static final int STEP_GROWTH = 4;
     private static final int LOOKUP_MILLIS = 5_000;
     /** Longer than the client's own time-outs for the requests of one copy. */
     private static final int COPY_MILLIS = 30_000;
@@ -318,17 +319,26 @@ public final class LedgerRepair {
         return chosen != null && wanted.contains(chosen) ? chosen : null;
     }
 
+    /** How many entries to copy after a step of so many. Steps grow gradually, so that an attempt gets some way before slow bookies time out. */
+    public static int nextStep(int step, int largestBytes) {
+        return largestBytes == 0
+                ? 1
+                : Math.clamp(BYTES_AT_ONCE / largestBytes, 1, Math.min(STEP_GROWTH * step, ENTRIES_AT_ONCE_MAX));
+    }
+
     /** Copies several entries at once, because each write waits for a sync. */
     private Move advance(Place place, Move from, Deadline deadline) {
         Move move = from;
         int largestBytes = 0;
+        int step = 1;
         Supplier<List<Run>> givenUp =
                 Suppliers.memoize(() -> client.acceptedLosses().inLedger(place.ledgerId()));
         do {
             Set<String> live = client.bookies().live(lookUp());
             String target = move.target();
+            step = nextStep(step, largestBytes);
             List<EntryPosition> some = place.entriesFrom(move.next())
-                    .limit(largestBytes == 0 ? 1 : Math.clamp(BYTES_AT_ONCE / largestBytes, 1, ENTRIES_AT_ONCE_MAX))
+                    .limit(step)
                     .mapToObj(entryId -> new EntryPosition(place.ledgerId(), entryId))
                     .toList();
             List<CompletableFuture<Integer>> begun = some.stream()

@@ -408,8 +408,9 @@ final class ReplicaRepair {
         long next = range.firstEntry();
         long written = 0;
         int largestBytes = 0;
+        int step = 1;
         do {
-            int step = largestBytes == 0 ? 1 : Math.clamp(BYTES_AT_ONCE / largestBytes, 1, ENTRIES_AT_ONCE_MAX);
+            step = LedgerRepair.nextStep(step, largestBytes);
             long end = Math.min(range.lastEntry() + 1, next + step);
             var begun = new ArrayList<CompletableFuture<Integer>>();
             for (long id = next; id < end; id++) {

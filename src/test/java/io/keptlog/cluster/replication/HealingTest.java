@@ -24,6 +24,7 @@ import io.keptlog.domain.QuorumPolicy;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -262,6 +263,22 @@ class HealingTest {
 
         assertThat(audit.awaitsRepair()).isTrue();
         assertThat(audit.lackingBytes()).isPositive();
+    }
+
+    /** Slow bookies would otherwise time out at the second step of every attempt. */
+    @Test
+    void aMoveBeginsWithSmallSteps() throws Exception {
+        start(2);
+        long ledgerId = send(60);
+        cluster.addBookie(true);
+        broker.awaitWritableBookies(3);
+        var steps = new ArrayList<Long>();
+
+        assertThat(new LedgerRepair(broker.client, RepairRoom.UNLIMITED, steps::add)
+                        .moveOff(ledgerId, cluster.bookies().getFirst().id(), soon()))
+                .isTrue();
+
+        assertThat(steps.get(1)).isBetween(2 * steps.getFirst(), 5 * steps.getFirst());
     }
 
     @Test
