@@ -329,9 +329,24 @@ public final class Journal implements SyncTarget, AutoCloseable {
         }
         lock.lock();
         try {
+            clearLeftovers();
             runLater(this::restoreReserve, RESERVE_MILLIS);
         } finally {
             lock.unlock();
+        }
+    }
+
+    /** The next record would do this too, but may not come before a restart. Call with the lock held. */
+    private void clearLeftovers() {
+        try {
+            if (!closed && active != null && active.hasLeftovers() && faults().isEmpty()) {
+                active.clearLeftovers();
+                wrote(1);
+            }
+        } catch (NoSpaceException e) {
+            environment.observer.noSpace();
+        } catch (IOException e) {
+            groupCommit.fence(e);
         }
     }
 
@@ -564,6 +579,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
             if (closed) {
                 return;
             }
+            clearLeftovers();
             closed = true;
             end = appended;
         } finally {

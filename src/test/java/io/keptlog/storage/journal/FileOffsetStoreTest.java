@@ -39,6 +39,8 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 // Reported elsewhere: RocketMQ #10518.
 class FileOffsetStoreTest extends OffsetStoreContract {
@@ -344,8 +346,9 @@ class FileOffsetStoreTest extends OffsetStoreContract {
     }
 
     /** As on btrfs, where overwriting needs room too. */
-    @Test
-    void refusedRecordsThatHadNoRoomToBeUndoneDoNotFollowALaterOne() {
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
+    void refusedRecordsThatHadNoRoomToBeUndoneDoNotComeBack(int laterRecords) {
         ClaimLog claims = machine.offsets.claims(P0, 0);
         List<ClaimRecord> records = LongStream.rangeClosed(1, 20)
                 .mapToObj(number -> new ClaimRecord(number, 1, 0, 2, new byte[100]))
@@ -355,10 +358,12 @@ class FileOffsetStoreTest extends OffsetStoreContract {
         refused(ErrorCode.NO_SPACE, () -> claims.append(claims.position(), records, Deadline.inMillis(30_000)));
         machine.files.heal();
 
-        claims.append(claims.position(), records.subList(0, 1), Deadline.inMillis(30_000));
+        if (laterRecords > 0) {
+            claims.append(claims.position(), records.subList(0, laterRecords), Deadline.inMillis(30_000));
+        }
 
         machine.restart();
-        assertThat(machine.offsets.claims(P0, 0).replay().records()).hasSize(1);
+        assertThat(machine.offsets.claims(P0, 0).replay().records()).hasSize(laterRecords);
     }
 
     @Test
