@@ -167,6 +167,36 @@ class DeadLetterHistoriesTest extends WrittenHistory {
     }
 
     @Test
+    void aNewerLetterAtTheOffsetOfACutOneEndsWithItsQueue() {
+        List<Group> chain = chain(2);
+        Group source = chain.getFirst();
+        Message cut = send(source.topic);
+        failAll(source);
+        damage(chain.getLast().topic.identify(cut.payload), true);
+        send(source.topic);
+        failAll(source);
+
+        Topics.delete(chain.getLast().topic);
+        assertThat(listed(source, "dead")).containsExactly(cut);
+    }
+
+    @Test
+    void aReportedLetterThatIsStillDamagedHoldsUpNoOtherOne() {
+        List<Group> chain = chain(2);
+        Group source = chain.getFirst();
+        Topic letters = chain.getLast().topic;
+        send(source.topic);
+        Message damaged = send(source.topic);
+        failAll(source);
+        Workers.poll(chain.getLast(), 1).acknowledge();
+
+        whileUnreadable(letters.identify(damaged.payload), () -> {
+            model.node().reportLoss(letters.name, 1);
+            assertThat(listed(source, "dead")).containsExactly(damaged);
+        });
+    }
+
+    @Test
     void aLetterThatIsGivenUpWhileItsSourceIsLoadedOutlivesItsQueue() {
         Group queue = queue("t0");
         Group source = queue("t1");
