@@ -66,16 +66,13 @@ public final class PartitionLags {
 
     private record Message(long incarnation, long epoch, long offset) {}
 
-    /**
-     * How a group counts a message. It may count it as due before the message's own time, after a retry or when the
-     * clock was set back.
-     */
-    private enum Counted {
-        UNKNOWN,
-        DUE,
-        /** Due, and the group has no time of its own for it, as it has for a job that has waited for its delay. */
-        READY
-    }
+    private record Waiting(Message message, int groupId) {}
+
+    /** When a group first reported a job whose date does not tell its age, on the monotonic clock. */
+    private final Cache<Waiting, Long> firstReported = Caffeine.newBuilder()
+            .maximumSize(TIMES_REMEMBERED_MAX)
+            .executor(Runnable::run)
+            .build();
 
     /** @param moved whether a move task has appended it for one group */
     private record Times(long appendMillis, long deliverAtMillis, boolean moved) {
@@ -233,12 +230,9 @@ public final class PartitionLags {
                     next = GroupStart.first(group, log);
                 }
                 ageMillis = claims == null || group == null
-                        ? ageMillis(next, null, Counted.UNKNOWN)
-                        : ageMillis(
-                                Objects.requireNonNullElse(claims.oldestDue(), next),
-                                group.options(),
-                                claims.lag() > 0 ? Counted.DUE : Counted.UNKNOWN);
-                readyAgeMillis = group == null ? 0 : readyAgeMillis(claims, next, group.options());
+                        ? ageMillis(next, null, false)
+                        : ageMillis(Objects.requireNonNullElse(claims.oldestDue(), next), group, claims.lag() > 0);
+                readyAgeMillis = group == null ? 0 : readyAgeMillis(claims, next, group);
                 atLimit = group != null && claims != null && waitsForLimit(group, claims);
             } catch (KeptlogException e) {
                 failure = e.reason();
@@ -362,9 +356,9 @@ public final class PartitionLags {
             return GroupStart.first(group, log);
         }
 
-        private long readyAgeMillis(@Nullable Progress claims, long next, GroupOptions options) {
+        private long readyAgeMillis(@Nullable Progress claims, long next, GroupEntry group) {
             if (claims == null) {
-                return ageMillis(next, options, Counted.UNKNOWN);
+                return ageMillis(next, group, false);
             }
             Progress.Backlog backlog = claims.backlog();
             if (backlog == null) {
@@ -372,43 +366,38 @@ public final class PartitionLags {
             }
             long untouched = Objects.requireNonNullElse(backlog.untouchedOffset(), backlog.firstOffset());
             return Longs.max(
-                    ageMillis(backlog.firstOffset(), options, Counted.READY),
-                    ageMillis(untouched, options, Counted.READY),
+                    ageMillis(backlog.firstOffset(), group, true),
+                    ageMillis(untouched, group, true),
                     clock.get().wallMillis() - backlog.dueMillis());
         }
 
-        /** @param claiming the options of a group that claims, for which a message ages from the time when it is due */
-        private long ageMillis(long offset, @Nullable GroupOptions claiming, Counted counted) {
-            Times known = timesOf(offset, claiming != null);
+        /** The age by the message's date, but at least the time for which its group has reported it as due. */
+        private long ageMillis(long offset, @Nullable GroupEntry group, boolean reported) {
+            Times known = timesOf(offset, group != null);
             if (known == null) {
                 return 0;
             }
             Now now = clock.get();
-            long nowMillis = now.wallMillis();
+            long sentMillis = known.appendMillis;
             var key = new Log(log.spec().incarnation(), status.epoch());
-            long delayMillis = claiming == null ? 0 : claiming.delayMillis();
-            boolean isInDelay = known.appendMillis <= nowMillis && nowMillis < known.appendMillis + delayMillis;
-            boolean isEarly = counted != Counted.UNKNOWN && (known.deliverAtMillis > nowMillis || isInDelay);
-            // Its date stays wrong when the clock has caught up with it.
-            Sightings seen = known.appendMillis <= nowMillis && !isEarly
+            Sightings seen = sentMillis <= now.wallMillis()
                     ? sightings.getIfPresent(key)
                     : sightings.get(key, unused -> new Sightings());
             long seenMillis = seen == null ? 0 : seen.seenForMillis(offset, status.visibleEnd(), now.millis());
-            boolean isInDelayWithoutDate = known.appendMillis > nowMillis && seenMillis < delayMillis;
-            boolean wasEarly = counted == Counted.READY && seen != null && seen.wasEarly(offset, isEarly);
-            if (isEarly || (counted == Counted.READY && isInDelayWithoutDate)) {
-                return seenMillis;
+            long delayMillis = group == null ? 0 : group.options().delayMillis();
+            // A date stays wrong when the clock has caught up with it, but a group then counts its delay from it.
+            if (delayMillis == 0 || sentMillis > now.wallMillis()) {
+                sentMillis = Math.min(sentMillis, now.wallMillis() - seenMillis);
             }
-            long appendMillis = Math.min(known.appendMillis, nowMillis - seenMillis);
-
-            if (delayMillis > 0 && known.appendMillis <= nowMillis) {
-                // The group counts its delay from that date all the same.
-                appendMillis = known.appendMillis;
+            if (group == null) {
+                return now.wallMillis() - sentMillis;
             }
-            long sinceMillis = claiming == null
-                    ? appendMillis
-                    : Math.max(appendMillis + claiming.delayMillis(), known.deliverAtMillis);
-            return Math.max(wasEarly ? seenMillis : 0, nowMillis - sinceMillis);
+            long byDate = now.wallMillis() - Math.max(sentMillis + delayMillis, known.deliverAtMillis);
+            var job = new Waiting(new Message(log.spec().incarnation(), status.epoch(), offset), group.id());
+            Long since = reported && byDate < 0
+                    ? firstReported.get(job, unused -> now.millis())
+                    : firstReported.getIfPresent(job);
+            return Math.max(byDate, since == null || !reported ? 0 : now.millis() - since);
         }
     }
 }

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
-import com.google.common.collect.EvictingQueue;
 import java.util.Iterator;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Queue;
 import java.util.TreeMap;
 
 /**
@@ -17,18 +15,6 @@ final class Sightings {
 
     /** When the log had each end offset, on the monotonic clock, because the wall clock may be set again. */
     private final NavigableMap<Long, Long> millisByEnd = new TreeMap<>();
-
-    /** Each group may have another one first in its backlog. */
-    private final Queue<Long> earlyOffsets = EvictingQueue.create(KEPT_MAX);
-
-    /** Whether this job has been seen ready before its own time. It then keeps its age when that time comes. */
-    synchronized boolean wasEarly(long offset, boolean isEarlyNow) {
-        boolean known = earlyOffsets.contains(offset);
-        if (isEarlyNow && !known) {
-            earlyOffsets.add(offset);
-        }
-        return known || isEarlyNow;
-    }
 
     /** Notes the log's end, and returns for how long the message at an earlier offset is known to have been there. */
     synchronized long seenForMillis(long offset, long endOffset, long nowMillis) {
