@@ -5,7 +5,6 @@ import com.google.common.collect.ImmutableMap;
 import com.google.common.collect.ImmutableRangeSet;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
-import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
 import io.keptlog.claims.StepExecutor.Caller;
 import io.keptlog.claims.StepExecutor.Step;
@@ -17,6 +16,7 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.ListFinished.AskedQueue;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.FinishedOffsets;
+import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.storage.Format;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -30,7 +30,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -49,6 +48,7 @@ final class DeadLetterCopies {
     private static final int DEPTH_MAX = 100;
 
     private static final long RETRY_AFTER_MILLIS = 5_000;
+    private static final int CHECKING_MAX_MILLIS = 1_000;
     private static final OffsetRanges ALL = OffsetRanges.range(0, Long.MAX_VALUE);
 
     private final GroupPartition partition;
@@ -66,8 +66,8 @@ final class DeadLetterCopies {
     }
 
     private final Map<DeadLetterCopy.Partition, Seen> seen = new ConcurrentHashMap<>();
-    /** The places whose letters have been compared with the recovery reports since the group was loaded. */
-    private final Set<DeadLetterCopy.Partition> compared = ConcurrentHashMap.newKeySet();
+    /** A letter at one of these offsets ends only if its copy can be read there. */
+    private final Map<DeadLetterCopy.Partition, UncheckedOffsets> unchecked = new ConcurrentHashMap<>();
 
     private final AtomicLong moves = new AtomicLong();
     private volatile long removeAtMillis;
@@ -76,6 +76,16 @@ final class DeadLetterCopies {
         this.partition = partition;
         this.executor = executor;
         this.environment = environment;
+    }
+
+    /** Call before a move is recorded. After a cut, the new letter would otherwise share the doubt of an older one at its offset. */
+    void checkOffsetsOf(Stream<DeadLetterCopy> copies, GroupOptions options) {
+        var deadline = Deadline.inMillis(CHECKING_MAX_MILLIS);
+        copies.filter(copy -> copy.place().mayBeQueued(options)
+                        && uncheckedIn(copy.place()).get().contains(copy.offset()))
+                .map(DeadLetterCopy::place)
+                .distinct()
+                .forEach(place -> takeBackRemoved(place, deadline));
     }
 
     /** Call in the step that records dead letters as moved. */
@@ -192,7 +202,7 @@ final class DeadLetterCopies {
         }
         Map<DeadLetterCopy.Partition, Long> places = oldestCopies(JobCategory.ALL, deadline);
         seen.keySet().retainAll(places.keySet());
-        compared.retainAll(places.keySet());
+        unchecked.keySet().retainAll(places.keySet());
         places.forEach((place, oldest) -> {
             try {
                 if (!asking.passed()) {
@@ -256,32 +266,23 @@ final class DeadLetterCopies {
         }
     }
 
-    /** A damaged letter stays, and so does one that a repair has removed before {@link #takeBackRemoved} could see it. */
     private void followDeletion(DeadLetterCopy.Partition place, Deadline deadline) {
-        RangeSet<Long> damaged = environment.actions().get().damagedOffsets(refOf(place), place.incarnation());
-        RangeSet<Long> removed = compared.contains(place) ? ImmutableRangeSet.of() : reportedOffsets(place);
+        RangeSet<Long> doubted = uncheckedIn(place).get();
         forEachBatch(
                 place,
                 ALL,
                 deadline,
                 letters -> executor.run(Caller.SERVER, deadline, machine -> {
-                    // A repair is older than the load, so it cannot have removed the letter of a newer job.
-                    long end = machine.state().replayedEnd();
-                    machine.decisions.takeBack(Maps.filterEntries(letters, letter -> {
-                        long copy = letter.getValue().offset();
-                        return damaged.contains(copy) || (letter.getKey() < end && removed.contains(copy));
-                    }));
+                    machine.decisions.takeBack(Maps.filterValues(letters, copy -> doubted.contains(copy.offset())));
                     // This passes those that have another owner now.
                     machine.decisions.discardedInQueue(letters);
                 }));
     }
 
-    private RangeSet<Long> reportedOffsets(DeadLetterCopy.Partition place) {
-        return environment.actions().get().reportedOffsets(refOf(place), place.incarnation());
-    }
-
-    private PartitionRef refOf(DeadLetterCopy.Partition place) {
-        return new PartitionRef(partition.ref().streamId(), place.topicId(), place.partitionId());
+    private UncheckedOffsets uncheckedIn(DeadLetterCopy.Partition place) {
+        var ref = new PartitionRef(partition.ref().streamId(), place.topicId(), place.partitionId());
+        return unchecked.computeIfAbsent(
+                place, same -> new UncheckedOffsets(environment.actions(), ref, place.incarnation()));
     }
 
     private void followQueue(
@@ -320,15 +321,13 @@ final class DeadLetterCopies {
             boolean hasLost,
             Deadline deadline) {
         Map<Long, CopyState> states = statesOf(queue, finished);
-        // A queue counts no loss if a repair cuts what it has not read, and then finishes the next message there.
-        LongPredicate mayBeLost = hasLost || !states.containsValue(CopyState.EXPIRED)
-                ? offset -> hasLost
-                : reportedOffsets(place)::contains;
+        RangeSet<Long> doubted = uncheckedIn(place).get();
         Map<Long, DeadLetterCopy> ended = Maps.filterEntries(finished, letter -> {
             CopyState state = states.get(letter.getKey());
             return state == CopyState.PRESENT
                     || (state == CopyState.EXPIRED
-                            && !mayBeLost.test(letter.getValue().offset()));
+                            && !hasLost
+                            && !doubted.contains(letter.getValue().offset()));
         });
         Map<Long, DeadLetterCopy> doubtful =
                 Maps.filterEntries(finished, letter -> !ended.containsKey(letter.getKey()));
@@ -343,12 +342,10 @@ final class DeadLetterCopies {
      * with the messages that reuse their offsets once a restore has dropped the reports.
      */
     private void takeBackRemoved(DeadLetterCopy.Partition place, Deadline deadline) {
-        if (compared.contains(place)
-                || !environment.catalog().uses(Format.BALANCES)
-                || !(ownerOf(place) instanceof LetterOwner.Queue queue)) {
+        if (!environment.catalog().uses(Format.BALANCES) || !(ownerOf(place) instanceof LetterOwner.Queue queue)) {
             return;
         }
-        for (Range<Long> reported : reportedOffsets(place).asRanges()) {
+        uncheckedIn(place).check(deadline, reported -> {
             var copies = OffsetRanges.range(reported.lowerEndpoint(), reported.upperEndpoint());
             forEachBatch(place, copies, deadline, letters -> {
                 Map<Long, CopyState> states = statesOf(queue, letters);
@@ -356,8 +353,8 @@ final class DeadLetterCopies {
                         Maps.filterKeys(letters, original -> states.get(original) != CopyState.PRESENT);
                 executor.run(Caller.SERVER, deadline, machine -> machine.decisions.takeBack(removed));
             });
-        }
-        compared.add(place);
+            return ImmutableRangeSet.of();
+        });
     }
 
     /** Both maps go by the offsets of the jobs. */

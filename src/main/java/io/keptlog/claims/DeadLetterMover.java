@@ -133,6 +133,7 @@ final class DeadLetterMover {
         List<Optional<DeadLetterCopy>> copies =
                 target == null ? Collections.nCopies(letters.size(), Optional.empty()) : copy(group, target, letters);
 
+        moved.checkOffsetsOf(copies.stream().flatMap(Optional::stream), group.options());
         // Copying may have used up the time of the call.
         moved.stepAndRemove(Caller.SERVER, Deadline.in(environment.writeTimeout()), machine -> {
             for (int i = 0; !skip && i < copies.size(); i++) {

@@ -38,9 +38,6 @@ public interface GroupActions {
     /** The offsets of this partition that recovery reports name, which other messages may have had since. */
     RangeSet<Long> reportedOffsets(PartitionRef partition, long incarnation);
 
-    /** Those of the {@link #reportedOffsets} whose messages are damaged or given up, and that no others have had since. */
-    RangeSet<Long> damagedOffsets(PartitionRef partition, long incarnation);
-
     /** Changes soon after a recovery report was added. Cheap, and never waits. */
     long reportsVersion();
 

@@ -3,7 +3,7 @@ package io.keptlog.claims;
 
 import io.keptlog.domain.claims.Balance;
 
-/** The one place where jobs end. It stores and counts the cause, and keeps the group's {@link Balance}. Not thread-safe. */
+/** Ends jobs, except those of a log that a recovery has cut, which {@link ClaimState} counts. It stores and counts the cause, and keeps the group's {@link Balance}. Not thread-safe. */
 final class JobEnds {
     /** {@link Balance} explains them. */
     enum Cause {
@@ -19,7 +19,7 @@ final class JobEnds {
     private final ClaimState state;
     private final Window window;
     private final PendingChanges changes;
-    /** The end of the window less the jobs that the group was given. Each further offset is one more job until it is passed. */
+    /** How many offsets before the window's end were never the group's jobs, minus the jobs that were counted without an offset. */
     private long notGiven;
 
     JobEnds(ClaimState state, PendingChanges changes) {

@@ -42,7 +42,7 @@ final class OperatorCalls {
     private final DeadLetterMover deadLetters;
     private final DeadLetterCopies copies;
     private final JobLimiter limiter;
-    private final RemovedMessages removed;
+    private final ReportedLosses removed;
 
     OperatorCalls(
             GroupPartition partition,
@@ -59,7 +59,7 @@ final class OperatorCalls {
         this.deadLetters = deadLetters;
         this.copies = copies;
         this.limiter = limiter;
-        this.removed = new RemovedMessages(partition, executor, fetcher);
+        this.removed = new ReportedLosses(partition, executor, fetcher);
     }
 
     Progress inspect(Deadline deadline) {

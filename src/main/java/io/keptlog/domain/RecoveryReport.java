@@ -98,14 +98,6 @@ public record RecoveryReport(
                 || (action == Action.REPORTED && found == Found.INTERIOR_DAMAGE && fromPosition >= 0);
     }
 
-    /**
-     * Whether files were cut or replaced, so that new messages may get the offsets of this report and of earlier ones.
-     * That happens only before a single node opens the log. What a cluster gives up stays a gap.
-     */
-    public boolean mayFreeOffsets() {
-        return action == Action.CUT || quarantineFile != null;
-    }
-
     public enum Found {
         TORN_TAIL,
         INTERIOR_DAMAGE,

@@ -369,11 +369,6 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
     }
 
     @Override
-    public RangeSet<Long> damagedOffsets(PartitionRef partition, long incarnation) {
-        return reportedOffsets(partition, incarnation);
-    }
-
-    @Override
     public long reportsVersion() {
         return reports.size();
     }

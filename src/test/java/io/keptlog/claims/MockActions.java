@@ -11,7 +11,6 @@ public final class MockActions {
     public static GroupActions withoutReports() {
         GroupActions actions = Mockito.mock(GroupActions.class);
         Mockito.when(actions.reportedOffsets(Mockito.any(), Mockito.anyLong())).thenReturn(ImmutableRangeSet.of());
-        Mockito.when(actions.damagedOffsets(Mockito.any(), Mockito.anyLong())).thenReturn(ImmutableRangeSet.of());
         return actions;
     }
 }

@@ -13,8 +13,6 @@ import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
-import io.keptlog.domain.RecoveryReport;
-import io.keptlog.domain.RecoveryReport.Action;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
@@ -32,7 +30,6 @@ import io.keptlog.storage.carry.CarryLog;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Gives the groups what they need from the catalog, the logs and each other. Thread-safe. */
@@ -78,31 +75,16 @@ public final class GroupServices implements GroupActions {
 
     @Override
     public RangeSet<Long> reportedOffsets(PartitionRef partition, long incarnation) {
-        return offsetsOf(reportsAbout(partition, incarnation).stream());
-    }
-
-    @Override
-    public RangeSet<Long> damagedOffsets(PartitionRef partition, long incarnation) {
-        return offsetsOf(reportsAbout(partition, incarnation).reversed().stream()
-                .takeWhile(report -> !report.mayFreeOffsets())
-                .filter(report -> report.action() == Action.REPORTED || report.action() == Action.REPAIRED));
+        return TreeRangeSet.create(reports.list().stream()
+                .filter(report -> partition.equals(report.partition()) && report.incarnation() == incarnation)
+                .filter(report -> report.fromOffset() < report.toOffset())
+                .map(report -> Range.closedOpen(report.fromOffset(), report.toOffset()))
+                .toList());
     }
 
     @Override
     public long reportsVersion() {
         return reports.version();
-    }
-
-    private List<RecoveryReport> reportsAbout(PartitionRef partition, long incarnation) {
-        return reports.list().stream()
-                .filter(report -> partition.equals(report.partition()) && report.incarnation() == incarnation)
-                .toList();
-    }
-
-    private static RangeSet<Long> offsetsOf(Stream<RecoveryReport> some) {
-        return TreeRangeSet.create(some.filter(report -> report.fromOffset() < report.toOffset())
-                .map(report -> Range.closedOpen(report.fromOffset(), report.toOffset()))
-                .toList());
     }
 
     @Override

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import com.google.common.collect.Range;
+import com.google.common.collect.RangeSet;
+import com.google.common.collect.TreeRangeSet;
+import io.keptlog.claims.StepExecutor.Caller;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.KeptlogException;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Counts the messages of a queue that a repair has removed as lost. A receive would find that out too, but a dead letter
+ * queue has no worker: it would ask for a decision about them for ever, and each move task would fail. Thread-safe.
+ */
+final class ReportedLosses {
+    private static final Logger LOG = LoggerFactory.getLogger(ReportedLosses.class);
+    private static final int CHECKED_AT_ONCE_MAX = 500;
+
+    private final GroupPartition partition;
+    private final StepExecutor executor;
+    private final JobFetcher fetcher;
+    private final UncheckedOffsets unchecked;
+
+    ReportedLosses(GroupPartition partition, StepExecutor executor, JobFetcher fetcher) {
+        this.partition = partition;
+        this.executor = executor;
+        this.fetcher = fetcher;
+        this.unchecked = new UncheckedOffsets(
+                fetcher::actions, partition.ref(), partition.log().spec().incarnation());
+    }
+
+    /** @param reading no further check begins after this, and the next call goes on */
+    void count(Deadline reading, Deadline deadline) {
+        if (partition.require().options().queue() == null) {
+            return;
+        }
+        try {
+            unchecked.check(reading, range -> check(range, reading, deadline));
+        } catch (KeptlogException e) {
+            LOG.debug("Messages that a repair may have removed still count as open: {}: {}", partition, e.reason());
+        }
+    }
+
+    private RangeSet<Long> check(Range<Long> range, Deadline reading, Deadline deadline) {
+        RangeSet<Long> left = TreeRangeSet.create();
+        long next = range.lowerEndpoint();
+        long end = range.upperEndpoint();
+        while (next < end && !reading.passed()) {
+            long from = next;
+            next = executor.step(Caller.SERVER, deadline, machine -> checkSome(machine, from, end, left))
+                    .result();
+            executor.letOthersIn();
+        }
+        left.add(Range.closedOpen(next, end));
+        return left;
+    }
+
+    /** Returns where to go on. A running job is left for later, because its worker may still finish it. */
+    private long checkSome(ClaimMachine machine, long fromOffset, long toOffset, RangeSet<Long> left) {
+        List<Job> jobs = machine.state()
+                .window
+                .all(JobCategory.ALL, fromOffset)
+                .takeWhile(job -> job.offset < toOffset)
+                .limit(CHECKED_AT_ONCE_MAX)
+                .toList();
+        jobs.stream()
+                .filter(job -> job.phase.isRunning())
+                .forEach(job -> left.add(Range.closedOpen(job.offset, job.offset + 1)));
+        fetcher.loseIfGone(machine, jobs);
+        return jobs.size() < CHECKED_AT_ONCE_MAX ? toOffset : jobs.getLast().offset + 1;
+    }
+}

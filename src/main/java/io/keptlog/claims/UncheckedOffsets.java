@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import com.google.common.collect.ImmutableRangeSet;
+import com.google.common.collect.Range;
+import com.google.common.collect.RangeSet;
+import com.google.common.collect.TreeRangeSet;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The offsets of one partition that recovery reports name, and that a group has not checked since the newest report. Use it
+ * between steps. Thread-safe: two calls may check the same offsets, which does no harm.
+ */
+final class UncheckedOffsets {
+    private static final Logger LOG = LoggerFactory.getLogger(UncheckedOffsets.class);
+
+    private record State(long reportsVersion, RangeSet<Long> offsets) {}
+
+    private final Supplier<GroupActions> actions;
+    private final PartitionRef partition;
+    private final long incarnation;
+    private volatile State state = new State(Long.MIN_VALUE, ImmutableRangeSet.of());
+
+    UncheckedOffsets(Supplier<GroupActions> actions, PartitionRef partition, long incarnation) {
+        this.actions = actions;
+        this.partition = partition;
+        this.incarnation = incarnation;
+    }
+
+    RangeSet<Long> get() {
+        return current().offsets;
+    }
+
+    /**
+     * @param until no further check begins after this
+     * @param check returns the offsets of a range that it had to leave. If it throws, as at a damaged message, the whole range stays
+     */
+    void check(Deadline until, Function<Range<Long>, RangeSet<Long>> check) {
+        State before = current();
+        RangeSet<Long> left = TreeRangeSet.create();
+        for (Range<Long> range : before.offsets.asRanges()) {
+            try {
+                left.addAll(until.passed() ? ImmutableRangeSet.of(range) : check.apply(range));
+            } catch (KeptlogException e) {
+                left.add(range);
+                LOG.debug("Reported offsets stay unchecked: partition={} offsets={}: {}", partition, range, e.reason());
+            }
+        }
+        state = new State(before.reportsVersion, left);
+    }
+
+    private State current() {
+        long version = actions.get().reportsVersion();
+        State known = state;
+        if (known.reportsVersion != version) {
+            known = new State(version, actions.get().reportedOffsets(partition, incarnation));
+            state = known;
+        }
+        return known;
+    }
+}
