@@ -5,8 +5,10 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.StartOffset;
+import java.lang.reflect.RecordComponent;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.annotation.JsonDeserialize;
 import tools.jackson.databind.annotation.JsonSerialize;
@@ -16,9 +18,12 @@ import tools.jackson.databind.util.StdConverter;
 /** A group in the catalog's JSON. Options and claims are left out until the group has them, so that it stays as earlier formats have it. */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 final class StoredGroup {
-    /** Components of {@link GroupOptions} that earlier formats do not have. They are left out while they have their default. */
-    private static final List<String> LATER_OPTIONS =
-            List.of("queue", "keepScheduled", "rateLimit", "maxInFlight", "fair");
+    /** The components of {@link GroupOptions} behind {@code explicit}, which earlier formats do not have. They are left out while they have their default. */
+    private static final List<String> LATER_OPTIONS = Stream.of(GroupOptions.class.getRecordComponents())
+            .map(RecordComponent::getName)
+            .dropWhile(name -> !name.equals("explicit"))
+            .skip(1)
+            .toList();
 
     private static final ObjectNode DEFAULTS = CatalogJson.Mapper.MAPPER.valueToTree(GroupOptions.DEFAULT);
 

@@ -50,7 +50,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.UnaryOperator;
@@ -278,20 +277,7 @@ class ClusterArchiveTest {
         first.catalog()
                 .change(state -> new CatalogChange.TopicCreated(
                         topic.streamId(), 1, 1, "dead", options, List.of(new PartitionEntry(0, 1, 4712))));
-        var group = new GroupOptions(
-                GroupOptions.DEFAULT.order(),
-                0,
-                1_000,
-                0,
-                0,
-                1,
-                new GroupOptions.DeadLetterTopic(1, 1, 0, 1),
-                GroupOptions.DEFAULT.onDeadLetter(),
-                0,
-                false,
-                null,
-                0,
-                Set.of());
+        var group = GroupOptions.DEFAULT.withDeadLetterTopic(new GroupOptions.DeadLetterTopic(1, 1, 0, 1));
         first.catalog()
                 .change(state ->
                         new CatalogChange.GroupCreated(topic.streamId(), 0, new GroupEntry(0, 1, "g", group, false)));

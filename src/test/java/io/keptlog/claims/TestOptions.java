@@ -2,11 +2,10 @@
 package io.keptlog.claims;
 
 import io.keptlog.domain.Durability;
+import io.keptlog.domain.RecordComponents;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.GroupOptions.DeadLetterTopic;
-import java.lang.reflect.RecordComponent;
-import java.util.Arrays;
 
 /** Options that differ from others in one component. */
 final class TestOptions {
@@ -29,24 +28,6 @@ final class TestOptions {
 
     @SuppressWarnings("unchecked")
     static <R extends Record> R with(R original, String name, Object value) {
-        RecordComponent[] components = original.getClass().getRecordComponents();
-        if (Arrays.stream(components).noneMatch(c -> c.getName().equals(name))) {
-            throw new IllegalArgumentException(name);
-        }
-        try {
-            var values = new Object[components.length];
-            for (int i = 0; i < values.length; i++) {
-                values[i] = components[i].getName().equals(name)
-                        ? value
-                        : components[i].getAccessor().invoke(original);
-            }
-            return (R) original.getClass()
-                    .getConstructor(Arrays.stream(components)
-                            .map(RecordComponent::getType)
-                            .toArray(Class<?>[]::new))
-                    .newInstance(values);
-        } catch (ReflectiveOperationException e) {
-            throw new IllegalArgumentException(name, e);
-        }
+        return new RecordComponents<>((Class<R>) original.getClass()).with(original, name, value);
     }
 }

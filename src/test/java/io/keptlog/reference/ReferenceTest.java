@@ -4,10 +4,10 @@ package io.keptlog.reference;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.service.groups.GroupOption;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
@@ -15,7 +15,6 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
-import org.springframework.test.util.ReflectionTestUtils;
 
 /** The generated pages of docs/reference say what the code says now. */
 class ReferenceTest {
@@ -30,13 +29,10 @@ class ReferenceTest {
             "warnings.md", ApiPages::warnings,
             "headers.md", ApiPages::headers));
 
-    /** Annotations take only constants, so these lists cannot be derived. */
+    /** Annotations take only constants, so this list cannot be derived. */
     @Test
-    void theHelpAndTheApiNameEveryOptionOfAGroup() throws ClassNotFoundException {
-        for (String type : List.of("io.keptlog.cli.admin.GroupCommand", "io.keptlog.http.groups.GroupController")) {
-            String listed = (String) ReflectionTestUtils.getField(Class.forName(type), "OPTIONS");
-            assertThat(listed.split("\\W+")).as(type).containsAll(GroupOption.KEYS);
-        }
+    void theHelpAndTheApiNameEveryOptionOfAGroup() {
+        assertThat(GroupOptions.SUMMARY.split("\\W+")).containsAll(GroupOption.KEYS);
     }
 
     @TestFactory

@@ -8,6 +8,7 @@ import io.keptlog.cli.client.TopicName;
 import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
+import io.keptlog.domain.claims.GroupOptions;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
@@ -43,10 +44,6 @@ import tools.jackson.databind.node.ObjectNode;
         })
 public final class GroupCommand {
     private static final String GROUPS = "/consumer-groups";
-    private static final String OPTIONS =
-            "order (key, partition or none), start, lease, backoff, backoff_max, max_deliveries,"
-                    + " dead_letter_topic, dead_letter_queue, on_dead_letter (block or skip), delay, paused, pause_after,"
-                    + " rate_limit (such as 10/s), max_in_flight, fair, keep_scheduled or queue. Durations need a unit.";
 
     @Command(
             name = "list",
@@ -168,7 +165,7 @@ public final class GroupCommand {
         @Option(
                 names = {"-c", "--option"},
                 paramLabel = "KEY=VALUE",
-                description = "An option: " + OPTIONS)
+                description = "An option: " + GroupOptions.SUMMARY)
         private Map<String, String> options = new HashMap<>();
 
         @Override
@@ -185,7 +182,7 @@ public final class GroupCommand {
         @Option(
                 names = {"-c", "--option"},
                 paramLabel = "KEY=VALUE",
-                description = "An option to change: " + OPTIONS)
+                description = "An option to change: " + GroupOptions.SUMMARY)
         private Map<String, String> options = new HashMap<>();
 
         @Option(names = "--reset", paramLabel = "KEY", description = "An option that returns to its default.")

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.claims;
 
+import io.keptlog.domain.RecordComponents;
 import java.util.Collections;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a consumer group shares work. Stored in the catalog as JSON: the names of the components must not change.
+ * How a consumer group shares work. Stored in the catalog as JSON: the names of the components must not change, and new ones go at the end.
  *
  * @param startMicros the time that the group's {@link StartOffset}s stand for; {@link #FIRST} for the oldest message
  * @param delayMillis a message can be claimed this long after its append
@@ -51,62 +52,41 @@ public record GroupOptions(
     /** The {@code max_deliveries} of a queue that has no limit. Users write and read it as 0. */
     public static final int UNLIMITED_DELIVERIES = Integer.MAX_VALUE;
 
+    /** For the annotations of the API and the commands, which take only constants. A test requires every option here. */
+    public static final String SUMMARY =
+            "order (key, partition or none), start (first, now or a time), lease, backoff, backoff_max, max_deliveries,"
+                    + " dead_letter_topic, dead_letter_queue, on_dead_letter (block or skip), delay, paused, pause_after,"
+                    + " rate_limit (such as 10/s), max_in_flight, fair, keep_scheduled, queue. Durations need a unit.";
+
+    private static final RecordComponents<GroupOptions> COMPONENTS = new RecordComponents<>(GroupOptions.class);
+
     public static final GroupOptions DEFAULT = new GroupOptions(
-            Order.KEY, FIRST, 30_000, 1_000, 300_000, 10, null, OnDeadLetter.BLOCK, 0, false, null, 100, Set.of());
-    /** A queue makes no dead letters unless it is told to, and has no back-off. */
-    public static final GroupOptions QUEUE_DEFAULT = new GroupOptions(
-            Order.NONE,
+            Order.KEY,
             FIRST,
             30_000,
-            0,
+            1_000,
             300_000,
-            UNLIMITED_DELIVERIES,
+            10,
             null,
             OnDeadLetter.BLOCK,
             0,
             false,
             null,
+            100,
+            Set.of(),
+            null,
+            false,
+            null,
             0,
-            Set.of());
+            false);
+    /** A queue makes no dead letters unless it is told to, and has no back-off. */
+    public static final GroupOptions QUEUE_DEFAULT = DEFAULT.withUnlimitedDeliveries()
+            .with("order", Order.NONE)
+            .with("backoffMillis", 0L)
+            .with("pauseAfter", 0);
 
     public GroupOptions {
         explicit = Collections.unmodifiableSortedSet(new TreeSet<>(explicit));
-    }
-
-    /** Only the options that every stored format has. */
-    public GroupOptions(
-            Order order,
-            long startMicros,
-            long leaseMillis,
-            long backoffMillis,
-            long backoffMaxMillis,
-            int maxDeliveries,
-            @Nullable DeadLetterTopic deadLetterTopic,
-            OnDeadLetter onDeadLetter,
-            long delayMillis,
-            boolean paused,
-            @Nullable String pauseReason,
-            int pauseAfter,
-            Set<String> explicit) {
-        this(
-                order,
-                startMicros,
-                leaseMillis,
-                backoffMillis,
-                backoffMaxMillis,
-                maxDeliveries,
-                deadLetterTopic,
-                onDeadLetter,
-                delayMillis,
-                paused,
-                pauseReason,
-                pauseAfter,
-                explicit,
-                null,
-                false,
-                null,
-                0,
-                false);
     }
 
     /** Which messages must wait for earlier ones. */
@@ -140,50 +120,30 @@ public record GroupOptions(
     }
 
     public GroupOptions pausedBecause(String reason) {
-        return with(startMicros, true, reason, queue, maxDeliveries, deadLetterTopic);
+        return with("paused", true).with("pauseReason", reason);
     }
 
-    public GroupOptions withQueue(QueueEntry newQueue) {
-        return with(startMicros, paused, pauseReason, newQueue, maxDeliveries, deadLetterTopic);
+    public GroupOptions withQueue(@Nullable QueueEntry newQueue) {
+        return with("queue", newQueue);
     }
 
     public GroupOptions withUnlimitedDeliveries() {
-        return with(startMicros, paused, pauseReason, queue, UNLIMITED_DELIVERIES, deadLetterTopic);
+        return with("maxDeliveries", UNLIMITED_DELIVERIES);
     }
 
-    public GroupOptions withDeadLetterTopic(DeadLetterTopic newTopic) {
-        return with(startMicros, paused, pauseReason, queue, maxDeliveries, newTopic);
+    public GroupOptions withDeadLetterTopic(@Nullable DeadLetterTopic newTopic) {
+        return with("deadLetterTopic", newTopic);
     }
 
     public GroupOptions withStart(long micros) {
-        return with(micros, paused, pauseReason, queue, maxDeliveries, deadLetterTopic);
+        return with("startMicros", micros);
     }
 
-    private GroupOptions with(
-            long newStartMicros,
-            boolean newPaused,
-            @Nullable String newPauseReason,
-            @Nullable QueueEntry newQueue,
-            int newMaxDeliveries,
-            @Nullable DeadLetterTopic newTopic) {
-        return new GroupOptions(
-                order,
-                newStartMicros,
-                leaseMillis,
-                backoffMillis,
-                backoffMaxMillis,
-                newMaxDeliveries,
-                newTopic,
-                onDeadLetter,
-                delayMillis,
-                newPaused,
-                newPauseReason,
-                pauseAfter,
-                explicit,
-                newQueue,
-                keepScheduled,
-                rateLimit,
-                maxInFlight,
-                fair);
+    public @Nullable Object get(String component) {
+        return COMPONENTS.get(this, component);
+    }
+
+    public GroupOptions with(String component, @Nullable Object value) {
+        return COMPONENTS.with(this, component, value);
     }
 }

@@ -6,6 +6,7 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues.OptionText;
@@ -67,10 +68,6 @@ public class GroupController {
     private static final int LISTED_MAX = 1_000;
 
     private static final Extras.Known NO_PARAMETERS = new Extras.Known(Set.of(), List.of());
-    private static final String OPTIONS =
-            "order (key, partition or none), start (first, now or a time), lease, backoff, backoff_max, max_deliveries,"
-                    + " dead_letter_topic, dead_letter_queue, on_dead_letter (block or skip), delay, paused, pause_after,"
-                    + " rate_limit (such as 10/s), max_in_flight, fair, keep_scheduled, queue. Durations need a unit.";
 
     private final GroupService groups;
     private final QueueLifecycle queues;
@@ -293,11 +290,14 @@ public class GroupController {
     public record CreateGroup(
             @NotNull @Schema(description = "1 to 255 bytes of UTF-8, without control characters.", example = "billing")
                     String name,
-            @Schema(description = OPTIONS, example = "{\"lease\": \"1m\", \"max_deliveries\": 5}") @Nullable
+            @Schema(description = GroupOptions.SUMMARY, example = "{\"lease\": \"1m\", \"max_deliveries\": 5}")
+                    @Nullable
                     Map<String, @Nullable OptionText> options) {}
 
     public record UpdateGroup(
-            @Schema(description = OPTIONS + " Null returns an option to its default.", example = "{\"paused\": false}")
+            @Schema(
+                            description = GroupOptions.SUMMARY + " Null returns an option to its default.",
+                            example = "{\"paused\": false}")
                     @Nullable
                     Map<String, @Nullable OptionText> options,
             @Schema(description = "Keys of options that return to their default.", example = "[]") @Nullable

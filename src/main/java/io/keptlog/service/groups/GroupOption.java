@@ -2,12 +2,17 @@
 package io.keptlog.service.groups;
 
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Flags;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.Quantities;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.GroupOptions.OnDeadLetter;
+import io.keptlog.domain.claims.GroupOptions.Order;
+import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.domain.claims.RateLimit;
 import io.keptlog.service.Micros;
+import io.keptlog.storage.Format;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.time.Duration;
@@ -19,6 +24,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -26,57 +32,59 @@ import org.jspecify.annotations.Nullable;
  * The options of a consumer group, in the order in which clients see them, and their values as text. The comment of a constant is its entry in
  * docs/reference/options.md.
  */
+// The functions are stateless.
+@SuppressWarnings("ImmutableEnumChecker")
 public enum GroupOption {
     /**
      * {@code key}: one claim at a time for each key. {@code partition}: one claim at a time in each partition. {@code none}: no order. The
      * group's first claim fixes it.
      */
-    ORDER,
+    ORDER("order", choice(Order.values()), Format.EVENTS),
     /**
      * Where the group begins in a partition without a stored offset: {@code first}, {@code now}, an RFC 3339 time, or a
      * duration ago. The server stores it as offsets. Once the group protects its jobs, only an earlier start has an effect.
      */
-    START,
+    START("startMicros", start(), Format.EVENTS),
     /** How long a worker has a claim before its messages come again, from 1s to 1h. */
-    LEASE,
+    LEASE("leaseMillis", lease(), Format.EVENTS),
     /** The pause before the first retry, at most 30d. It doubles with each further retry, and jitter adds up to 20 %. */
-    BACKOFF,
+    BACKOFF("backoffMillis", pause(), Format.EVENTS),
     /** The longest pause before a retry, at most 30d. A longer {@code backoff} raises its default. */
-    BACKOFF_MAX,
+    BACKOFF_MAX("backoffMaxMillis", pause(), Format.EVENTS),
     /** After so many deliveries, a message is a dead letter. At most 10,000. */
-    MAX_DELIVERIES,
+    MAX_DELIVERIES("maxDeliveries", deliveries(), Format.EVENTS),
     /** A topic of the same stream that gets the dead letters. */
-    DEAD_LETTER_TOPIC,
+    DEAD_LETTER_TOPIC("deadLetterTopic", reference(), Format.EVENTS),
     /**
      * For a queue: another queue of the same stream and kind, which gets the dead letters and owns them. It sets {@code dead_letter_topic}, so give only one of
      * the two. The queue's reply shows it, and the group's does not.
      */
-    DEAD_LETTER_QUEUE,
+    DEAD_LETTER_QUEUE("deadLetterTopic", reference(), Format.EVENTS),
     /**
      * What happens to a dead letter if there is no such topic. {@code block} keeps it until somebody retries or skips it. {@code skip}
      * counts it, logs it and goes on.
      */
-    ON_DEAD_LETTER,
+    ON_DEAD_LETTER("onDeadLetter", choice(OnDeadLetter.values()), Format.EVENTS),
     /** A message can be claimed this long after its append, at most 30d. */
-    DELAY,
+    DELAY("delayMillis", pause(), Format.EVENTS),
     /** A paused group hands out nothing. Open claims can still be acknowledged. */
-    PAUSED,
+    PAUSED("paused", flag(), Format.EVENTS),
     /** The group pauses itself after so many dead letters in a row in one partition; 0 means never. */
-    PAUSE_AFTER,
+    PAUSE_AFTER("pauseAfter", number(1_000_000), Format.EVENTS),
     /**
      * Makes the group an SQS queue of this name, which must be unique in the stream. A queue has the order {@code none}, or {@code key} if its name ends in
      * {@code .fifo}. Its {@code lease} may be from 0s to 12h, and {@code backoff} and {@code pause_after} default to 0. Without a {@code dead_letter_topic},
      * so does {@code max_deliveries}, which means no limit.
      */
-    QUEUE,
+    QUEUE("queue", reference(), Format.QUEUES),
     /** With a {@code start} other than {@code first}: the group also runs the events that were sent before that time and scheduled for after it. */
-    KEEP_SCHEDULED,
+    KEEP_SCHEDULED("keepScheduled", flag(), Format.QUEUES),
     /** The most deliveries in any span of time, such as {@code 10/s}, {@code 0.5/s} or {@code 500/1h}, including retries. The span is from 1s to 31d. */
-    RATE_LIMIT,
+    RATE_LIMIT("rateLimit", rate(), Format.MOVE_TASKS),
     /** The most jobs that are under a lease at once; 0 means no limit. */
-    MAX_IN_FLIGHT,
+    MAX_IN_FLIGHT("maxInFlight", number(1_000_000), Format.MOVE_TASKS),
     /** Keys take turns, so that one with a backlog does not delay the others. A new standard queue has this on. */
-    FAIR;
+    FAIR("fair", flag(), Format.MOVE_TASKS);
 
     public static final List<String> KEYS =
             Arrays.stream(values()).map(GroupOption::key).toList();
@@ -84,6 +92,48 @@ public enum GroupOption {
     /** Leaves out numbers such as 1.500, which many people write for 1500. */
     private static final Pattern RATE =
             Pattern.compile("(?![1-9][0-9]{0,2}\\.[0-9]{3}$)(?=.*[0-9])[0-9]{0,18}(\\.[0-9]{1,9})?");
+
+    private static final ErrorCode INVALID = ErrorCode.INVALID_OPTION_VALUE;
+
+    /**
+     * @param kind as in the options of a topic
+     * @param parser null for the name of something in the catalog, which {@link GroupOptionsUpdate} looks up
+     */
+    private record Type(
+            String kind, @Nullable Function<Input, @Nullable Object> parser, Function<Object, String> printer) {}
+
+    private record Input(String key, String text, boolean ofQueue, Instant now) {
+        KeptlogException mustBe(String rule) {
+            return new KeptlogException(INVALID, "'" + key + "' must be " + rule + ".", key);
+        }
+
+        int number(int min, int max) {
+            return Quantities.number(text)
+                    .filter(number -> number >= min && number <= max)
+                    .orElseThrow(() -> mustBe("a whole number from " + min + " to " + max))
+                    .intValue();
+        }
+
+        long millis(long min, long max) {
+            return GroupOption.millis(text, key, min, max, INVALID);
+        }
+    }
+
+    private final String component;
+    private final Type type;
+    private final Format since;
+
+    /** @param component that of {@link GroupOptions} which holds the value */
+    GroupOption(String component, Type type, Format since) {
+        this.component = component;
+        this.type = type;
+        this.since = since;
+    }
+
+    /** The first format whose brokers can read it. */
+    Format since() {
+        return since;
+    }
 
     public String key() {
         return word(this);
@@ -105,49 +155,92 @@ public enum GroupOption {
         return values()[index];
     }
 
-    /** As in the options of a topic. */
     String kind() {
-        return switch (this) {
-            case MAX_DELIVERIES, PAUSE_AFTER, MAX_IN_FLIGHT -> "uint32";
-            case PAUSED, KEEP_SCHEDULED, FAIR -> "bool";
-            default -> "string";
-        };
+        return type.kind;
     }
 
     /** @param deadLetterTopic its name; empty if there is none */
     String value(GroupOptions options, String deadLetterTopic) {
-        return switch (this) {
-            case ORDER -> word(options.order());
-            case START ->
-                options.startMicros() == GroupOptions.FIRST
-                        ? "first"
-                        : Instant.EPOCH
-                                .plus(options.startMicros(), ChronoUnit.MICROS)
-                                .toString();
-            case LEASE -> duration(options.leaseMillis());
-            case BACKOFF -> duration(options.backoffMillis());
-            case BACKOFF_MAX -> duration(options.backoffMaxMillis());
-            case MAX_DELIVERIES ->
-                Integer.toString(
-                        options.maxDeliveries() == GroupOptions.UNLIMITED_DELIVERIES ? 0 : options.maxDeliveries());
-            case DEAD_LETTER_TOPIC -> deadLetterTopic;
-            case DEAD_LETTER_QUEUE -> "";
-            case ON_DEAD_LETTER -> word(options.onDeadLetter());
-            case DELAY -> duration(options.delayMillis());
-            case PAUSED -> Boolean.toString(options.paused());
-            case PAUSE_AFTER -> Integer.toString(options.pauseAfter());
-            case KEEP_SCHEDULED -> Boolean.toString(options.keepScheduled());
-            case RATE_LIMIT -> text(options.rateLimit());
-            case MAX_IN_FLIGHT -> Integer.toString(options.maxInFlight());
-            case FAIR -> Boolean.toString(options.fair());
-            case QUEUE -> options.queue() == null ? "" : options.queue().name();
-        };
+        Object value = options.get(component);
+        return this == DEAD_LETTER_TOPIC ? deadLetterTopic : value == null ? "" : type.printer.apply(value);
     }
 
-    private static String text(@Nullable RateLimit limit) {
-        if (limit == null) {
-            return "";
-        }
+    /** @throws KeptlogException INVALID_OPTION_VALUE */
+    GroupOptions parseInto(GroupOptions options, String text, boolean ofQueue, Instant now) {
+        return type.parser == null
+                ? options
+                : set(options, type.parser.apply(new Input(key(), text.strip(), ofQueue, now)));
+    }
+
+    GroupOptions set(GroupOptions options, @Nullable Object value) {
+        return options.with(component, value);
+    }
+
+    GroupOptions copy(GroupOptions from, GroupOptions to) {
+        return set(to, from.get(component));
+    }
+
+    private static Type flag() {
+        return new Type(
+                "bool", in -> Flags.parse(in.text).orElseThrow(() -> in.mustBe("true or false")), String::valueOf);
+    }
+
+    private static Type number(int max) {
+        return new Type("uint32", in -> in.number(0, max), String::valueOf);
+    }
+
+    private static Type deliveries() {
+        return new Type(
+                "uint32",
+                in -> {
+                    int max = in.number(in.ofQueue ? 0 : 1, GroupOptions.DELIVERIES_MAX);
+                    return max == 0 ? GroupOptions.UNLIMITED_DELIVERIES : max;
+                },
+                max -> max.equals(GroupOptions.UNLIMITED_DELIVERIES) ? "0" : max.toString());
+    }
+
+    private static Type pause() {
+        return new Type("string", in -> in.millis(0, GroupOptions.PAUSE_MAX_MILLIS), millis -> duration((long) millis));
+    }
+
+    private static Type lease() {
+        return new Type(
+                "string",
+                in -> in.ofQueue
+                        ? in.millis(0, GroupOptions.QUEUE_LEASE_MAX_MILLIS)
+                        : in.millis(GroupOptions.LEASE_MIN_MILLIS, GroupOptions.LEASE_MAX_MILLIS),
+                millis -> duration((long) millis));
+    }
+
+    private static Type start() {
+        return new Type(
+                "string",
+                in -> startMicros(in.text, in.key, in.now, INVALID),
+                micros -> micros.equals(GroupOptions.FIRST)
+                        ? "first"
+                        : Instant.EPOCH.plus((long) micros, ChronoUnit.MICROS).toString());
+    }
+
+    private static Type choice(Enum<?>[] all) {
+        List<String> words = Arrays.stream(all).map(GroupOption::word).toList();
+        return new Type(
+                "string",
+                in -> Arrays.stream(all)
+                        .filter(one -> word(one).equals(in.text.toLowerCase(Locale.ROOT)))
+                        .findAny()
+                        .orElseThrow(() -> in.mustBe("one of: " + String.join(", ", words))),
+                one -> word((Enum<?>) one));
+    }
+
+    private static Type reference() {
+        return new Type("string", null, value -> value instanceof QueueEntry queue ? queue.name() : "");
+    }
+
+    private static Type rate() {
+        return new Type("string", in -> rateLimit(in.text), limit -> text((RateLimit) limit));
+    }
+
+    private static String text(RateLimit limit) {
         String span = duration(limit.spanMillis());
         return limit.deliveries() + "/" + (span.equals("1s") ? "s" : span);
     }
@@ -158,7 +251,7 @@ public enum GroupOption {
      * @return null for no limit
      * @throws KeptlogException INVALID_OPTION_VALUE
      */
-    static @Nullable RateLimit rateLimit(String text) {
+    private static @Nullable RateLimit rateLimit(String text) {
         if (List.of("", "0", "none", "off", "unlimited").contains(text.strip().toLowerCase(Locale.ROOT))) {
             return null;
         }

@@ -3,9 +3,7 @@ package io.keptlog.service.groups;
 
 import com.google.common.base.Strings;
 import io.keptlog.domain.ErrorCode;
-import io.keptlog.domain.Flags;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Quantities;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
@@ -13,22 +11,18 @@ import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.service.Micros;
 import java.time.Instant;
-import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** What one request changes in the options of a group. */
+/** What one request changes in the options of a group. {@link GroupOption} parses each one, and the rules between them are here. */
 final class GroupOptionsUpdate {
     private static final ErrorCode INVALID = ErrorCode.INVALID_OPTION_VALUE;
-    private static final int PAUSE_AFTER_MAX = 1_000_000;
-    private static final int IN_FLIGHT_MAX = 1_000_000;
+
     /** The options whose default is another for a queue. */
     private static final Set<GroupOption> OF_QUEUES =
             Set.of(GroupOption.BACKOFF, GroupOption.MAX_DELIVERIES, GroupOption.PAUSE_AFTER);
@@ -86,80 +80,56 @@ final class GroupOptionsUpdate {
         return texts.containsKey(option);
     }
 
-    boolean namesAQueue() {
-        return texts.containsKey(GroupOption.QUEUE);
-    }
-
     /** @throws KeptlogException INVALID_OPTION_VALUE, OPTION_NOT_UPDATABLE, UNAUTHORIZED */
     GroupEntry applyTo(CatalogState state, TopicEntry topic, GroupEntry group) {
-        Set<String> explicit = new TreeSet<>(group.options().explicit());
-        texts.keySet().forEach(option -> explicit.add(option.key()));
-        reset.forEach(option -> explicit.remove(option.key()));
-
+        GroupOptions before = group.options();
         QueueEntry queue = withDeadLetterQueue(queue(state, topic, group));
-        var old =
-                new Base(group.options(), queue == null ? GroupOptions.DEFAULT : GroupOptions.QUEUE_DEFAULT, explicit);
-        GroupOptions.Order order = order(old, queue);
-        if (group.claimed() && order != group.options().order()) {
+        GroupOptions options = parsed(before, queue != null).withQueue(queue);
+        options = GroupOption.ORDER.set(options, order(options));
+        if (group.claimed() && options.order() != before.order()) {
             throw new KeptlogException(
                     ErrorCode.OPTION_NOT_UPDATABLE,
                     queue == null
                             ? "'order' cannot be changed after the group's first claim; create another group."
-                            : "A queue of this name needs the order '" + GroupOption.word(order)
+                            : "A queue of this name needs the order '" + GroupOption.word(options.order())
                                     + "', but the order of this group is fixed; create another group.",
                     GroupOption.ORDER.key());
         }
-        long backoffMillis = pause(GroupOption.BACKOFF, old, GroupOptions::backoffMillis);
-        long backoffMaxMillis = explicit.contains(GroupOption.BACKOFF_MAX.key())
-                ? pause(GroupOption.BACKOFF_MAX, old, GroupOptions::backoffMaxMillis)
-                : Math.max(backoffMillis, GroupOptions.DEFAULT.backoffMaxMillis());
-        if (backoffMillis > backoffMaxMillis && explicit.contains(GroupOption.BACKOFF.key())) {
-            throw new KeptlogException(
-                    INVALID, "'backoff' must not be longer than 'backoff_max'.", GroupOption.BACKOFF.key());
-        }
-        boolean paused = flag(GroupOption.PAUSED, old, GroupOptions::paused);
-        String start = texts.get(GroupOption.START);
-        String rateLimit = texts.get(GroupOption.RATE_LIMIT);
-        GroupOptions.DeadLetterTopic target = deadLetterTopic(state, topic, old, queue);
-        GroupEntry changed = group.with(new GroupOptions(
-                order,
-                start == null
-                        ? base(GroupOption.START, old).startMicros()
-                        : GroupOption.startMicros(start, GroupOption.START.key(), now, INVALID),
-                value(
-                        GroupOption.LEASE,
-                        old,
-                        GroupOptions::leaseMillis,
-                        text -> GroupOption.millis(
-                                text,
-                                GroupOption.LEASE.key(),
-                                queue == null ? GroupOptions.LEASE_MIN_MILLIS : 0,
-                                queue == null ? GroupOptions.LEASE_MAX_MILLIS : GroupOptions.QUEUE_LEASE_MAX_MILLIS,
-                                INVALID)),
-                backoffMillis,
-                backoffMaxMillis,
-                maxDeliveries(old, queue != null, target != null),
-                target,
-                choice(GroupOption.ON_DEAD_LETTER, old, GroupOptions::onDeadLetter, GroupOptions.OnDeadLetter.values()),
-                pause(GroupOption.DELAY, old, GroupOptions::delayMillis),
-                paused,
-                paused ? group.options().pauseReason() : null,
-                number(GroupOption.PAUSE_AFTER, old, GroupOptions::pauseAfter, 0, PAUSE_AFTER_MAX),
-                explicit,
-                queue,
-                flag(GroupOption.KEEP_SCHEDULED, old, GroupOptions::keepScheduled),
-                rateLimit == null ? base(GroupOption.RATE_LIMIT, old).rateLimit() : GroupOption.rateLimit(rateLimit),
-                number(GroupOption.MAX_IN_FLIGHT, old, GroupOptions::maxInFlight, 0, IN_FLIGHT_MAX),
-                fair(old, queue)));
+        options = GroupOption.BACKOFF_MAX.set(options, backoffMaxMillis(options));
+        options = options.withDeadLetterTopic(deadLetterTopic(state, topic, options));
+        options = GroupOption.MAX_DELIVERIES.set(options, maxDeliveries(before, options));
+        options = GroupOption.FAIR.set(options, fair(before, options));
+        GroupEntry changed = group.with(options.paused() ? options : options.with("pauseReason", null));
         if (queue == null) {
             return changed;
         }
-        if (!seenBySqs(changed.options()).equals(seenBySqs(group.options()))) {
+        if (!seenBySqs(options).equals(seenBySqs(before))) {
             var modified = new QueueEntry(queue.name(), Micros.of(now), queue.attributes(), queue.tags());
             changed = changed.with(changed.options().withQueue(modified));
         }
         // A queue keeps its messages even before the first receive.
         return changed.afterFirstClaim();
+    }
+
+    /** Each option by itself: as the request sets it, as its default, or as it was. */
+    private GroupOptions parsed(GroupOptions before, boolean ofQueue) {
+        Set<String> explicit = new TreeSet<>(before.explicit());
+        GroupOptions options = before;
+        for (GroupOption option : GroupOption.values()) {
+            String text = texts.get(option);
+            if (text != null) {
+                explicit.add(option.key());
+                options = option.parseInto(options, text, ofQueue, now);
+            } else if (reset.contains(option) || (OF_QUEUES.contains(option) && !isExplicit(option, before))) {
+                explicit.remove(option.key());
+                options = option.copy(ofQueue ? GroupOptions.QUEUE_DEFAULT : GroupOptions.DEFAULT, options);
+            }
+        }
+        return options.with("explicit", explicit);
+    }
+
+    private static boolean isExplicit(GroupOption option, GroupOptions options) {
+        return options.explicit().contains(option.key());
     }
 
     private @Nullable QueueEntry withDeadLetterQueue(@Nullable QueueEntry queue) {
@@ -174,10 +144,11 @@ final class GroupOptionsUpdate {
     }
 
     private GroupOptions.@Nullable DeadLetterTopic deadLetterTopic(
-            CatalogState state, TopicEntry topic, Base old, @Nullable QueueEntry queue) {
+            CatalogState state, TopicEntry topic, GroupOptions options) {
+        QueueEntry queue = options.queue();
         String name = texts.get(GroupOption.DEAD_LETTER_TOPIC);
         if (name == null) {
-            return base(GroupOption.DEAD_LETTER_TOPIC, old).deadLetterTopic();
+            return options.deadLetterTopic();
         }
         return queue == null || Strings.isNullOrEmpty(deadLetterQueue)
                 ? DeadLetterTopics.choose(state, topic, name, userId)
@@ -218,13 +189,13 @@ final class GroupOptionsUpdate {
                 : new QueueEntry(name, Micros.of(now), old.attributes(), old.tags());
     }
 
-    private GroupOptions.Order order(Base old, @Nullable QueueEntry queue) {
-        GroupOptions.Order chosen = choice(GroupOption.ORDER, old, GroupOptions::order, GroupOptions.Order.values());
+    private static GroupOptions.Order order(GroupOptions options) {
+        QueueEntry queue = options.queue();
         if (queue == null) {
-            return chosen;
+            return options.order();
         }
         GroupOptions.Order needed = queue.fifo() ? GroupOptions.Order.KEY : GroupOptions.Order.NONE;
-        if (chosen != needed && old.explicit.contains(GroupOption.ORDER.key())) {
+        if (options.order() != needed && isExplicit(GroupOption.ORDER, options)) {
             throw new KeptlogException(
                     INVALID,
                     "A queue has the order 'key' if its name ends in '.fifo', and 'none' otherwise; leave 'order' out.",
@@ -233,87 +204,34 @@ final class GroupOptionsUpdate {
         return needed;
     }
 
-    private boolean fair(Base old, @Nullable QueueEntry queue) {
-        if (old.explicit.contains(GroupOption.FAIR.key())) {
-            return flag(GroupOption.FAIR, old, GroupOptions::fair);
+    private static long backoffMaxMillis(GroupOptions options) {
+        if (!isExplicit(GroupOption.BACKOFF_MAX, options)) {
+            return Math.max(options.backoffMillis(), GroupOptions.DEFAULT.backoffMaxMillis());
+        }
+        if (options.backoffMillis() > options.backoffMaxMillis() && isExplicit(GroupOption.BACKOFF, options)) {
+            throw new KeptlogException(
+                    INVALID, "'backoff' must not be longer than 'backoff_max'.", GroupOption.BACKOFF.key());
+        }
+        return options.backoffMaxMillis();
+    }
+
+    private boolean fair(GroupOptions before, GroupOptions options) {
+        if (isExplicit(GroupOption.FAIR, options)) {
+            return options.fair();
         }
         // A queue of 0.3.0 is not fair, and a change of something else must not make it so.
-        boolean anew = old.before.queue() == null || reset.contains(GroupOption.FAIR);
-        return queue != null && !queue.fifo() && (anew ? fairQueues : old.before.fair());
+        boolean anew = before.queue() == null || reset.contains(GroupOption.FAIR);
+        return options.queue() != null && !options.queue().fifo() && (anew ? fairQueues : before.fair());
     }
 
-    private int maxDeliveries(Base old, boolean isQueue, boolean hasDeadLetterTopic) {
-        if (isQueue && hasDeadLetterTopic && !old.explicit.contains(GroupOption.MAX_DELIVERIES.key())) {
-            // Such a queue of 0.3.0 has no limit, and a change of something else must not give it one.
-            boolean anew = sets(GroupOption.DEAD_LETTER_TOPIC) || reset.contains(GroupOption.MAX_DELIVERIES);
-            return (anew ? GroupOptions.DEFAULT : old.before).maxDeliveries();
+    private int maxDeliveries(GroupOptions before, GroupOptions options) {
+        if (options.queue() == null
+                || options.deadLetterTopic() == null
+                || isExplicit(GroupOption.MAX_DELIVERIES, options)) {
+            return options.maxDeliveries();
         }
-        int max = number(
-                GroupOption.MAX_DELIVERIES,
-                old,
-                GroupOptions::maxDeliveries,
-                isQueue ? 0 : 1,
-                GroupOptions.DELIVERIES_MAX);
-        return max == 0 ? GroupOptions.UNLIMITED_DELIVERIES : max;
-    }
-
-    /** @param explicit after this request */
-    private record Base(GroupOptions before, GroupOptions defaults, Set<String> explicit) {}
-
-    /** Where an option that the request does not set gets its value. */
-    private GroupOptions base(GroupOption option, Base old) {
-        boolean isDefault =
-                reset.contains(option) || (OF_QUEUES.contains(option) && !old.explicit.contains(option.key()));
-        return isDefault ? old.defaults : old.before;
-    }
-
-    private <T> T value(GroupOption option, Base old, Function<GroupOptions, T> read, Function<String, T> parse) {
-        String text = texts.get(option);
-        return text == null ? read.apply(base(option, old)) : parse.apply(text);
-    }
-
-    private boolean flag(GroupOption option, Base old, Function<GroupOptions, Boolean> read) {
-        return value(option, old, read, text -> Flags.parse(text)
-                .orElseThrow(() ->
-                        new KeptlogException(INVALID, "'" + option.key() + "' must be true or false.", option.key())));
-    }
-
-    private long pause(GroupOption option, Base old, Function<GroupOptions, Long> read) {
-        return value(
-                option,
-                old,
-                read,
-                text -> GroupOption.millis(text, option.key(), 0, GroupOptions.PAUSE_MAX_MILLIS, INVALID));
-    }
-
-    private int number(GroupOption option, Base old, Function<GroupOptions, Integer> read, int min, int max) {
-        return value(option, old, read, text -> Quantities.number(text.strip())
-                .filter(number -> number >= min && number <= max)
-                .orElseThrow(() -> new KeptlogException(
-                        INVALID,
-                        "'" + option.key() + "' must be a whole number from " + min + " to " + max + ".",
-                        option.key()))
-                .intValue());
-    }
-
-    private <E extends Enum<E>> E choice(GroupOption option, Base old, Function<GroupOptions, E> read, E[] all) {
-        return value(
-                option,
-                old,
-                read,
-                text -> all[
-                        oneOf(
-                                option,
-                                text,
-                                Arrays.stream(all).map(GroupOption::word).toList())]);
-    }
-
-    private static int oneOf(GroupOption option, String text, List<String> words) {
-        int index = words.indexOf(text.strip().toLowerCase(Locale.ROOT));
-        if (index < 0) {
-            throw new KeptlogException(
-                    INVALID, "'" + option.key() + "' must be one of: " + String.join(", ", words) + ".", option.key());
-        }
-        return index;
+        // Such a queue of 0.3.0 has no limit, and a change of something else must not give it one.
+        boolean anew = sets(GroupOption.DEAD_LETTER_TOPIC) || reset.contains(GroupOption.MAX_DELIVERIES);
+        return (anew ? GroupOptions.DEFAULT : before).maxDeliveries();
     }
 }

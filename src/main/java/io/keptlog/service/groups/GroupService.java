@@ -189,16 +189,9 @@ public final class GroupService {
         var gate = new FormatGate(catalog);
         gate.require(Format.EVENTS, OPTIONS);
         var update = new GroupOptionsUpdate(options, reset, userId, clock.instant(), gate.isOpen(Format.MOVE_TASKS));
-        if (Stream.of(GroupOption.RATE_LIMIT, GroupOption.MAX_IN_FLIGHT, GroupOption.FAIR)
-                .anyMatch(update::sets)) {
-            gate.require(Format.MOVE_TASKS, "The options rate_limit, max_in_flight and fair");
-        }
-        if (update.sets(GroupOption.KEEP_SCHEDULED)) {
-            gate.require(Format.QUEUES, "Starts that keep scheduled events");
-        }
-        if (update.namesAQueue()) {
-            gate.require(Format.QUEUES, "Queues");
-        }
+        Arrays.stream(GroupOption.values())
+                .filter(update::sets)
+                .forEach(option -> gate.require(option.since(), "Groups with the option '" + option.key() + "'"));
         return (state, topic, group) -> {
             GroupEntry changed = update.applyTo(state, topic, group);
             if (update.sets(GroupOption.DEAD_LETTER_TOPIC)) {
