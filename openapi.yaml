@@ -8059,9 +8059,10 @@ components:
           additionalProperties:
             $ref: "#/components/schemas/OptionText"
           description: "order (key, partition or none), start (first, now or a time),\
-            \ lease, backoff, backoff_max, max_deliveries, dead_letter_topic, on_dead_letter\
-            \ (block or skip), delay, paused, pause_after, rate_limit (such as 10/s),\
-            \ max_in_flight, fair, keep_scheduled, queue. Durations need a unit."
+            \ lease, backoff, backoff_max, max_deliveries, dead_letter_topic, dead_letter_queue,\
+            \ on_dead_letter (block or skip), delay, paused, pause_after, rate_limit\
+            \ (such as 10/s), max_in_flight, fair, keep_scheduled, queue. Durations\
+            \ need a unit."
           example:
             lease: 1m
             max_deliveries: 5
@@ -8133,8 +8134,7 @@ components:
           - "null"
           additionalProperties:
             $ref: "#/components/schemas/OptionText"
-          description: "The options of a group, and dead_letter_queue, which names\
-            \ another queue."
+          description: "The options of a group, except queue."
         topic:
           type:
           - string
@@ -11061,10 +11061,10 @@ components:
           additionalProperties:
             $ref: "#/components/schemas/OptionText"
           description: "order (key, partition or none), start (first, now or a time),\
-            \ lease, backoff, backoff_max, max_deliveries, dead_letter_topic, on_dead_letter\
-            \ (block or skip), delay, paused, pause_after, rate_limit (such as 10/s),\
-            \ max_in_flight, fair, keep_scheduled, queue. Durations need a unit. Null\
-            \ returns an option to its default."
+            \ lease, backoff, backoff_max, max_deliveries, dead_letter_topic, dead_letter_queue,\
+            \ on_dead_letter (block or skip), delay, paused, pause_after, rate_limit\
+            \ (such as 10/s), max_in_flight, fair, keep_scheduled, queue. Durations\
+            \ need a unit. Null returns an option to its default."
           example:
             paused: false
         reset:
