@@ -103,7 +103,9 @@ final class WorkerGate {
                 .max()
                 .orElse(0);
         long waitNanos = waits.waitNanos(job, busyNanos, nowNanos);
-        if (!handling.isEmpty() && waitNanos == 0) {
+        // A crash during the wait would use up this delivery, which may be the last.
+        boolean mayCrash = handling.values().stream().anyMatch(other -> other.risk() == CrashRisk.SUSPECT);
+        if (mayCrash || (!handling.isEmpty() && waitNanos == 0)) {
             return false;
         }
         long leftNanos = exclusive == null ? REQUESTS_MAX.toNanos() : 0;
