@@ -36,6 +36,7 @@ import io.keptlog.storage.Replication;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -266,14 +267,15 @@ public class ClusterConfiguration {
     }
 
     @Bean
-    RedundancyService redundancyService(BookKeeperStore store) {
+    RedundancyService redundancyService(BookKeeperStore store, Optional<Node> node) {
         return new RedundancyService(
                 store.catalog(),
                 store.replication(),
                 store.allBrokers(),
                 new RedundancyService.Layout(
                         store.nodes().stream().map(NodeAddress::toString).toList(),
-                        bookie -> NodeAddress.ofBookie(bookie).toString()));
+                        bookie -> NodeAddress.ofBookie(bookie).toString(),
+                        () -> node.map(Node::slowDisks).orElse(Map.of())));
     }
 
     @Bean

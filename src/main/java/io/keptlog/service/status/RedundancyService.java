@@ -3,6 +3,7 @@ package io.keptlog.service.status;
 
 import static io.keptlog.service.status.Wording.count;
 
+import com.google.common.base.Suppliers;
 import io.keptlog.domain.ClusterView.BookieView;
 import io.keptlog.domain.ClusterView.BrokerCopies;
 import io.keptlog.domain.ClusterView.BrokerView;
@@ -23,11 +24,13 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -50,8 +53,10 @@ public final class RedundancyService {
      *
      * @param nodes those that run ZooKeeper, in the order of its servers; empty if the roles run separately
      * @param nodeOfBookie takes a bookie's id
+     * @param slowDisks asks the nodes without ZooKeeper's help, and returns their findings by node
      */
-    public record Layout(List<String> nodes, UnaryOperator<String> nodeOfBookie) {}
+    public record Layout(
+            List<String> nodes, UnaryOperator<String> nodeOfBookie, Supplier<Map<String, String>> slowDisks) {}
 
     private record Checked(Redundancy result, Deadline freshUntil) {}
 
@@ -116,6 +121,7 @@ public final class RedundancyService {
                 oldestCheck = risks.oldestCheck();
             }
         } catch (KeptlogException e) {
+            reasons.addAll(0, layout.slowDisks().get().values());
             reasons.add(e.reason());
             nodes = layout.nodes().stream()
                     .map(node -> new NodeRoles(node, zooKeeper(node, zooKeepers), RoleState.UNKNOWN, RoleState.UNKNOWN))
@@ -160,16 +166,17 @@ public final class RedundancyService {
     }
 
     /** What the nodes have found out about themselves, and for the others, which roles they lack. */
-    private static List<String> ofNodes(List<NodeRoles> nodes, List<BrokerCopies> replies) {
+    private List<String> ofNodes(List<NodeRoles> nodes, List<BrokerCopies> replies) {
         var unfit = new TreeMap<String, List<String>>();
         replies.stream()
                 .filter(reply -> !reply.unfit().isEmpty())
                 .forEach(reply -> unfit.put(reply.broker(), reply.unfit()));
         var reasons = new ArrayList<String>();
+        Supplier<Map<String, String>> slowDisks = Suppliers.memoize(layout.slowDisks()::get);
         for (NodeRoles node : nodes) {
             // A node without ZooKeeper may have been removed for good, so only its copies count.
             if (node.zooKeeper() != RoleState.NONE && !unfit.containsKey(node.name())) {
-                ofRoles(node).ifPresent(reasons::add);
+                ofRoles(node).ifPresent(lacking -> reasons.add(slowDisks.get().getOrDefault(node.name(), lacking)));
             }
         }
         unfit.values().forEach(reasons::addAll);

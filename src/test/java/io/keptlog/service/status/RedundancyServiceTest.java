@@ -45,6 +45,7 @@ class RedundancyServiceTest {
     private final List<ZooKeeperView> zooKeepers = new ArrayList<>();
     private final List<BookieView> bookies = new ArrayList<>();
     private final List<BrokerCopies> replies = new ArrayList<>();
+    private Map<String, String> slowDisks = Map.of();
     private RedundancyService service;
 
     @BeforeEach
@@ -68,7 +69,8 @@ class RedundancyServiceTest {
         catalog.change(state -> new CatalogChange.StreamCreated(0, 1, "shop", Map.of()));
         catalog.change(state -> new CatalogChange.TopicCreated(
                 0, 0, 1, "orders", TopicOptions.DEFAULT, List.of(new PartitionEntry(0, 1, 99))));
-        service = new RedundancyService(catalog, cluster, brokers, new RedundancyService.Layout(NODES, id -> id));
+        service = new RedundancyService(
+                catalog, cluster, brokers, new RedundancyService.Layout(NODES, id -> id, () -> slowDisks));
     }
 
     private static BookieView bookie(String id, Status status) {
@@ -89,6 +91,16 @@ class RedundancyServiceTest {
         assertThat(service.check().reasons())
                 .contains("Node three does not serve in all of its roles: its broker does not serve."
                         + " Start it if it has stopped; otherwise its log says what it waits for.");
+    }
+
+    @Test
+    void aNodeWhoseDiskHangsIsNotToldToStart() {
+        replies.removeLast();
+        slowDisks = Map.of("three", "The disk of node three hangs.");
+
+        assertThat(service.check().reasons())
+                .startsWith(slowDisks.get("three"))
+                .noneMatch(reason -> reason.contains("Start it"));
     }
 
     @Test
