@@ -69,6 +69,13 @@ record CallStack(String thread, List<String> frames) {
         return (isIn(FILE_CALLS) || has("io.keptlog.storage.file.Libc.")) && !isWritingLog();
     }
 
+    /** A bookie's event loop waits here until other threads have written earlier entries. */
+    boolean isBehindDiskWrites() {
+        return has(
+                "org.apache.bookkeeper.bookie.EntryMemTable.addEntry(",
+                "org.apache.bookkeeper.bookie.Journal.logAddEntry(");
+    }
+
     /** Whether the wait ends by itself, whatever the thread's state says. */
     boolean hasDeadline() {
         return isIn("java.net.", "sun.nio.ch.")

@@ -41,7 +41,7 @@ final class StallFinder {
 
     private record Seen(ThreadInfo info, Sample sample, CallStack stack) {
         boolean waitsForDisk() {
-            return stack.isInDiskCall() && sample.usedNanos() < WORK_MIN_NANOS;
+            return (stack.isInDiskCall() || stack.isBehindDiskWrites()) && sample.usedNanos() < WORK_MIN_NANOS;
         }
 
         boolean isWorkingEventLoop() {

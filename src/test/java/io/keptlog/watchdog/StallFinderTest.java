@@ -15,6 +15,7 @@ import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.nio.NioIoHandler;
 import java.io.FileOutputStream;
 import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,8 +24,14 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import org.apache.bookkeeper.bookie.CheckpointSource;
+import org.apache.bookkeeper.bookie.CheckpointSource.Checkpoint;
+import org.apache.bookkeeper.bookie.EntryMemTable;
+import org.apache.bookkeeper.bookie.Journal;
 import org.apache.bookkeeper.common.util.OrderedExecutor;
 import org.apache.bookkeeper.common.util.OrderedScheduler;
+import org.apache.bookkeeper.conf.ServerConfiguration;
+import org.apache.bookkeeper.stats.NullStatsLogger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -124,6 +131,31 @@ class StallFinderTest {
         }
     }
 
+    /** The thread that flushes to a slow disk keeps working, so it does not show the cause. */
+    @Test
+    void aBookieThatWaitsForRoomInItsMemoryTableIsBlamedOnTheDisk() throws Exception {
+        var journal = new CheckpointSource() {
+            @Override
+            public Checkpoint newCheckpoint() {
+                return Checkpoint.MIN;
+            }
+
+            @Override
+            public void checkpointComplete(Checkpoint checkpoint, boolean compact) {}
+        };
+        int tableBytes = 1_000;
+        var table = new EntryMemTable(
+                new ServerConfiguration().setSkipListSizeLimit(tableBytes), journal, NullStatsLogger.INSTANCE);
+        table.addEntry(1, 0, ByteBuffer.allocate(2 * tableBytes), full -> {});
+        var adding = loop.submit(() -> table.addEntry(1, 1, ByteBuffer.allocate(1), full -> {}));
+        try {
+            awaitStall("watched-loop", Cause.DISK, "Semaphore.acquireUninterruptibly");
+        } finally {
+            table.flush((ledger, entry, bytes) -> {}, Checkpoint.MAX);
+        }
+        assertThat(adding).succeedsWithin(SOON);
+    }
+
     @Test
     void tasksThatMayWaitForOtherMachinesAreReportedLateAndAreNotEssential() {
         var workers = OrderedExecutor.newBuilder()
@@ -158,5 +190,6 @@ class StallFinderTest {
         assertThat(Class.forName("org.apache.tomcat.util.net.NioEndpoint$Poller"))
                 .hasDeclaredMethods("run");
         assertThat(Class.forName("org.apache.zookeeper.ClientCnxn$EventThread")).hasDeclaredMethods("processEvent");
+        assertThat(Journal.class).hasDeclaredMethods("logAddEntry");
     }
 }
