@@ -79,6 +79,12 @@ record CarrierSafeFiles(FileLayer files) implements FileLayer {
         return files.isInMemory(mapped);
     }
 
+    /** Only platform threads call this. */
+    @Override
+    public void load(MemorySegment mapped) {
+        files.load(mapped);
+    }
+
     @Override
     public long usableBytes(Path path) throws IOException {
         return DiskCalls.read(() -> files.usableBytes(path));

@@ -80,6 +80,9 @@ public interface FileLayer {
         return true;
     }
 
+    /** Reads a part of a mapped file into memory, if the system has a call for that. Errors show when the memory is used. */
+    default void load(MemorySegment mapped) {}
+
     /** Bytes that can still be written. */
     long usableBytes(Path path) throws IOException;
 

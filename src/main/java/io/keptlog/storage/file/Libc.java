@@ -29,6 +29,8 @@ final class Libc {
     static final int POSIX_FADV_RANDOM = 1;
     static final int PROT_READ = 1;
     static final int MAP_SHARED = 1;
+    /** Since Linux 5.14. */
+    static final int MADV_POPULATE_READ = 22;
     /** What mmap returns when it fails. */
     static final long MAP_FAILED = -1;
 
@@ -63,6 +65,8 @@ final class Libc {
     private static final MethodHandle MUNMAP = link("munmap", FunctionDescriptor.of(JAVA_INT, JAVA_LONG, JAVA_LONG));
     private static final MethodHandle MINCORE =
             link("mincore", FunctionDescriptor.of(JAVA_INT, JAVA_LONG, JAVA_LONG, ADDRESS));
+    private static final MethodHandle MADVISE =
+            link("madvise", FunctionDescriptor.of(JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_INT));
     private static final MethodHandle GETPAGESIZE =
             LINKER.downcallHandle(symbol("getpagesize"), FunctionDescriptor.of(JAVA_INT));
     private static final MethodHandle MKDIR = link("mkdir", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_INT));
@@ -136,6 +140,10 @@ final class Libc {
     /** Sets the lowest bit of one byte for each page that is in memory. */
     static int mincore(MemorySegment capture, long address, long length, MemorySegment pages) {
         return (int) call(() -> (int) MINCORE.invokeExact(capture, address, length, pages));
+    }
+
+    static int madvise(MemorySegment capture, long address, long length, int advice) {
+        return (int) call(() -> (int) MADVISE.invokeExact(capture, address, length, advice));
     }
 
     static int pageBytes() {

@@ -106,6 +106,15 @@ public final class PosixFiles extends SystemFiles {
     }
 
     @Override
+    public void load(MemorySegment mapped) {
+        long lead = mapped.address() % PAGE_BYTES;
+        try (Scratch scratch = Scratch.take()) {
+            int unused = Libc.madvise(
+                    scratch.capture(), mapped.address() - lead, lead + mapped.byteSize(), Libc.MADV_POPULATE_READ);
+        }
+    }
+
+    @Override
     public void delete(Path path) throws IOException {
         try (Scratch scratch = Scratch.take()) {
             if (Libc.unlink(scratch.capture(), scratch.path(path, 0)) == 0) {

@@ -68,6 +68,8 @@ final class ColdReads implements AutoCloseable {
         try {
             loading = executor.submit(() -> {
                 try {
+                    // A page fault in Java code would hold up the next safepoint, and so every thread.
+                    files.load(part);
                     return touch(part);
                 } finally {
                     mapping.release();

@@ -60,6 +60,11 @@ public abstract class InterceptedFiles implements FileLayer {
         return below.isInMemory(mapped);
     }
 
+    @Override
+    public void load(MemorySegment mapped) {
+        below.load(mapped);
+    }
+
     protected void write(StoreFile file, MemorySegment bytes, long position) throws IOException {
         around(Call.WRITE, file.path(), position, bytes.byteSize(), () -> file.write(bytes, position));
     }

@@ -7,15 +7,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import com.google.common.reflect.Reflection;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.Mode;
 import io.keptlog.storage.file.FileLayer.StoreFile;
 import java.io.IOException;
 import java.lang.foreign.Arena;
+import java.lang.module.ModuleDescriptor.Version;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
@@ -55,8 +58,7 @@ class ColdReadsTest {
         }
     }
 
-    @Test
-    void aReaderOfOldMessagesLeavesTheDiskToOtherThreads() throws Exception {
+    private Mapping coldMapping() throws Exception {
         Mapping mapping = mapping();
         Path file = directory.resolve("file");
         String forget = "sync " + file + " && dd if=" + file + " iflag=nocache count=0 status=none";
@@ -64,6 +66,32 @@ class ColdReadsTest {
         assumeThat(files.isInMemory(mapping.memory()))
                 .as("this file system has a disk")
                 .isFalse();
+        return mapping;
+    }
+
+    @Test
+    void theDiskIsAwaitedInASystemCallWhereTheJvmCanPauseWithoutThatThread() throws Exception {
+        assumeThat(Version.parse(System.getProperty("os.version").replaceAll("[^0-9.].*", "")))
+                .as("the version of Linux")
+                .isGreaterThanOrEqualTo(Version.parse("5.14"));
+        Mapping mapping = coldMapping();
+        var inMemory = new ArrayList<Boolean>();
+        FileLayer watched = Reflection.newProxy(FileLayer.class, (proxy, method, arguments) -> {
+            inMemory.add(files.isInMemory(mapping.memory()));
+            Object result = method.invoke(files, arguments);
+            inMemory.add(files.isInMemory(mapping.memory()));
+            return result;
+        });
+        try (ColdReads reads = new ColdReads(watched, Thread::new)) {
+            reads.load(mapping, 1, BYTES);
+        }
+        assertThat(inMemory).as("before and after the call").containsExactly(false, true);
+        mapping.release();
+    }
+
+    @Test
+    void aReaderOfOldMessagesLeavesTheDiskToOtherThreads() throws Exception {
+        Mapping mapping = coldMapping();
         var threads = new AtomicInteger();
         try (ColdReads reads = new ColdReads(files, work -> {
             threads.incrementAndGet();
