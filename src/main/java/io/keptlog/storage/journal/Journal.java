@@ -383,6 +383,11 @@ public final class Journal implements SyncTarget, AutoCloseable {
         long end;
         lock.lock();
         try {
+            if (active != null && active.hasLeftovers()) {
+                throw new KeptlogException(
+                        ErrorCode.SYNC_FAILED,
+                        "The disk is too full to finish or undo this change. Make room first, or a restart may still carry it out.");
+            }
             end = appended;
         } finally {
             lock.unlock();

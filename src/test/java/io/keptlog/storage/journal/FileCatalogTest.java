@@ -351,6 +351,20 @@ class FileCatalogTest extends CatalogContract {
         assertThat(names(reopened().state())).containsExactly("c");
     }
 
+    /** As on btrfs, where overwriting needs room too. The first copy has the whole record. */
+    @Test
+    void aDeletionThatHadNoRoomToBeUndoneHasAnUnknownOutcome() {
+        make("a");
+        machine.restart();
+        machine.files.failFrom(Call.WRITE, p -> p.startsWith(CATALOG), 2, () -> new NoSpaceException("full"));
+
+        refused(ErrorCode.SYNC_FAILED, () -> catalog().change(s -> new CatalogChange.StreamDeleted(0)));
+
+        machine.files.heal();
+        make("b");
+        assertThat(names(reopened().state())).containsExactly("a", "b");
+    }
+
     @Test
     void aFullDiskTakesTheDeletionOfAnAccessKey() {
         make("a");
