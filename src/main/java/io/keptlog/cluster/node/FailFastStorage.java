@@ -99,6 +99,13 @@ public final class FailFastStorage extends RepairableLedgerStorage {
         guard.run(() -> files.checkpoint(checkpoint));
     }
 
+    /** If the {@link JournalTrimmer} swaps the memory table during the first call, only the second waits for its entries. */
+    @Override
+    public void flush() throws IOException {
+        super.flush();
+        super.flush();
+    }
+
     /** The storage asks for the read-only mode only after a failed flush, and has no other sign of a failed roll-over. */
     @Override
     public void setStateManager(StateManager bookie) {

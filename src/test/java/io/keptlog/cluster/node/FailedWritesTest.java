@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.bookkeeper.bookie.BookieImpl;
 import org.apache.bookkeeper.bookie.CheckpointSource;
 import org.apache.bookkeeper.bookie.CheckpointSource.Checkpoint;
@@ -36,6 +37,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.test.util.ReflectionTestUtils;
 
 /** The files of ZooKeeper and the bookie on a real disk that fills up or loses its power. */
 @Tag("root")
@@ -124,6 +126,30 @@ class FailedWritesTest {
             storage.shutdown();
             disk.detach();
         }
+    }
+
+    /** After the flush of a stop, the next start does not replay the journal. */
+    @Test
+    void aFlushAlsoWritesATableThatIsSwappedMeanwhile() throws Exception {
+        FailFastStorage storage = storage(directory);
+        var swap = new AtomicBoolean();
+        // A flush compares the table's checkpoint just before it takes the table.
+        Checkpoint swapping = other -> {
+            if (swap.getAndSet(false)) {
+                ReflectionTestUtils.invokeMethod(ReflectionTestUtils.getField(storage, "memTable"), "snapshot");
+            }
+            return -1;
+        };
+        storage.setCheckpointSource(mock(CheckpointSource.class, call -> swapping));
+        storage.setMasterKey(1, new byte[0]);
+        storage.addEntry(entry(0));
+
+        swap.set(true);
+        storage.flush();
+
+        assertThat(swap).isFalse();
+        assertThat(directory.resolve("current/0.log").toFile().length()).isGreaterThan(entry(0).readableBytes());
+        storage.shutdown();
     }
 
     private static FailFastStorage storage(Path disk) throws IOException {
