@@ -22,6 +22,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -162,6 +163,12 @@ record Answers(Instant time, List<Exchange> exchanges) {
         private static JsonNode withoutMembersOfOneRun(JsonNode json) {
             for (String name : OF_ONE_RUN) {
                 json.findParents(name).forEach(parent -> ((ObjectNode) parent).remove(name));
+            }
+            if (json.path("QueueUrls") instanceof ArrayNode urls) {
+                // They begin with the address at which the server was called.
+                for (int i = 0; i < urls.size(); i++) {
+                    urls.set(i, URI.create(urls.get(i).asString()).getPath());
+                }
             }
             return json;
         }
