@@ -3,6 +3,7 @@ package io.keptlog.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
 class IsolationRulesTest {
@@ -23,5 +24,18 @@ class IsolationRulesTest {
         waits.waitFailed(140);
         assertThat(waits.waitNanos(job, 81, 200)).as("for that one again").isZero();
         assertThat(waits.waitNanos(job, 1, 300)).as("after its end").isEqualTo(200);
+    }
+
+    @Test
+    void aJobThatIsGivenBackTakesLittleOfTheRateLimit() {
+        var waits = new IsolationWaits(0);
+        var job = new IsolationWaits.Key(0, 0, 2);
+        int claims = 0;
+        for (Duration now = Duration.ZERO; now.toMinutes() < 10; claims++) {
+            Duration delay = waits.delay(job, now.toNanos());
+            assertThat(delay).isPositive().isLessThan(Duration.ofMinutes(1));
+            now = now.plus(delay);
+        }
+        assertThat(claims).isLessThan(30);
     }
 }

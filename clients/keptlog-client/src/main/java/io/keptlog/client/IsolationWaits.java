@@ -16,7 +16,7 @@ final class IsolationWaits {
     private static final int REMEMBERED_MAX = 10_000;
 
     private static final long DELAY_MIN_NANOS = Duration.ofMillis(250).toNanos();
-    private static final long DELAY_MAX_NANOS = Duration.ofSeconds(10).toNanos();
+    private static final long DELAY_MAX_NANOS = Duration.ofSeconds(30).toNanos();
 
     private final Map<Key, Long> firstSeenNanos = new LinkedHashMap<>();
     private long failedNanos;
@@ -38,9 +38,9 @@ final class IsolationWaits {
         failedNanos = nowNanos;
     }
 
-    /** When a job that is given back should come again. */
+    /** When a job that is given back should come again. The delay doubles, because each claim counts against the group's rate limit. */
     Duration delay(Key job, long nowNanos) {
-        return Duration.ofNanos(Math.max(DELAY_MIN_NANOS, Math.min(DELAY_MAX_NANOS, knownNanos(job, nowNanos) / 4)));
+        return Duration.ofNanos(Math.max(DELAY_MIN_NANOS, Math.min(DELAY_MAX_NANOS, knownNanos(job, nowNanos))));
     }
 
     void started(Key job) {
