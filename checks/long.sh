@@ -32,6 +32,9 @@ part_tests() {
 part_soak() { try "${maven[@]}" -Pci verify "${no_unit_tests[@]}" -Dit.test=SoakIT -Dsoak.seconds=$((minutes * 20)); }
 part_central() { try checks/central.sh; }
 part_mixed() { try bench/scale.sh -Dit.test=MixedRunIT -Dmixed.minutes=$((minutes * 2)); }
+part_year() {
+    try bench/scale.sh -Dit.test=YearIT -Dyear.seconds=$((minutes * 60)) "-Dyear.months=${YEAR_MONTHS:-12}" "-Dyear.queues=${YEAR_QUEUES:-300}"
+}
 part_iggy() { try checks/iggy.sh; }
 part_sqs() {
     try checks/sqs.py cluster
