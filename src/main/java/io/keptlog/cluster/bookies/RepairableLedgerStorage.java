@@ -10,7 +10,6 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
@@ -211,10 +210,6 @@ public class RepairableLedgerStorage extends SortedLedgerStorage {
         }
     }
 
-    private interface Read {
-        ByteBuf get() throws IOException;
-    }
-
     protected static class EntryLogs extends InterleavedLedgerStorage {
         private final Object listing = new Object();
         private @Nullable CheckedEntryLogger logger;
@@ -297,28 +292,22 @@ public class RepairableLedgerStorage extends SortedLedgerStorage {
             }
         }
 
-        /** A compaction calls this with the entries that it has copied. */
+        /**
+         * A compaction calls this with the good entries that it has copied, and deletes their old file unless this fails. A copy
+         * can be bad on a sound disk: the thread for flushes ends an entry log without a lock, even in the middle of a record.
+         */
         @Override
         public void updateEntriesLocations(Iterable<EntryLocation> locations) throws IOException {
-            var kept = new ArrayList<EntryLocation>();
             for (EntryLocation copy : locations) {
-                if (isGood(() -> getEntryLogger().readEntry(copy.ledger, copy.entry, copy.location))
-                        || !isGood(() -> unchecked(copy.ledger, copy.entry))) {
-                    kept.add(copy);
-                }
-            }
-            super.updateEntriesLocations(kept);
-        }
-
-        private static boolean isGood(Read read) {
-            try {
-                ByteBuf entry = read.get();
+                ByteBuf entry = getEntryLogger().readEntry(copy.ledger, copy.entry, copy.location);
                 boolean good = EntryChecksum.matches(entry);
                 entry.release();
-                return good;
-            } catch (IOException unreadable) {
-                return false;
+                if (!good) {
+                    throw new IOException(
+                            "the new copy of entry " + copy.entry + " of ledger " + copy.ledger + " is bad");
+                }
             }
+            super.updateEntriesLocations(locations);
         }
     }
 }

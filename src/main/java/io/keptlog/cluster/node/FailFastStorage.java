@@ -60,8 +60,9 @@ public final class FailFastStorage extends RepairableLedgerStorage {
                 return guard.call(() -> super.addEntry(ledgerId, entry));
             }
 
+            /** The inherited method skips the full files that another call is still syncing. Adds do not need this lock. */
             @Override
-            public void flush() throws IOException {
+            public synchronized void flush() throws IOException {
                 guard.run(super::flush);
             }
         };

@@ -4,6 +4,8 @@ package io.keptlog.cluster.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.collect.Range;
+import io.keptlog.cluster.bookies.CheckedEntryLogger;
+import io.keptlog.cluster.bookies.RepairableLedgerStorage;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.ByteBufUtil;
@@ -19,6 +21,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.apache.bookkeeper.bookie.CheckpointSource;
@@ -32,6 +36,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.test.util.ReflectionTestUtils;
 
 /** One entry log has twenty entries of a deleted ledger, then twenty of a live one, and perhaps its list of ledgers. */
 class DamagedEntryLogTest {
@@ -46,7 +51,7 @@ class DamagedEntryLogTest {
     @TempDir
     Path directory;
 
-    private FailFastStorage storage;
+    private RepairableLedgerStorage storage;
 
     enum Damage {
         NONE,
@@ -128,11 +133,70 @@ class DamagedEntryLogTest {
         assertThat(badEntries()).isEmpty();
     }
 
+    @Test
+    void aFileStaysIfCompactionHasMadeABadCopy() throws Exception {
+        write(true);
+        stop();
+        open(new RepairableLedgerStorage() {
+            @Override
+            protected CheckedEntryLogger newEntryLogger(ServerConfiguration conf, LedgerDirsManager disks)
+                    throws IOException {
+                return new CheckedEntryLogger(conf, disks, this) {
+                    private int copies;
+
+                    @Override
+                    public long addEntry(long ledgerId, ByteBuf entry) throws IOException {
+                        return super.addEntry(
+                                ledgerId, ++copies == 5 ? entry.copy().setZero(100, 100) : entry);
+                    }
+                };
+            }
+        });
+        storage.deleteLedger(DELETED);
+        collect();
+        assertThat(badEntries()).isEmpty();
+
+        collect();
+        assertThat(file()).doesNotExist();
+        assertThat(badEntries()).isEmpty();
+    }
+
+    @Test
+    void aSyncWaitsForAFullFileThatAnotherThreadIsSyncing() throws Exception {
+        write(true);
+        Object files = ReflectionTestUtils.getField(storage.getEntryLogger(), "entryLogManager");
+        Object full = ((List<?>) ReflectionTestUtils.getField(files, "rotatedLogChannels")).getFirst();
+        List<FutureTask<Void>> syncs;
+        synchronized (full) {
+            syncs = List.of(syncUntilBlocked(), syncUntilBlocked());
+            assertThat(syncs).noneMatch(FutureTask::isDone);
+        }
+        for (FutureTask<Void> sync : syncs) {
+            sync.get(1, TimeUnit.MINUTES);
+        }
+    }
+
+    private FutureTask<Void> syncUntilBlocked() {
+        var sync = new FutureTask<Void>(() -> {
+            storage.getEntryLogger().flush();
+            return null;
+        });
+        Thread thread = Thread.ofPlatform().start(sync);
+        Awaitility.await()
+                .atMost(Duration.ofMinutes(1))
+                .until(() -> sync.isDone() || thread.getState() == Thread.State.BLOCKED);
+        return sync;
+    }
+
     private Path file() {
         return directory.resolve("current/0.log");
     }
 
     private void open() throws IOException {
+        open(new FailFastStorage());
+    }
+
+    private void open(RepairableLedgerStorage unopened) throws IOException {
         Files.createDirectories(file().getParent());
         var conf = new ServerConfiguration();
         conf.setLedgerDirNames(new String[] {directory.toString()});
@@ -140,7 +204,7 @@ class DamagedEntryLogTest {
         conf.setEntryLogSizeLimit(LIST_AT + 1);
         conf.setEntryLogFilePreAllocationEnabled(false);
         var disks = new LedgerDirsManager(conf, conf.getLedgerDirs(), new DiskChecker(0.999f, 0.999f));
-        storage = new FailFastStorage();
+        storage = unopened;
         storage.initialize(conf, null, disks, disks, NullStatsLogger.INSTANCE, ByteBufAllocator.DEFAULT);
         storage.setCheckpointSource(CheckpointSource.DEFAULT);
     }
