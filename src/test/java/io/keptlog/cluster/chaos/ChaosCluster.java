@@ -3,6 +3,7 @@ package io.keptlog.cluster.chaos;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.keptlog.cluster.chaos.ProgressJudge.Exit;
 import io.keptlog.cluster.dev.FreePorts;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
@@ -23,6 +24,8 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
 /** Runs ZooKeeper, bookies, AutoRecovery and brokers from the product's jar, each as a process of its own. {@link Nodes} adds whole nodes instead. */
@@ -49,6 +52,7 @@ final class ChaosCluster implements AutoCloseable {
 
     private final List<String> urls = new ArrayList<>();
     private final List<String> settings = new ArrayList<>();
+    private @Nullable Certificates certificates;
     private int bookiesMade;
     private volatile boolean resting;
 
@@ -69,6 +73,20 @@ final class ChaosCluster implements AutoCloseable {
 
     Syncs syncs() {
         return syncs;
+    }
+
+    /** Before these servers are added with {@link #addNode}. They then serve HTTPS, and this process trusts them. */
+    void useTls(List<String> servers) {
+        certificates = new Certificates(
+                plan.directory(),
+                servers.stream()
+                        .flatMap(name -> Stream.of(name, network.clientHost(name)))
+                        .toList());
+        SSLContext.setDefault(JavaWorker.trusting(certificates.bothAuthorities()));
+    }
+
+    Certificates certificates() {
+        return Objects.requireNonNull(certificates);
     }
 
     List<Client> clients() {
@@ -244,12 +262,33 @@ final class ChaosCluster implements AutoCloseable {
         addClient(address);
         List<String> command = server("--server.address=" + network.clientHost(name), "--server.port=" + port);
         command.addAll(arguments);
+        if (certificates != null) {
+            command.add("--server.ssl.bundle=https");
+            command.addAll(certificates.bundle("https"));
+        }
         part(name, 512, "Ready: http", command);
     }
 
+    /** Starts a JVM beside this process, without waiting for it. */
+    void addWorker(String name, String readyMark, List<String> arguments) throws IOException {
+        start(name, List.of(), 128, readyMark, arguments);
+    }
+
+    /** Starts the processes that are not running. Returns the exits since the last call that the test has not caused. */
+    List<Exit> supervise() {
+        var exits = new ArrayList<Exit>();
+        for (String name : names("")) {
+            Part part = part(name);
+            part.start();
+            exits.addAll(part.exits);
+            part.exits.clear();
+        }
+        return exits;
+    }
+
     private void addClient(String address) {
-        urls.add("http://" + address);
-        Client.Transport http = transport("http://" + address, TIMEOUT);
+        urls.add((certificates == null ? "http://" : "https://") + address);
+        Client.Transport http = transport(urls.getLast(), TIMEOUT);
         clients.add(firstUser((method, path, body, headers) -> {
             Await.pause(resting ? REST_MILLIS : 0);
             return http.send(method, path, body, headers);
@@ -270,7 +309,9 @@ final class ChaosCluster implements AutoCloseable {
     }
 
     private static Client.Transport transport(String address, Duration timeout) {
-        Client.Transport http = Client.overHttp(address, Duration.ofSeconds(2), timeout);
+        // The time for a connection includes its TLS handshake.
+        Duration connect = address.startsWith("https") ? timeout : Duration.ofSeconds(2);
+        Client.Transport http = Client.overHttp(address, connect, timeout);
         return (method, path, body, headers) -> {
             try {
                 return http.send(method, path, body, headers);
@@ -286,12 +327,21 @@ final class ChaosCluster implements AutoCloseable {
     /** Starts a process with a small JVM. */
     private synchronized void part(String name, int heapMegabytes, String readyMark, List<String> arguments)
             throws IOException {
-        Path home = Files.createDirectories(plan.directory().resolve(name));
         var command = new ArrayList<>(network.prefix(name));
         command.addAll(clocks.prefix(name));
         if (plan.limps()) {
             command.addAll(syncs.prefix(name));
+            // The output passes through a reader that can be stopped.
+            command.addAll(0, List.of("bash", "-c", "exec \"$@\" > >(exec cat) 2>&1", name));
         }
+        start(name, command, heapMegabytes, readyMark, arguments);
+    }
+
+    private synchronized void start(
+            String name, List<String> prefix, int heapMegabytes, String readyMark, List<String> arguments)
+            throws IOException {
+        Path home = Files.createDirectories(plan.directory().resolve(name));
+        var command = new ArrayList<>(prefix);
         command.addAll(List.of(
                 ServerProcess.java(),
                 "-Xmx" + heapMegabytes + "m",
@@ -353,7 +403,9 @@ final class ChaosCluster implements AutoCloseable {
         private final List<String> command;
         private final Path home;
         private final String readyMark;
-        private int runs;
+        private final List<ServerProcess> runs = new ArrayList<>();
+        private final List<Exit> exits = new ArrayList<>();
+        private boolean endedByTest;
         private boolean ready;
         private @Nullable ServerProcess process;
 
@@ -373,8 +425,13 @@ final class ChaosCluster implements AutoCloseable {
 
         synchronized void start() {
             if (!alive()) {
+                if (process != null && (!endedByTest || exitCode() == ProgressJudge.WATCHDOG_EXIT_CODE)) {
+                    exits.add(new Exit(name, exitCode(), says(readyMark), lastLines()));
+                }
+                endedByTest = false;
                 ready = false;
-                process = ServerProcess.spawn(command, ServerProcess.ROOT, home.resolve("log-" + ++runs));
+                process = ServerProcess.spawn(command, ServerProcess.ROOT, home.resolve("log-" + (runs.size() + 1)));
+                runs.add(process);
             }
         }
 
@@ -401,6 +458,24 @@ final class ChaosCluster implements AutoCloseable {
             return process().log().contains(text);
         }
 
+        Stream<String> linesOfAllRuns() {
+            return runs.stream().flatMap(run -> run.log().lines());
+        }
+
+        long pid() {
+            return process().pid();
+        }
+
+        /** The id of the process that copies its output to the log file. Only a plan with limps has one. */
+        long logReader() {
+            return ProcessHandle.of(pid()).stream()
+                    .flatMap(ProcessHandle::children)
+                    .filter(child -> child.info().command().orElse("").endsWith("/cat"))
+                    .findFirst()
+                    .orElseThrow()
+                    .pid();
+        }
+
         String lastLines() {
             return process().tail();
         }
@@ -425,11 +500,13 @@ final class ChaosCluster implements AutoCloseable {
 
         /** SIGKILL. */
         void kill() {
+            endedByTest |= alive();
             process().kill();
         }
 
         /** SIGTERM, and SIGKILL if the process does not end in time. */
         void terminate() {
+            endedByTest |= alive();
             process().stop(Duration.ofSeconds(20));
         }
     }

@@ -26,8 +26,9 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 @Tag("long")
 class ChaosIT {
-    private static final int SECONDS = Integer.getInteger("chaos.seconds", 30);
+    static final int SECONDS = Integer.getInteger("chaos.seconds", 30);
     private static final int BESIDES_SECONDS = 1_200;
+    private static final int ALL_FAULTS_SECONDS = 3_600;
     private static final String NODES = "nodes:";
 
     /** It stays if the test fails. */
@@ -48,23 +49,33 @@ class ChaosIT {
         }
         ChaosPlan plan = plan(policy, namespaces);
         assertAll(
-                () -> ChaosProcess.run(ChaosRun.class, plan, Duration.ofSeconds(SECONDS + BESIDES_SECONDS)),
-                () -> OutsideJudge.accepts(plan.history()));
+                () -> ChaosProcess.run(ChaosRun.class, plan, atMost(plan)), () -> OutsideJudge.accepts(plan.history()));
     }
 
     private ChaosPlan plan(String layout, boolean namespaces) {
-        long seed = Long.getLong("chaos.seed", ThreadLocalRandom.current().nextLong(1_000_000));
+        long seed = seed();
         QuorumPolicy policy = policy(layout.replace(NODES, ""));
         if (!layout.startsWith(NODES)) {
             int bookies = Math.max(4, policy.ensembleSize() + 1);
             return ChaosPlan.ofParts(seed, SECONDS, policy, bookies, 2, namespaces, directory);
         }
-        boolean limps =
-                namespaces && Shell.has("cc") && Shell.has("mkfs.ext4") && Files.exists(Path.of("/dev/loop-control"));
+        boolean limps = namespaces && canLimp();
         if (!limps) {
             System.out.println("no network namespaces, C compiler or loop devices here: no node limps");
         }
         return ChaosPlan.ofNodes(seed, SECONDS, policy, namespaces, limps, directory);
+    }
+
+    static long seed() {
+        return Long.getLong("chaos.seed", ThreadLocalRandom.current().nextLong(1_000_000));
+    }
+
+    static boolean canLimp() {
+        return Shell.has("cc") && Shell.has("mkfs.ext4") && Files.exists(Path.of("/dev/loop-control"));
+    }
+
+    static Duration atMost(ChaosPlan plan) {
+        return Duration.ofSeconds(Math.max(SECONDS, plan.runsInTheBuild() ? 0 : ALL_FAULTS_SECONDS) + BESIDES_SECONDS);
     }
 
     /** @param text such as 3/3/2 */

@@ -4,6 +4,7 @@ package io.keptlog.cluster.chaos;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.system.harness.UnpackedJar;
 import java.nio.file.Path;
+import java.time.Duration;
 
 /**
  * The parameters of one run.
@@ -38,6 +39,11 @@ record ChaosPlan(
     static ChaosPlan ofNodes(
             long seed, int seconds, QuorumPolicy policy, boolean namespaces, boolean limps, Path directory) {
         return of(seed, seconds, policy, 0, 3, namespaces, limps, directory);
+    }
+
+    /** One server without a cluster. */
+    static ChaosPlan ofServer(long seed, int seconds, Path directory) {
+        return new ChaosPlan(seed, seconds, 1, 1, 1, 0, 1, true, true, directory, UnpackedJar.singleDirectory());
     }
 
     /** ZooKeeper, bookies and brokers are separate processes. */
@@ -78,8 +84,15 @@ record ChaosPlan(
         return hasNodes() && seconds < 120;
     }
 
+    Duration progressLimit() {
+        return runsInTheBuild() ? Nodes.PATIENCE : ProgressJudge.LIMIT;
+    }
+
     @Override
     public String toString() {
+        if (hasNodes() && brokers == 1) {
+            return "seed " + seed + ", one server, " + seconds + " s";
+        }
         return "seed " + seed + ", " + (hasNodes() ? brokers + " nodes, " : "") + ensembleSize + "/" + writeQuorum + "/"
                 + ackQuorum + ", " + seconds + " s";
     }

@@ -56,12 +56,13 @@ final class ChaosRun {
         cluster.addSettings(Stream.of(System.getProperty("chaos.settings", "").split(" ", -1))
                 .filter(setting -> !setting.isEmpty())
                 .toList());
-        Nodes nodes = plan.hasNodes() ? new Nodes(plan, cluster) : null;
+        Nodes nodes = plan.hasNodes() ? new Nodes(plan, cluster, true) : null;
         if (nodes == null) {
             cluster.start();
         }
         List<Client> brokers = cluster.clients();
         createTopics(brokers.getFirst(), plan);
+        Jobs jobs = nodes == null ? null : new Jobs(plan, cluster);
         var pauses = new Pauses(Math.max(0, plan.bookies() - plan.ensembleSize()), System::nanoTime);
         var clients = new Clients(brokers, known, file, pauses, plan.runsInTheBuild());
         var queues = new SqsWorkers(cluster, known);
@@ -69,13 +70,14 @@ final class ChaosRun {
         double healed;
         try (queues;
                 clients;
-                archive) {
+                archive;
+                jobs) {
             clients.start(plan.seed());
             archive.start(brokers, plan.seed());
             queues.start(plan.seed());
             events = nodes == null
                     ? disturbSeparateParts(cluster, pauses)
-                    : new NodeAdversary(plan, cluster, nodes, known, pauses).run();
+                    : new NodeAdversary(plan, cluster, nodes, known, pauses, jobs).run();
             healed = awaitWritable(brokers);
             if (!plan.runsInTheBuild()) {
                 pauses.violations().forEach(known::violation);

@@ -2,6 +2,7 @@
 package io.keptlog.cluster.chaos;
 
 import io.keptlog.cluster.chaos.ChaosCluster.Part;
+import io.keptlog.domain.Deadline;
 import io.keptlog.system.harness.Await;
 import java.time.Duration;
 import java.util.List;
@@ -78,6 +79,15 @@ final class Limps {
                 List.of(nodes.entry(name)), false, Duration.ofMillis(STALLED_MILLIS), delaySyncs(name, STALLED_MILLIS));
     }
 
+    Limp frozenDisk(String name) {
+        HeldFault frozen = HeldFault.frozen(nodes.disks().get(nodes.names().indexOf(name)));
+        return new Limp(
+                List.of("The disk of node " + nodes.entry(name)),
+                false,
+                Duration.ofMillis(STALLED_MILLIS),
+                frozen::close);
+    }
+
     private Cure delaySyncs(String name, int millis) {
         Syncs syncs = cluster.syncs();
         long before = syncs.delayed(name);
@@ -97,6 +107,9 @@ final class Limps {
     }
 
     private void requireExitCode(Part part) {
+        // Its last lines may still be in the pipe.
+        var copied = Deadline.in(Duration.ofSeconds(10));
+        Await.until("the end of the log", Nodes.PATIENCE, () -> part.says("This node exits") || copied.passed());
         if (part.exitCode() != 1 || !part.says("This node exits")) {
             known.violation(part.name() + " has exited with code " + part.exitCode() + "; its log ends with\n"
                     + part.lastLines());

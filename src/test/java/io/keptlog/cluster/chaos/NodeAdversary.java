@@ -8,10 +8,10 @@ import io.keptlog.system.harness.Reply;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -21,16 +21,16 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
 
 /**
- * Disturbs whole nodes with one fault after the other, and goes through all kinds before it repeats one. The next fault
- * often comes while the cluster still recovers. No node may end by itself, unless its disk fails. Each run ends with a
+ * Disturbs whole nodes with one fault after the other, and goes through all kinds before it repeats one. After each, the
+ * {@link ProgressJudge} must see the work go on. The next fault often comes while copies are still missing.
+ * No node may end by itself, unless its disk fails. Each run ends with a
  * restart of all nodes.
  *
  * <p>A green status promises that any node could be lost. So whenever it is green during one of the {@link Limps}, and
- * after about half of all faults as soon as it turns green, another node is destroyed with its disk, and the remaining
+ * after about half of all faults as soon as jobs run and it is green, another node is destroyed with its disk, and the remaining
  * two must go on.
  */
 final class NodeAdversary {
@@ -50,6 +50,8 @@ final class NodeAdversary {
     private final ChaosPlan plan;
     private final Random random;
     private final Limps limps;
+    private final Jobs jobs;
+    private final Stalls stalls;
     private final Map<String, Integer> events = new TreeMap<>();
     private final long began = System.nanoTime();
 
@@ -73,6 +75,7 @@ final class NodeAdversary {
         FULL_DISK,
         SLOW_DISK,
         STALLED_DISK,
+        ONE_FROZEN_DISK,
         FAILING_SYNCS,
         FLIPPED_BITS,
         SLOW_LOOKUP,
@@ -84,7 +87,7 @@ final class NodeAdversary {
         }
     }
 
-    NodeAdversary(ChaosPlan plan, ChaosCluster cluster, Nodes nodes, History known, Pauses pauses) {
+    NodeAdversary(ChaosPlan plan, ChaosCluster cluster, Nodes nodes, History known, Pauses pauses, Jobs jobs) {
         this.plan = plan;
         this.cluster = cluster;
         this.nodes = nodes;
@@ -92,11 +95,12 @@ final class NodeAdversary {
         this.pauses = pauses;
         this.random = new Random(new SplittableRandom(plan.seed()).nextLong());
         this.limps = new Limps(cluster, nodes, known, random);
+        this.jobs = jobs;
+        this.stalls = new Stalls(plan, cluster, nodes.parts(), nodes.disks(), jobs, random);
     }
 
     /** Returns how often each fault has happened, when the time is up and all copies are back. */
     Map<String, Integer> run() {
-        var end = Deadline.in(Duration.ofSeconds(plan.seconds()));
         Await.until("something to lose", Nodes.PATIENCE, () -> IntStream.range(0, ChaosPlan.SLOTS)
                 .allMatch(slot -> known.end(slot) > 0));
         for (Part part : nodes.parts()) {
@@ -104,22 +108,27 @@ final class NodeAdversary {
             nodes.takeSnapshot(part.name());
             part.thaw();
         }
-        String chosen = System.getProperty("chaos.faults", "");
-        if (!chosen.isEmpty()) {
-            Stream.of(chosen.split(",", -1)).forEach(kind -> disturb(Kind.valueOf(kind), random.nextBoolean()));
-        } else if (plan.runsInTheBuild()) {
-            disturbBriefly();
-        } else {
-            disturbUntil(end);
-        }
+        var faults = new LinkedHashMap<String, Runnable>();
+        shuffled(Kind.values())
+                .forEach(kind -> faults.put(kind.name(), () -> afterPause(() -> disturb(kind, random.nextBoolean()))));
+        shuffledStalls()
+                .forEach(kind ->
+                        faults.put(kind.name(), () -> afterPause(() -> stall(kind, stalls.beyondTheWatchdog()))));
+        FaultOrder.run(plan, random, faults, this::disturbBriefly, () -> known.violations()
+                .isEmpty());
         disturb(Kind.STOP_ALL, false);
         nodes.awaitRedundant();
+        System.out.println(jobs.judge());
         return events;
     }
 
-    /** A silent node, two limps, and two disks that are lost as soon as the status is green. */
+    /** A silent node, a stall, two limps, and two disks that are lost as soon as the status is green. */
     private void disturbBriefly() {
         disturb(shuffled(Kind.FREEZE, Kind.CUT).getFirst(), false);
+        shuffledStalls().stream()
+                .filter(kind -> !kind.restartsServers())
+                .limit(1)
+                .forEach(kind -> stall(kind, Stalls.BRIEF));
         shuffled(Kind.values()).stream()
                 .filter(Kind::limps)
                 .limit(2)
@@ -127,15 +136,27 @@ final class NodeAdversary {
         disturb(shuffled(Kind.REPLACE_DISK, Kind.ROLL_BACK_DISK).getFirst(), false);
     }
 
-    private void disturbUntil(Deadline end) {
-        var rest = new ArrayDeque<Kind>();
-        while (!end.passed() && known.violations().isEmpty()) {
-            if (rest.isEmpty()) {
-                rest.addAll(shuffled(Kind.values()));
-            }
-            Await.pause(random.nextInt(BETWEEN_MAX_MILLIS));
-            disturb(rest.remove(), random.nextBoolean());
+    private void afterPause(Runnable fault) {
+        Await.pause(random.nextInt(BETWEEN_MAX_MILLIS));
+        fault.run();
+    }
+
+    private List<Stalls.Kind> shuffledStalls() {
+        var possible = new ArrayList<>(List.of(Stalls.Kind.values()));
+        if (!plan.limps()) {
+            possible.removeAll(List.of(Stalls.Kind.FROZEN_DISK, Stalls.Kind.BLOCKED_LOG));
         }
+        Collections.shuffle(possible, random);
+        return possible;
+    }
+
+    /** The judge's limit holds for these, instead of the shorter one of {@link Pauses}. */
+    private void stall(Stalls.Kind kind, Duration length) {
+        events.merge(kind.name().toLowerCase(Locale.ROOT), 1, Integer::sum);
+        note(kind.name());
+        nodes.names().forEach(name -> pauses.disturbed(name, kind.name()));
+        stalls.run(kind, length);
+        restart();
     }
 
     private List<Kind> shuffled(Kind... kinds) {
@@ -152,7 +173,6 @@ final class NodeAdversary {
 
     /** @param thenDestroy whether another node is destroyed as soon as the status is green again */
     private void disturb(Kind kind, boolean thenDestroy) {
-        reviveThoseThatEnded();
         if (kind == Kind.REPLACE_DISK || kind == Kind.ROLL_BACK_DISK || kind.limps()) {
             nodes.awaitRedundant();
         }
@@ -168,9 +188,14 @@ final class NodeAdversary {
         events.merge(kind.name().toLowerCase(Locale.ROOT), 1, Integer::sum);
         note(kind + " " + name + ", " + millis + " ms; ZooKeeper's leader is " + leaders);
         pauses.disturbed(name, kind.name());
+        jobs.nextRound();
         act(kind, name, names.getLast(), millis);
         restart();
         long backNanos = System.nanoTime();
+        jobs.judge()
+                .requireProgress(
+                        "after " + kind,
+                        kind == Kind.FULL_DISK || kind == Kind.FAILING_SYNCS ? List.of(name) : List.of());
         if (kind == Kind.FLIPPED_BITS && plan.writeQuorum() < 3) {
             // With two copies, damage that nobody has read yet is the one excuse for a loss.
             note("all copies were read; they are good: " + nodes.checkAllCopies());
@@ -179,6 +204,7 @@ final class NodeAdversary {
             nodes.awaitRedundant();
             destroy(names.getLast());
             restart();
+            jobs.judge().requireProgress("after a node was destroyed", List.of());
         }
         if (kind == Kind.FLIPPED_BITS) {
             nodes.awaitScrubbedSince(backNanos);
@@ -278,20 +304,17 @@ final class NodeAdversary {
                 part.freeze();
                 Await.pause(millis);
                 part.thaw();
-                reviveThoseThatEnded();
             }
             case RESTART -> part.terminate();
             case CUT -> {
                 network.cut(name);
                 Await.pause(millis);
                 network.heal(name);
-                reviveThoseThatEnded();
             }
             case SPLIT -> {
                 network.block(name, other);
                 Await.pause(millis);
                 network.unblock(name, other);
-                reviveThoseThatEnded();
             }
             case REPLACE_DISK -> {
                 part.kill();
@@ -313,6 +336,7 @@ final class NodeAdversary {
             case LOW_DISK -> limp(limps.lowDisk(name), name, other, millis);
             case SLOW_DISK -> limp(limps.slowDisk(name), name, other, millis);
             case STALLED_DISK -> limp(limps.stalledDisk(name), name, other, millis);
+            case ONE_FROZEN_DISK -> limp(limps.frozenDisk(name), name, other, millis);
             case INBOUND_CUT -> limp(limps.oneWayCut(name, true), name, other, millis);
             case OUTBOUND_CUT -> limp(limps.oneWayCut(name, false), name, other, millis);
             case FULL_DISK -> whileDown(limps.fullDisk(name));
@@ -320,14 +344,6 @@ final class NodeAdversary {
             case SLOW_LOOKUP -> whileDown(limps.slowLookup(name));
             case FLIPPED_BITS -> whileDown(limps.flippedBits(name));
         }
-    }
-
-    private void reviveThoseThatEnded() {
-        nodes.parts().stream()
-                .filter(part -> !part.alive())
-                .forEach(part ->
-                        known.violation(part.name() + " has ended by itself; its log ends with\n" + part.lastLines()));
-        startAll();
     }
 
     /** A failed start is repeated once, as a supervisor would do. It is a violation, unless other tests may have made it time out. */

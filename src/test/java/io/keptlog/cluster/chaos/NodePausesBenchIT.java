@@ -94,7 +94,7 @@ class NodePausesBenchIT {
 
         private Run(ChaosPlan plan) throws IOException {
             cluster = ChaosProcess.cluster(plan);
-            nodes = new Nodes(plan, cluster);
+            nodes = new Nodes(plan, cluster, false);
         }
 
         public static void main(String[] arguments) throws IOException {

@@ -55,8 +55,12 @@ final class Nodes {
     private final List<LoopDisk> disks = new ArrayList<>();
     private final @Nullable NameServer nameServer;
 
-    /** Returns when any one node could be lost. */
-    Nodes(ChaosPlan plan, ChaosCluster cluster) throws IOException {
+    /**
+     * Returns when any one node could be lost.
+     *
+     * @param tls for clients, and also between the nodes if they have names
+     */
+    Nodes(ChaosPlan plan, ChaosCluster cluster, boolean tls) throws IOException {
         this.plan = plan;
         this.cluster = cluster;
         nameServer = plan.limps() ? new NameServer(cluster.network(), plan.directory()) : null;
@@ -71,17 +75,23 @@ final class Nodes {
                 disks.add(LoopDisk.make(plan.directory().resolve(name), DISK_MEGABYTES));
             }
         }
+        if (tls) {
+            cluster.useTls(names());
+        }
         for (String name : names()) {
-            cluster.addNode(
-                    name,
-                    List.of(
-                            "--keptlog.data-dir=" + data(name),
-                            "--keptlog.cluster.nodes=" + String.join(",", entries.values()),
-                            "--keptlog.cluster.node=" + entries.get(name),
-                            "--keptlog.cluster.ensemble-size=" + plan.ensembleSize(),
-                            "--keptlog.cluster.write-quorum=" + plan.writeQuorum(),
-                            "--keptlog.cluster.ack-quorum=" + plan.ackQuorum(),
-                            "--keptlog.cluster.secret=the-secret-of-a-cluster-under-test"));
+            var arguments = new ArrayList<>(List.of(
+                    "--keptlog.data-dir=" + data(name),
+                    "--keptlog.cluster.nodes=" + String.join(",", entries.values()),
+                    "--keptlog.cluster.node=" + entries.get(name),
+                    "--keptlog.cluster.ensemble-size=" + plan.ensembleSize(),
+                    "--keptlog.cluster.write-quorum=" + plan.writeQuorum(),
+                    "--keptlog.cluster.ack-quorum=" + plan.ackQuorum(),
+                    "--keptlog.cluster.secret=the-secret-of-a-cluster-under-test"));
+            if (tls && nameServer != null) {
+                arguments.add("--keptlog.cluster.ssl-bundle=nodes");
+                arguments.addAll(cluster.certificates().bundle("nodes"));
+            }
+            cluster.addNode(name, arguments);
         }
         inTurn = Iterators.cycle(cluster.clients());
         names().forEach(cluster::awaitReady);
@@ -94,6 +104,11 @@ final class Nodes {
 
     List<Part> parts() {
         return names().stream().map(cluster::part).toList();
+    }
+
+    /** In the order of {@link #parts}. Only a plan with limps has them. */
+    List<LoopDisk> disks() {
+        return disks;
     }
 
     /** As in {@code keptlog.cluster.nodes}. */

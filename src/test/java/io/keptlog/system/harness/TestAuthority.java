@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Base64;
 import java.util.Date;
+import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import org.bouncycastle.asn1.ASN1Encodable;
 import org.bouncycastle.asn1.ASN1Integer;
@@ -28,6 +29,7 @@ import org.bouncycastle.asn1.x509.SubjectPublicKeyInfo;
 import org.bouncycastle.asn1.x509.Time;
 import org.bouncycastle.asn1.x509.V3TBSCertificateGenerator;
 import org.bouncycastle.asn1.x9.X9ObjectIdentifiers;
+import org.bouncycastle.util.IPAddress;
 
 /** A certificate authority whose certificates end at a chosen second. They are valid for 127.0.0.1 and localhost, and began a year ago. */
 public final class TestAuthority {
@@ -50,22 +52,31 @@ public final class TestAuthority {
     /** Writes tls.crt, tls.key and ca.crt. */
     public void issue(Path directory, Instant end) throws GeneralSecurityException, IOException {
         KeyPair own = newKeys();
-        var hosts = new GeneralNames(new GeneralName[] {
-            new GeneralName(GeneralName.iPAddress, "127.0.0.1"), new GeneralName(GeneralName.dNSName, "localhost")
-        });
-        Files.writeString(
-                directory.resolve("tls.crt"),
-                sign("localhost", own, end, Extension.create(Extension.subjectAlternativeName, false, hosts)));
+        Files.writeString(directory.resolve("tls.crt"), sign(own, List.of("localhost", "127.0.0.1"), end));
         Files.writeString(
                 directory.resolve("tls.key"),
                 encode("PRIVATE KEY", own.getPrivate().getEncoded()));
         Files.writeString(directory.resolve("ca.crt"), certificate);
     }
 
+    /** Returns a certificate for other names and addresses, followed by its key. */
+    public String issue(List<String> hosts, Instant end) throws GeneralSecurityException, IOException {
+        KeyPair own = newKeys();
+        return sign(own, hosts, end) + encode("PRIVATE KEY", own.getPrivate().getEncoded());
+    }
+
     private static KeyPair newKeys() throws GeneralSecurityException {
         var generator = KeyPairGenerator.getInstance("EC");
         generator.initialize(256);
         return generator.generateKeyPair();
+    }
+
+    private String sign(KeyPair of, List<String> hosts, Instant end) throws GeneralSecurityException, IOException {
+        var names = new GeneralNames(hosts.stream()
+                .map(host ->
+                        new GeneralName(IPAddress.isValid(host) ? GeneralName.iPAddress : GeneralName.dNSName, host))
+                .toArray(GeneralName[]::new));
+        return sign(hosts.getFirst(), of, end, Extension.create(Extension.subjectAlternativeName, false, names));
     }
 
     private String sign(String subject, KeyPair of, Instant end, Extension extension)
