@@ -54,7 +54,7 @@ part_claims() {
         -Dit.test=JobsUnderKillsIT -Dclaims.jobs=100000 -Dclaims.kills=5
 }
 part_archive() { try "${maven[@]}" -Pci verify -Dtest=RestoreTest -Dkeptlog.stride=1 -Dit.test=ArchiveIT -Darchive.jobs=5000; }
-part_chaos() { try checks/chaos.sh $((minutes * 60)) nodes:3/3/2,nodes:2/2/2,3/3/2; }
+part_chaos() { try checks/chaos.sh $((minutes * 60)) server,nodes:3/3/2,nodes:2/2/2,3/3/2; }
 part_contract() { try FUZZ_SEED=$RANDOM FUZZ_SECONDS=$((minutes * 60)) checks/contract.sh; }
 part_properties() {
     # Each property runs for so long.
