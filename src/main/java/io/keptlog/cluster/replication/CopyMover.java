@@ -3,6 +3,7 @@ package io.keptlog.cluster.replication;
 
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
+import com.github.benmanes.caffeine.cache.Expiry;
 import io.keptlog.cluster.bookies.OwnBookie;
 import io.keptlog.cluster.bookies.RepairRoom;
 import io.keptlog.cluster.ledgers.LedgerClient;
@@ -33,6 +34,9 @@ final class CopyMover {
     private static final String LOCK = ClusterMetadata.ROOT + "/mover";
     private static final Duration PAUSE = Duration.ofSeconds(5);
 
+    /** Near its reserve, a disk takes only a part of a ledger between two readings; see {@link RepairRoom}. */
+    private static final int FAILURES_MAX = 30;
+
     private final ReplicaAuditor auditor;
     private final LedgerClient client;
     private final ClusterMetadata metadata;
@@ -43,12 +47,13 @@ final class CopyMover {
     /** A ledger that could not be ended or moved must not hold up the others. The value says whether it was open. */
     private final Cache<Long, Boolean> tried = Caffeine.newBuilder()
             .maximumSize(10_000)
-            .expireAfterWrite(Duration.ofMinutes(1))
+            .expireAfter(Expiry.writing((Long id, Boolean open) -> Duration.ofMinutes(open ? 1 : 60)))
             .build();
 
     private Deadline pause = Deadline.in(PAUSE);
     private boolean mayHoldLock;
     private @Nullable Move unfinished;
+    private int failures;
 
     /**
      * One node's answer. Travels as JSON, so the names of the components must not change.
@@ -161,9 +166,10 @@ final class CopyMover {
                 : null;
     }
 
-    /** Returns false after a failure. */
+    /** Returns false if the move is given up. */
     private boolean advance(Move move) {
         Ledger ledger = move.ledger();
+        failures = move.equals(unfinished) ? failures : 0;
         unfinished = null;
         try {
             if (ledger.open()) {
@@ -181,6 +187,12 @@ final class CopyMover {
             }
             return true;
         } catch (KeptlogException e) {
+            if (++failures < FAILURES_MAX) {
+                LOG.debug("the move of ledger {} continues after a pause: {}", ledger.id(), e.reason());
+                unfinished = move;
+                pause = Deadline.in(PAUSE);
+                return true;
+            }
             tried.put(ledger.id(), ledger.open());
             LOG.info("Copies stay on their node for now: ledger={} cause={}", ledger.id(), e.reason());
             return false;

@@ -23,6 +23,9 @@ record DiskBalance(Map<String, Disk> disks) {
     /** A move may turn a gap around, but must then halve it. */
     private static final double SHIFT_PER_GAP_MAX = 1.5;
 
+    /** Copying slows down as the room shrinks, so a ledger that barely fits would never arrive. */
+    private static final int ROOM_PER_BYTE = 2;
+
     /** Moving a smaller ledger is not worth beginning a new one. */
     private static final long OPEN_MIN_BYTES = 1 << 20;
 
@@ -46,8 +49,9 @@ record DiskBalance(Map<String, Disk> disks) {
         return ledgers.filter(ledger -> !ledger.open() || ledger.bytes() >= OPEN_MIN_BYTES)
                 .flatMap(ledger -> ledger.bookies().stream()
                         .flatMap(from -> disks.keySet().stream().map(to -> new Move(ledger, from, to))))
-                .filter(move ->
-                        helps(move) && move.ledger().bytes() <= disk(move.to()).roomBytes())
+                .filter(move -> helps(move)
+                        && ROOM_PER_BYTE * move.ledger().bytes()
+                                <= disk(move.to()).roomBytes())
                 .max(Comparator.comparing((Move move) -> !move.ledger().open())
                         .thenComparingDouble(this::gap)
                         .thenComparingLong(move -> move.ledger().bytes()));

@@ -160,6 +160,7 @@ class GrowingClusterIT {
                             .isLessThan(10);
                 });
         report("balanced");
+        assertThat(logged("Copies stay")).as("abandoned moves").isZero();
         IntStream.range(0, PARTITIONS)
                 .forEach(partition -> eventually(
                         () -> assertThat(nodes.copies(TOPIC, partition)).containsOnly(3)));
@@ -172,16 +173,20 @@ class GrowingClusterIT {
     }
 
     private long moves() throws IOException {
-        long moves = 0;
+        return logged("Moved copies");
+    }
+
+    private long logged(String text) throws IOException {
+        long lines = 0;
         try (var logs = Files.newDirectoryStream(directory, "*.log")) {
             for (Path log : logs) {
-                moves += Files.readString(log, StandardCharsets.ISO_8859_1)
+                lines += Files.readString(log, StandardCharsets.ISO_8859_1)
                         .lines()
-                        .filter(line -> line.contains("Moved copies"))
+                        .filter(line -> line.contains(text))
                         .count();
             }
         }
-        return moves;
+        return lines;
     }
 
     private static double metric(Client node, String name) {

@@ -42,7 +42,7 @@ class DiskBalanceTest {
         Ledger ledger = ledger(false, 10 * GIB);
 
         assertThat(next(disk(50, 30, "third"), ledger)).contains(new Move(ledger, "a", "spare"));
-        assertThat(next(disk(50, 9, "third"), ledger)).as("no room").isEmpty();
+        assertThat(next(disk(50, 19, "third"), ledger)).as("too little room").isEmpty();
         assertThat(next(disk(70, 20, "third"), ledger))
                 .as("the same gap the other way")
                 .isEmpty();
