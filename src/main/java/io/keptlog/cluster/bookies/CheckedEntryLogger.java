@@ -15,12 +15,11 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.apache.bookkeeper.bookie.AbstractLogCompactor;
 import org.apache.bookkeeper.bookie.Bookie;
-import org.apache.bookkeeper.bookie.DefaultEntryLogger;
 import org.apache.bookkeeper.bookie.EntryLogMetadata;
+import org.apache.bookkeeper.bookie.KeptlogEntryLogger;
 import org.apache.bookkeeper.bookie.LedgerDirsManager;
 import org.apache.bookkeeper.bookie.storage.EntryLogScanner;
 import org.apache.bookkeeper.conf.ServerConfiguration;
-import org.apache.bookkeeper.stats.NullStatsLogger;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,7 +29,7 @@ import org.slf4j.LoggerFactory;
  * these entries has a good copy on this bookie, and is then replaced as a whole. A restart finds the damage again. Only the
  * garbage collector's thread scans and removes files.
  */
-public class CheckedEntryLogger extends DefaultEntryLogger {
+public class CheckedEntryLogger extends KeptlogEntryLogger {
     private static final Logger LOG = LoggerFactory.getLogger(CheckedEntryLogger.class);
     private static final long NO_LEDGER = Long.MAX_VALUE;
 
@@ -50,7 +49,7 @@ public class CheckedEntryLogger extends DefaultEntryLogger {
 
     protected CheckedEntryLogger(ServerConfiguration conf, LedgerDirsManager disks, RepairableLedgerStorage storage)
             throws IOException {
-        super(conf, disks, null, NullStatsLogger.INSTANCE, new LimitedAllocator(conf.getNettyMaxFrameSizeBytes()));
+        super(conf, disks, new LimitedAllocator(conf.getNettyMaxFrameSizeBytes()));
         this.storage = storage;
         this.entryMaxBytes = conf.getNettyMaxFrameSizeBytes();
     }

@@ -293,8 +293,7 @@ public class RepairableLedgerStorage extends SortedLedgerStorage {
         }
 
         /**
-         * A compaction calls this with the good entries that it has copied, and deletes their old file unless this fails. A copy
-         * can be bad on a sound disk: the thread for flushes ends an entry log without a lock, even in the middle of a record.
+         * A compaction calls this with the good entries that it has copied, and deletes their old file unless this fails.
          */
         @Override
         public void updateEntriesLocations(Iterable<EntryLocation> locations) throws IOException {

@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * BookKeeper makes one only when a flush of the memory table fills an entry log. That may never happen: a flush leaves out
  * deleted ledgers, and compaction and restarts begin new entry logs without deleting a journal.
  *
- * <p>It runs on the storage's thread for flushes, because that thread ends an entry log without a lock.
+ * <p>It runs on the storage's thread for flushes, so that the two never write a table at once.
  */
 final class JournalTrimmer {
     private static final Logger LOG = LoggerFactory.getLogger(JournalTrimmer.class);

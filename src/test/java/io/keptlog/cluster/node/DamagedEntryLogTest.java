@@ -168,7 +168,7 @@ class DamagedEntryLogTest {
         Object full = ((List<?>) ReflectionTestUtils.getField(files, "rotatedLogChannels")).getFirst();
         List<FutureTask<Void>> syncs;
         synchronized (full) {
-            syncs = List.of(syncUntilBlocked(), syncUntilBlocked());
+            syncs = List.of(callUntilBlocked("flush"), callUntilBlocked("flush"));
             assertThat(syncs).noneMatch(FutureTask::isDone);
         }
         for (FutureTask<Void> sync : syncs) {
@@ -176,16 +176,26 @@ class DamagedEntryLogTest {
         }
     }
 
-    private FutureTask<Void> syncUntilBlocked() {
-        var sync = new FutureTask<Void>(() -> {
-            storage.getEntryLogger().flush();
-            return null;
-        });
-        Thread thread = Thread.ofPlatform().start(sync);
+    @Test
+    void aFlushEndsNoFileWhileCompactionAddsAnEntry() throws Exception {
+        write(false);
+        FutureTask<Void> end;
+        // An add holds this lock.
+        synchronized (ReflectionTestUtils.getField(storage.getEntryLogger(), "entryLogManager")) {
+            end = callUntilBlocked("commitEntryMemTableFlush");
+            assertThat(file()).hasSize(LIST_AT);
+        }
+        end.get(1, TimeUnit.MINUTES);
+        assertThat(Files.size(file())).isGreaterThan(LIST_AT);
+    }
+
+    private FutureTask<Void> callUntilBlocked(String method) {
+        var call = new FutureTask<Void>(() -> ReflectionTestUtils.invokeMethod(storage.getEntryLogger(), method), null);
+        Thread thread = Thread.ofPlatform().start(call);
         Awaitility.await()
                 .atMost(Duration.ofMinutes(1))
-                .until(() -> sync.isDone() || thread.getState() == Thread.State.BLOCKED);
-        return sync;
+                .until(() -> call.isDone() || thread.getState() == Thread.State.BLOCKED);
+        return call;
     }
 
     private Path file() {
