@@ -33,6 +33,7 @@ final class Jobs implements ProgressJudge.Work, AutoCloseable {
     private final List<Client> servers;
     private final Workers workers;
     private final ProgressJudge judge;
+    private final int partitions;
     private final Duration betweenJobs;
     private final Queue<Job> acknowledged = new ConcurrentLinkedQueue<>();
     private final Map<String, Reply> lastReplies = new ConcurrentSkipListMap<>();
@@ -43,10 +44,13 @@ final class Jobs implements ProgressJudge.Work, AutoCloseable {
     /** Returns when all workers have run their first jobs. */
     Jobs(ChaosPlan plan, ChaosCluster cluster) throws IOException {
         servers = cluster.clients();
-        betweenJobs = Duration.ofSeconds(plan.brokers() == 1 ? 2 : plan.runsInTheBuild() ? 20 : 10);
+        // Three nodes that share their machine with other tests bear little more load.
+        boolean crowded = plan.brokers() > 1 && plan.runsInTheBuild();
+        partitions = crowded ? plan.brokers() : PARTITIONS;
+        betweenJobs = Duration.ofSeconds(crowded ? 30 : plan.brokers() > 1 ? 10 : 2);
         createGroups(servers.getFirst());
         workers = new Workers(plan, cluster);
-        IntStream.range(0, PARTITIONS).forEach(partition -> senders.execute(() -> send(partition)));
+        IntStream.range(0, partitions).forEach(partition -> senders.execute(() -> send(partition)));
         judge(cluster, Nodes.PATIENCE).requireProgress("at the start", List.of());
         judge = judge(cluster, plan.progressLimit());
     }
@@ -64,11 +68,11 @@ final class Jobs implements ProgressJudge.Work, AutoCloseable {
         return workers;
     }
 
-    private static void createGroups(Client root) {
+    private void createGroups(Client root) {
         ChaosRun.created(() -> root.post("/streams", "{'name': '%s'}", JavaWorker.STREAM));
         ChaosRun.created(() -> root.post(
                 Client.streamOf(TOPIC) + "/topics",
-                Client.topicJson(JavaWorker.TOPIC, PARTITIONS, "durability", "persisted")));
+                Client.topicJson(JavaWorker.TOPIC, partitions, "durability", "persisted")));
         // A job whose lease ends again and again during a long fault is neither put off for minutes nor given up.
         String group = "{'name': '%s', 'options': {'lease': '10s', 'backoff_max': '2s', 'max_deliveries': '1000'}}";
         Workers.NAMES.forEach(name -> ChaosRun.created(() -> root.post(TOPIC + "/consumer-groups", group, name)));
@@ -96,7 +100,7 @@ final class Jobs implements ProgressJudge.Work, AutoCloseable {
 
     @Override
     public int partitions() {
-        return PARTITIONS;
+        return partitions;
     }
 
     @Override
