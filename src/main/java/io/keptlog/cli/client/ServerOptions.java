@@ -75,7 +75,7 @@ public final class ServerOptions {
             paramLabel = "FILE",
             description =
                     "File with a personal access token or an issuer's token in its first line, used instead of a username and password."
-                            + " Default: KEPTLOG_CLIENT_TOKEN, or KEPTLOG_CLIENT_TOKEN_FILE if no variable has a secret.")
+                            + " Default: KEPTLOG_CLIENT_TOKEN, else KEPTLOG_CLIENT_TOKEN_FILE.")
     private @Nullable Path tokenFile;
 
     @Option(
@@ -126,15 +126,12 @@ public final class ServerOptions {
         return () -> credentials;
     }
 
-    /** A username asks for a password. */
+    /** A username asks for a password. A password in a variable yields to any token, or a command would run as root by surprise. */
     private boolean hasSecret() {
         return tokenFile != null
                 || passwordFile != null
                 || username != null
-                || variable("TOKEN")
-                        .or(() -> variable("PASSWORD"))
-                        .or(() -> anyVariable("KEPTLOG_ROOT_PASSWORD"))
-                        .isPresent();
+                || variable("TOKEN").isPresent();
     }
 
     /** Like {@link #connect()}, with this password instead of any other secret. */

@@ -68,6 +68,22 @@ class ServerOptionsTest {
     }
 
     @Test
+    void theVariableOfATokenFileWinsOverPasswordsUnlessAnArgumentNamesAUser() throws IOException {
+        Path token = Files.writeString(directory.resolve("token"), "mailer\n");
+        for (String password : List.of("KEPTLOG_ROOT_PASSWORD", "KEPTLOG_CLIENT_PASSWORD")) {
+            Map<String, String> both = Map.of(
+                    "KEPTLOG_CLIENT_URL",
+                    SERVER.toString(),
+                    "KEPTLOG_CLIENT_TOKEN_FILE",
+                    token.toString(),
+                    password,
+                    "rp");
+            assertThat(connected(both)).endsWith("Bearer mailer");
+            assertThat(connected(both, "--username", "root")).endsWith(basic("root:rp"));
+        }
+    }
+
+    @Test
     void withoutASecretAndWithoutATerminalItSaysWhatToSet() {
         assertThatThrownBy(() -> authorization(Map.of()))
                 .isInstanceOf(IOException.class)
