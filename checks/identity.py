@@ -45,7 +45,7 @@ from starter import (
 SOURCES = TOP / "checks/identity"
 INSTALLED = TOP / "target/identity"
 KEYCLOAK = "26.7.3"
-SERVER_ENV, DEFINITIONS, POD, COMPANY = re.findall(r"```yaml\n(.*?)```", (TOP / "docs/identity.md").read_text(), re.DOTALL)
+SERVER_ENV, DEFINITIONS, POD, COMPANY, OPERATORS = re.findall(r"```(?:yaml|properties)\n(.*?)```", (TOP / "docs/identity.md").read_text(), re.DOTALL)
 ROOT = "Basic " + base64.b64encode(f"{USER}:{PASSWORD}".encode()).decode()
 URL = "http://127.0.0.1:3000"
 REALM = "http://127.0.0.1:8080/realms/shop"
@@ -155,7 +155,7 @@ def with_keycloak(directory: Path, running: contextlib.ExitStack) -> None:
     (home / "data/import/shop-realm.json").write_text(json.dumps(realm()))
     issuer = running.enter_context(Program([str(home / "bin/kc.sh"), "start-dev", "--import-realm", "--http-host=127.0.0.1"],
                                            directory / "keycloak.log", {"JAVA_OPTS_APPEND": QUICK[0]}))
-    (directory / "application.yaml").write_text(COMPANY.replace("https://login.example.com/realms/shop", REALM))
+    (directory / "application.properties").write_text(COMPANY.replace("https://login.example.com/realms/shop", REALM))
 
     def start(name: str, data: str, *more: str) -> Program:
         started = running.enter_context(keptlog(directory / f"{name}.log", f"--keptlog.data-dir={data}", "--keptlog.access-log=stdout",
@@ -167,10 +167,10 @@ def with_keycloak(directory: Path, running: contextlib.ExitStack) -> None:
     with keptlog(directory / "init.log", "archive", "init", f"file://{directory}/archive") as command:
         require(command.process.wait(120) == 0, command.log.read_text())
     issuer.wait("Keycloak", lambda: issuer.find("Listening on") and call("GET", REALM, login="")[0] == 200)
-    server = start("first", "data")
-    for name, claims in ("billing", {"client_id": "billing"}), ("operators", {"groups": "shop-operators"}):
-        must("POST", URL + "/users", {"username": name, "identities": [{"issuer": "company", "claims": claims}],
-                                      "permissions": {"global": {"read_servers": True, "manage_streams": True}}})
+    (directory / "operators.yaml").write_text(OPERATORS)
+    server = start("first", "data", "--keptlog.definitions=operators.yaml")
+    must("POST", URL + "/users", {"username": "billing", "identities": [{"issuer": "company", "claims": {"client_id": "billing"}}],
+                                  "permissions": {"global": {"manage_streams": True}}})
     token = token_of("billing")
     explained = must("POST", URL + "/identities/explain", {"token": token})
     require(explained["users"] == ["billing"], str(explained))
