@@ -5,11 +5,11 @@
 Each row starts new servers and clients, all with a heap of 1 GB. It measures their first 15 s, lets them warm up, and then takes the median of short
 turns, in which the two alternate. A topic has one partition whose sends are synced, unless the row says otherwise; with more, each message has one of
 10,000 keys. --only one and --only many choose these two kinds of rows. The table is also written to target/bench-kafka.md.
-Takes two minutes a row, and needs target/keptlog.jar, Maven, 30 GB of disk and an otherwise idle machine.
+The side that waits is paused, with its client. Takes two minutes a row, and needs target/keptlog.jar, Maven, 30 GB of disk
+and an otherwise idle machine.
 """
 import argparse
 import contextlib
-import math
 import os
 import pathlib
 import shlex
@@ -62,8 +62,8 @@ ROWS = {
     "work-1000": Row("1,000 partitions: 16 workers", "work", [], 1000, False),
 }
 TABLE_HEAD = (
-    ("| messages a second, or milliseconds (processor time of server + client, then without their compilers; the client's threads and connections;"
-     " cores that the waiting sides took) | when | Keptlog | Kafka | Keptlog : Kafka (lowest and highest round) | Keptlog : baseline |"),
+    ("| messages a second, or milliseconds (processor time of server + client, then without their compilers; the client's threads and connections)"
+     " | when | Keptlog | Kafka | Keptlog : Kafka (lowest and highest round) | Keptlog : baseline |"),
     "|---" * 6 + "|")
 BROKER = """
 process.roles=broker,controller
@@ -100,8 +100,6 @@ class Turn(typing.NamedTuple):
     # The median and p99, or the longest wait.
     first_ms: float = 0
     second_ms: float = 0
-    # What the waiting sides took meanwhile, for example to compile or to audit copies.
-    cores_of_others: float = math.nan
 
 
 # For each round, the turn of each side.
@@ -235,15 +233,17 @@ def connect(server: Server, row: Row, options: argparse.Namespace, java: list[st
     return Client(server, java, setup + settings)
 
 
+def paused(clients: list[Client]) -> contextlib.AbstractContextManager[None]:
+    """With their servers."""
+    return run.paused([client.process.pid for client in clients] + [broker.process.pid for client in clients for broker in client.server.brokers])
+
+
 def take_turns(clients: dict[str, Client], row: Row, options: argparse.Namespace) -> Rounds:
     def turn(own: Client) -> Turn:
-        others = [client for client in clients.values() if client is not own]
-        # Otherwise a side that syncs would wait while the disk writes what the last side has left in the page cache.
-        os.sync()
-        began, before = time.monotonic(), sum(sum(other.processor_seconds()[:2]) for other in others)
-        result = own.turn(row.load, options.seconds)
-        taken = sum(sum(other.processor_seconds()[:2]) for other in others) - before
-        return result._replace(cores_of_others=taken / (time.monotonic() - began))
+        with paused([client for client in clients.values() if client is not own]):
+            # Otherwise a side that syncs would wait while the disk writes what the last side has left in the page cache.
+            os.sync()
+            return own.turn(row.load, options.seconds)
 
     return [{side: turn(client) for side, client in clients.items()} for _ in range(options.rounds)]
 
@@ -256,18 +256,21 @@ def start_side(side: str, options: argparse.Namespace, kafka: str) -> run.Proces
 
 def measure(row: Row, options: argparse.Namespace, kafka: str, commands: dict[str, list[str]]) -> dict[str, Rounds]:
     """The figures of each side that has a command for its client, for the first seconds and when warm."""
-    first, clients = {}, {}
+    first = {}
+    clients: dict[str, Client] = {}
     with contextlib.ExitStack() as stack:
-        for side, java in commands.items():
-            node = start_side(side, options, kafka)
-            stack.callback(node.close)
-            node.await_port()
-            if isinstance(node, run.Keptlog):
-                node.log_in()
-            clients[side] = stack.enter_context(contextlib.closing(connect(Server(node.name, [node]), row, options, java, [])))
-            first[side] = clients[side].turn(row.load, options.first)
-            if options.warm_up:
-                clients[side].turn(row.load, options.warm_up)
+        # Kafka comes last, because its broker would lose its session during the warm-up of another side.
+        for side, java in sorted(commands.items(), key=lambda command: command[0] == "kafka"):
+            with paused(list(clients.values())):
+                node = start_side(side, options, kafka)
+                stack.callback(node.close)
+                node.await_port()
+                if isinstance(node, run.Keptlog):
+                    node.log_in()
+                clients[side] = stack.enter_context(contextlib.closing(connect(Server(node.name, [node]), row, options, java, [])))
+                first[side] = clients[side].turn(row.load, options.first)
+                if options.warm_up:
+                    clients[side].turn(row.load, options.warm_up)
         return {f"first {options.first} s": [first], "warm": take_turns(clients, row, options)}
 
 
@@ -279,9 +282,8 @@ def line(row: Row, when: str, rounds: Rounds) -> str:
         if not turn:
             return ""
         shown = ", ".join(f"{figure:,.2f} ms" for figure in figures(turn)) if row.load in ("latency", "pause") else f"{turn.rate:,.0f}"
-        others = "" if math.isnan(turn.cores_of_others) else f"; {turn.cores_of_others:.2f}"
         return (f"{shown} ({turn.server_us:.2f} + {turn.client_us:.2f} µs, {turn.server_us - turn.server_compiler_us:.2f} + "
-                f"{turn.client_us - turn.client_compiler_us:.2f} µs; {turn.threads:.0f}, {turn.connections:.0f}{others})")
+                f"{turn.client_us - turn.client_compiler_us:.2f} µs; {turn.threads:.0f}, {turn.connections:.0f})")
 
     def ratio(side: str) -> str:
         pairs = [zip(figures(turns["keptlog"]), figures(turns[side])) for turns in rounds if {"keptlog", side} <= turns.keys()]

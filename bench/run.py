@@ -18,6 +18,7 @@ Needs wrk, a JDK 25 and an otherwise idle machine. The load generator takes a pa
 """
 import argparse
 import base64
+import collections.abc
 import contextlib
 import csv
 import glob
@@ -27,6 +28,7 @@ import pathlib
 import random
 import re
 import shutil
+import signal
 import socket
 import statistics
 import string
@@ -73,6 +75,16 @@ def free_port():
 def payloads(count, size):
     letters = random.Random(42)
     return ["".join(letters.choices(string.ascii_lowercase, k=size)) for _ in range(count)]
+
+
+@contextlib.contextmanager
+def paused(pids: list[int]) -> collections.abc.Iterator[None]:
+    """For the sides that wait for their turn, which would otherwise go on compiling and cleaning up."""
+    with contextlib.ExitStack() as stack:
+        for pid in pids:
+            stack.callback(os.kill, pid, signal.SIGCONT)
+            os.kill(pid, signal.SIGSTOP)
+        yield
 
 
 class Process:

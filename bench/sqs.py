@@ -6,7 +6,8 @@ One load generator signs every request and drives the servers in turns. A turn s
 deletes them, first singly and then in batches of ten. The figures are medians, and a ratio is the median of the rounds' ratios.
 
 elasticmq   Keptlog, which syncs every send and delete, beside ElasticMQ in memory and with its persistence, each with a heap of 1 GB. That persistence
-            is an H2 database with its default settings, which does not sync before it answers. ElasticMQ checks no signatures. Takes four minutes.
+            is an H2 database with its default settings, which does not sync before it answers. ElasticMQ checks no signatures.
+            The servers that wait for their turn are paused. Takes four minutes.
 nodes       Three nodes with the default quorums beside a single node. All requests go to one of the three, and each turn has a new queue, so about two
             thirds of them are forwarded. The processor time is that of this node alone. Takes four minutes.
 backlog     Workers drain backlogs of 5,000, 40,000 and 400,000 messages in batches of ten, from one queue on three nodes. Takes three minutes a round.
@@ -170,7 +171,12 @@ def beside_elasticmq(workers: str, options: argparse.Namespace) -> list[str]:
     with contextlib.ExitStack() as stack:
         servers: list[run.Process] = [stack.enter_context(contextlib.closing(run.Keptlog("Keptlog", options.jar)))]
         servers += [stack.enter_context(contextlib.closing(ElasticMq(class_path, persistent))) for persistent in (False, True)]
-        return measure([Client(server, workers, options) for server in servers], Client.turns_on_new_queue, options)
+
+        def alone(client: Client, batch: int) -> list[Turn]:
+            with run.paused([server.process.pid for server in servers if server is not client.server]):
+                return client.turns_on_new_queue(batch)
+
+        return measure([Client(server, workers, options) for server in servers], alone, options)
 
 
 def packaged(stack: contextlib.ExitStack, options: argparse.Namespace, cluster: bool) -> str:

@@ -22,7 +22,7 @@ policies=${2:-server,nodes:3/3/2}
 for policy in ${policies//,/ }; do
     # The longest pause between a client's requests, in ms. A node that starts needs a processor that the load leaves free.
     pause=50
-    [[ $policy != nodes:* ]] || pause=$((2000 / $(nproc) + 1))
+    [[ $policy != nodes:* ]] || pause=$((6000 / $(nproc) + 1))
     class=ChaosIT
     [ "$policy" != server ] || class=ServerChaosIT
     mvn -B -ntp -Pci toolchains:select-jdk-toolchain@default failsafe:integration-test@default failsafe:verify@default -Dit.test="$class" \

@@ -347,6 +347,10 @@ final class ChaosCluster implements AutoCloseable {
                 "-Xmx" + heapMegabytes + "m",
                 "-XX:MaxDirectMemorySize=" + heapMegabytes + "m",
                 "-XX:+UseSerialGC",
+                // Without the second compiler, the default is so small that new code causes full collections.
+                // Their pauses would be faults that the adversary does not know of.
+                "-XX:ReservedCodeCacheSize=256m",
+                "-XX:MetaspaceSize=512m",
                 "-XX:TieredStopAtLevel=1"));
         command.addAll(arguments);
         var part = new Part(name, command, home, readyMark);

@@ -222,7 +222,7 @@ final class NodeAdversary {
             jobs.judge().requireProgress("after a node was destroyed", List.of());
         }
         if (kind == Fault.FLIPPED_BITS) {
-            nodes.awaitScrubbedSince(backNanos);
+            nodes.awaitScrubbedSince(backNanos, Duration.ofNanos(backNanos - began));
             note("all copies were read again, and none is bad");
         }
     }

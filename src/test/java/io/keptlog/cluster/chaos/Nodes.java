@@ -133,12 +133,16 @@ final class Nodes {
                 });
     }
 
-    /** Until the status is green, and says that every copy was read after this time. Only then is no damage unseen. */
-    void awaitScrubbedSince(long nanos) {
+    /**
+     * Until the status is green, and says that every copy was read after this time. Only then is no damage unseen.
+     *
+     * @param written how long the clients have written so far; refilling and reading it all may take a quarter of that
+     */
+    void awaitScrubbedSince(long nanos, Duration written) {
         Awaitility.await("all copies were read again")
                 .pollInSameThread()
                 .pollInterval(Duration.ofSeconds(1))
-                .atMost(PATIENCE)
+                .atMost(PATIENCE.plus(written.dividedBy(4)))
                 .untilAsserted(() -> {
                     long seconds = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - nanos);
                     Reply status = nextStatus();

@@ -31,6 +31,9 @@ public final class UnpackedJar {
     private static final String UNTRAINED = "none";
     private static final String QUICK_HASHES = "-D" + Pbkdf2Passwords.ITERATIONS_PROPERTY + "=";
 
+    private static final List<String> INHERITED_OPTIONS =
+            List.of("-XX:TieredStopAtLevel=", "-XX:ReservedCodeCacheSize=", "-XX:MetaspaceSize=", QUICK_HASHES);
+
     private UnpackedJar() {}
 
     /** The arguments between the JVM's settings and those of the program, for a single node or a command. Their cache is smaller than a cluster's. */
@@ -68,7 +71,7 @@ public final class UnpackedJar {
     /** Children compile and hash like the test itself: quickly, or fully for measurements. */
     static List<String> quickOptions() {
         return ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
-                .filter(option -> option.startsWith("-XX:TieredStopAtLevel=") || option.startsWith(QUICK_HASHES))
+                .filter(option -> INHERITED_OPTIONS.stream().anyMatch(option::startsWith))
                 .toList();
     }
 
