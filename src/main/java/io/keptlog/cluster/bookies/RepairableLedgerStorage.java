@@ -228,6 +228,13 @@ public class RepairableLedgerStorage extends SortedLedgerStorage {
                     conf, ledgers, ledgerDirs, indexDirs, Objects.requireNonNull(logger), stats);
         }
 
+        /**
+         * The inherited method starts a checkpoint at the journal's end. A start after a crash could then skip entries that
+         * were only in the memory table. The flush of that table starts a safe one.
+         */
+        @Override
+        public void onRotateEntryLog() {}
+
         /** The inherited method can forget ledgers if two threads call it at once. */
         @Override
         public Iterable<Long> getActiveLedgersInRange(long first, long end) {

@@ -92,7 +92,7 @@ public final class FailFastStorage extends RepairableLedgerStorage {
     }
 
     /**
-     * Only syncs, because the thread for flushes starts a checkpoint after it has written all earlier entries. The inherited
+     * Only syncs, because only the thread for flushes starts a checkpoint, after it has written all earlier entries. The inherited
      * method could also flush later ones, and would then end the entry log while that thread writes to it.
      */
     @Override

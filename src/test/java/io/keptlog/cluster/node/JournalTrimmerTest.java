@@ -7,8 +7,10 @@ import io.keptlog.cluster.LocalCluster;
 import io.keptlog.cluster.ledgers.LedgerFixture;
 import io.keptlog.cluster.ledgers.LedgerLog;
 import io.keptlog.domain.Durability;
+import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.system.harness.Await;
+import io.netty.buffer.ByteBuf;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,6 +18,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.TimeUnit;
 import org.apache.bookkeeper.server.EmbeddedServer;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
@@ -104,6 +108,35 @@ class JournalTrimmerTest {
                 .as("the first entry log")
                 .isBetween(1L, 5_500_000L);
 
+        assertKeptAfterKill(spec, sent);
+    }
+
+    @Test
+    void theMemoryTableSurvivesAKillAfterAnEntryLogHasEnded() throws Exception {
+        var spec = LedgerFixture.newSpec(Durability.REPLICATED);
+        List<String> sent;
+        try (LedgerLog log = broker.create(spec, ONE_COPY)) {
+            sent = append(log, 5);
+            // As compaction does, this copies entries past the memory table until a new file begins.
+            long ledgerId = log.openLedger();
+            for (long location = 0; location >> Integer.SIZE == 0; ) {
+                ByteBuf entry = storage().getEntry(ledgerId, 0);
+                location = storage().getEntryLogger().addEntry(ledgerId, entry);
+                entry.release();
+            }
+        }
+        awaitStartedCheckpoints();
+
+        assertKeptAfterKill(spec, sent);
+    }
+
+    private void awaitStartedCheckpoints() throws Exception {
+        Object syncThread = ReflectionTestUtils.getField(storage(), "checkpointer");
+        var executor = (ExecutorService) ReflectionTestUtils.getField(syncThread, "executor");
+        executor.submit(() -> {}).get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+    }
+
+    private void assertKeptAfterKill(PartitionSpec spec, List<String> sent) throws Exception {
         Path killed = directory.resolve("killed");
         // A checkpoint may be under way, and the mark must not be newer than the other files.
         String mark = "ledgers/current/lastMark";
