@@ -28,7 +28,8 @@ public final class OwnedPartition {
     /** Changed under this object's monitor. */
     private volatile @Nullable OffsetLedger offsets;
 
-    private boolean closed;
+    /** Set outside the monitor, or each request that waits for it could first try another slow opening. */
+    private volatile boolean closed;
 
     public OwnedPartition(OwnedLog log, Supplier<OffsetLedger> openOffsets) {
         this.log = log;
@@ -96,19 +97,21 @@ public final class OwnedPartition {
     boolean drain(Deadline deadline) {
         LedgerLog writable = writableLog();
         boolean messages = writable == null || writable.drain(deadline);
+        closed = true;
         OffsetLedger open;
         synchronized (this) {
-            closed = true;
             open = offsets;
         }
         return (open == null || open.drain(deadline)) && messages;
     }
 
-    synchronized void close() {
+    void close() {
         closed = true;
-        if (offsets != null) {
-            offsets.close();
+        synchronized (this) {
+            if (offsets != null) {
+                offsets.close();
+            }
+            log.close();
         }
-        log.close();
     }
 }

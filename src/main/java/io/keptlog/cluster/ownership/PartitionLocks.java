@@ -93,7 +93,7 @@ public final class PartitionLocks {
                 + " partitions, and ZooKeeper cannot hold more locks for one broker. Start another broker.";
     }
 
-    boolean holdsLock(String partition) {
+    private boolean holdsLock(String partition) {
         ClusterMetadata.Value lock = metadata.get(OWNERS + partition);
         return lock != null && lock.mine();
     }

@@ -144,10 +144,9 @@ public final class PartitionOwnership {
         fitness.fitness().against(Duty.STAND_IN).ifPresent(finding -> {
             throw ClusterErrors.notPrimary(finding.text());
         });
-        // A broker that doesn't know the new owner yet may still send requests to this one, which must not take the
-        // partition back.
-        if (!brokers.preferredOwner(name).equals(brokers.self())
-                && !brokers.locks().holdsLock(name)) {
+        // Requests still arrive after the share has changed. If they could open the partition again, a lock that this
+        // broker still holds might never be unused.
+        if (!brokers.preferredOwner(name).equals(brokers.self())) {
             throw ClusterErrors.notPrimary();
         }
         staleMetadata.checkNewBookies();

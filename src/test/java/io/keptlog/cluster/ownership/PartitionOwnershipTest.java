@@ -47,6 +47,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import org.apache.pulsar.metadata.api.MetadataStoreException;
@@ -58,6 +59,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.test.util.ReflectionTestUtils;
 
 /** Which broker owns a partition, and how partitions move. */
 @Timeout(180)
@@ -100,6 +102,63 @@ class PartitionOwnershipTest {
                 assertThat(first.logs().all()).hasSize(PARTITIONS);
                 appendToAll(second, topic);
             }
+        }
+    }
+
+    @Test
+    void aRequestDoesNotReopenAPartitionOfAnotherBrokersShare() throws Exception {
+        try (var cluster = new LocalCluster(directory, 2);
+                BookKeeperStore first = cluster.openBroker("first");
+                BookKeeperStore second = cluster.openBroker("second")) {
+            PartitionRef topic = createTopic(first, 1, Map.of());
+            append(log(first, topic, 0), "kept");
+            var ownership = (PartitionOwnership) ReflectionTestUtils.getField(first, "ownership");
+            var brokers = (Brokers) ReflectionTestUtils.getField(first, "brokers");
+            OwnedPartition partition = ownership.open().getFirst();
+
+            // The steps of an isolated broker's balancer, with a request between two rounds.
+            ((OwnershipBalancer) ReflectionTestUtils.getField(first, "balancer")).close();
+            brokers.setUnfit(true);
+            ownership.drop(partition);
+            Await.until(
+                    "it is closed, and of the other's share",
+                    Duration.ofMinutes(1),
+                    () -> brokers.keepAlive()
+                            && ownership.isEmpty()
+                            && !ownership.share().test(partition.name()));
+            assertThatThrownBy(() -> ownership.acquire(partition.spec())).isInstanceOf(KeptlogException.class);
+            ownership.releaseUnusedLocks();
+
+            Await.until("the other broker owns it", Duration.ofMinutes(1), () -> owned(second)
+                    .contains(0));
+            assertThat(log(second, topic, 0).status().endOffset()).isEqualTo(1);
+        }
+    }
+
+    @Test
+    void aPartitionThatClosesBeginsNoFurtherOpeningOfItsOffsets() throws Exception {
+        try (var one = new OnePartition()) {
+            var openings = new AtomicInteger();
+            var timedOut = new CountDownLatch(1);
+            var partition = new OwnedPartition(one.log, () -> {
+                openings.incrementAndGet();
+                assertThat(Deadline.inMillis(60_000).await(timedOut)).isTrue();
+                throw new KeptlogException(ErrorCode.QUORUM_UNAVAILABLE, "No bookie answers.");
+            });
+            Runnable request = () -> assertThatThrownBy(partition::offsets).isInstanceOf(KeptlogException.class);
+            var threads = new ArrayList<>(List.of(Thread.ofPlatform().start(request)));
+            Await.until("the first opening", Duration.ofMinutes(1), () -> openings.get() == 1);
+            for (Runnable call : List.of(request, partition::close, request)) {
+                Thread next = Thread.ofPlatform().start(call);
+                Await.until("it waits", Duration.ofMinutes(1), () -> next.getState() != Thread.State.RUNNABLE);
+                threads.add(next);
+            }
+
+            timedOut.countDown();
+            for (Thread thread : threads) {
+                assertThat(thread.join(Duration.ofMinutes(1))).isTrue();
+            }
+            assertThat(openings).hasValue(1);
         }
     }
 
