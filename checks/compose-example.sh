@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../examples/compose"
 export PORT=${PORT:-3000} ROOT_PASSWORD=compose-pass-1
 
-example() { docker compose --project-name keptlog-example-try "$@"; }
+example() { timeout --foreground 10m docker compose --project-name keptlog-example-try "$@"; }
 
 # Of this round only, because a container that is created again has lost its log.
 since=$(date +%s)

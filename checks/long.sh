@@ -88,7 +88,12 @@ part_containers() {
         export DOCKER_HOST=unix://$sockets/podman
         podman system service --time 0 "$DOCKER_HOST" > target/long/podman.log 2>&1 &
         service=$!
-        trap 'kill "$service"; rm -r "$sockets"' EXIT
+        # Without systemd, podman runs no health checks, and the example's worker waits for one.
+        while sleep 10; do
+            podman ps --quiet --filter name=keptlog-example-try-keptlog | xargs -r -n 1 podman healthcheck run
+        done > target/long/health.log 2>&1 &
+        health=$!
+        trap 'kill "$service" "$health"; rm -r "$sockets"' EXIT
         try curl -fs --retry 30 --retry-delay 1 --retry-all-errors --max-time 10 --unix-socket "$sockets/podman" http://localhost/_ping
     fi
     try checks/compose.sh
