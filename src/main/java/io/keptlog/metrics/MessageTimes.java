@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Measures produce and poll requests under the name and the tags that Spring uses for all others. Spring's own observation would take a tenth
- * of their time (docs/reference/performance.md). Thread-safe.
+ * of their time. Thread-safe.
  */
 public final class MessageTimes {
     /** The name that Spring uses. */

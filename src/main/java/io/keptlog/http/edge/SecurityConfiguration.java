@@ -48,8 +48,7 @@ import org.springframework.security.web.util.matcher.RequestMatcher;
  * Spring Security's filter chain: the security headers of pages, authentication, and whether a path needs a login. Controllers check permissions through
  * {@link AccessControl}. There are no HTTP sessions and no cookies, so CSRF tokens are not needed.
  *
- * <p>The filters are listed one by one, because those that Spring's builder adds cost more than the authentication itself
- * (docs/reference/performance.md).
+ * <p>The filters are listed one by one, because those that Spring's builder adds cost more than the authentication itself.
  */
 @Configuration(proxyBeanMethods = false)
 class SecurityConfiguration {
@@ -82,12 +81,12 @@ class SecurityConfiguration {
     }
 
     /**
-     * Message data is never shown as a page, and the headers for pages would slow down produce and poll by a tenth (docs/reference/performance.md).
+     * Message data is never shown as a page, and the headers for pages would slow down produce and poll by a tenth.
      */
     private static final RequestMatcher MAY_BE_A_PAGE =
             request -> !request.getRequestURI().startsWith("/streams/");
 
-    /** Tracing each filter costs more than all filters together (docs/reference/performance.md). */
+    /** Tracing each filter costs more than all filters together. */
     @Bean
     SecurityObservationSettings securityObservationSettings() {
         return SecurityObservationSettings.noObservations();
