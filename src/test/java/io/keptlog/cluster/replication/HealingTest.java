@@ -19,6 +19,7 @@ import io.keptlog.domain.ClusterView.BookieView.BookieSignals;
 import io.keptlog.domain.ClusterView.SecondCopy;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.DepthReport.DepthCounts;
+import io.keptlog.domain.DepthReport.KeptDepth;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
@@ -29,6 +30,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
@@ -243,10 +245,54 @@ class HealingTest {
         }
     }
 
-    private void assertThatTheRepairShowsWhileNoTurnReachesALedger(LedgerLog log) {
+    @Test
+    void messagesWithOneCopyAreRepairedBeforeOlderOnesWithTwo() throws Exception {
+        start(3);
+        try (LedgerLog log = broker.create(spec, THREE)) {
+            append(log, 0, 10);
+            awaitGoodCopy(0, log.openLedger(), 9);
+            awaitGoodCopy(2, log.openLedger(), 9);
+        }
+        try (LedgerLog log = broker.reopen(spec, THREE)) {
+            append(log, 10, 11);
+            cluster.bookies().getFirst().close();
+            append(log, 11, 30);
+        }
+        cluster.restart(0);
+        cluster.replaceDisk(1);
+        broker.awaitWritableBookies(3);
+
+        try (LedgerLog log = broker.reopen(spec, THREE)) {
+            awaitAnswersOfAllBookies(log.entries().firstKey());
+            PartitionAudit audit = newAudit();
+            eventually().until(() -> auditOneLedger(audit, log).written() > 0);
+
+            DepthCounts counts = audit.result().counts();
+            assertThat(counts.messages()).as("checked before the first repair").isEqualTo(30);
+            assertThat(counts.belowAckQuorum()).isZero();
+            assertThat(counts.belowWriteQuorum()).isEqualTo(10);
+            eventually().until(() -> auditOneLedger(audit, log).ranges().isEmpty());
+        }
+    }
+
+    private void awaitAnswersOfAllBookies(long ledgerId) {
+        var copies = new BookieCopies(broker.client);
+        for (var bookie : cluster.bookies()) {
+            eventually().ignoreExceptions().until(() -> soon().get(copies.list(bookie.id(), ledgerId)) != null);
+        }
+    }
+
+    /** As if each ledger were large enough to use up a turn. */
+    private static KeptDepth auditOneLedger(PartitionAudit audit, LedgerLog log) {
+        var used = new AtomicBoolean();
+        audit.run(owned(log), true, Set.of(), soon(), () -> used.getAndSet(true));
+        return audit.result();
+    }
+
+    private PartitionAudit newAudit() {
         InstantSource clock = InstantSource.system();
         AuditSettings settings = settings(null);
-        var audit = new PartitionAudit(
+        return new PartitionAudit(
                 new PartitionAudit.Context(
                         broker.client,
                         new ReplicaRepair(broker.client, room, clock, settings.settled(), read -> {}, copied -> {}),
@@ -255,6 +301,10 @@ class HealingTest {
                         clock,
                         settings),
                 spec);
+    }
+
+    private void assertThatTheRepairShowsWhileNoTurnReachesALedger(LedgerLog log) {
+        PartitionAudit audit = newAudit();
         var bookies = broker.client.bookies();
 
         eventually().until(() -> {
