@@ -135,6 +135,8 @@ final class Limps {
 
     /** While the node is down, so that no cache hides it. It needs messages, which an emptied node may still lack. */
     Cure flippedBits(String name) {
+        // Reading all copies again and again would slow down the repair, which uses the same connections.
+        nodes.awaitHealed();
         Await.until("all copies are there", Nodes.PATIENCE, () -> {
             Await.pause(1_000);
             return nodes.checkAllCopies();

@@ -133,6 +133,16 @@ final class Nodes {
                 });
     }
 
+    /** Until the status is green, and shows no repair. */
+    void awaitHealed() {
+        Awaitility.await("the repair has ended")
+                .pollInSameThread()
+                .pollInterval(Duration.ofSeconds(1))
+                .atMost(PATIENCE)
+                .untilAsserted(
+                        () -> assertThat(nextStatus().text()).contains(GREEN).doesNotContain("bytes_left"));
+    }
+
     /**
      * Until the status is green, and says that every copy was read after this time. Only then is no damage unseen.
      *
