@@ -9,7 +9,7 @@ import java.util.function.LongSupplier;
 /**
  * Slows the audit down. Checks keep to the rate. While copies are being restored, the audit goes as fast as it can if this
  * broker has no clients, and otherwise rests twice as long as it has worked, but never longer than the rate would make it. For
- * one thread, but any may ask for {@link #copiedPerSecond}.
+ * one thread at a time, but any may ask for {@link #copiedPerSecond}.
  */
 final class AuditPace {
     private static final long SECOND_NANOS = TimeUnit.SECONDS.toNanos(1);

@@ -6,7 +6,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 
-/** Tracks how long each bookie has been offline, as far as this process has seen. For one thread. */
+/** Tracks how long each bookie has been offline, as far as this process has seen. Thread-safe. */
 final class AwayBookies {
     private final long goneNanos;
     private final Map<String, Long> awaySince = new HashMap<>();
@@ -16,13 +16,13 @@ final class AwayBookies {
         this.goneNanos = goneAfter.toNanos();
     }
 
-    void live(Set<String> nowLive) {
+    synchronized void live(Set<String> nowLive) {
         live = nowLive;
         awaySince.keySet().removeAll(nowLive);
     }
 
     /** Whether a bookie is away for so long that it counts as lost. */
-    boolean gone(String bookie) {
+    synchronized boolean gone(String bookie) {
         if (live.contains(bookie)) {
             return false;
         }

@@ -46,7 +46,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives the partitions that this broker owns their turns of a {@link PartitionAudit}, on one thread and at an {@link AuditPace}.
+ * Gives the partitions that this broker owns their turns of a {@link PartitionAudit}, one after the other and at an {@link AuditPace}.
  * It finds missing copies, and restores them for streams that guarantee their write quorum and for entries below their ack
  * quorum. It replaces the bad copies that any broker has met, and spends what time is left on the {@link Scrub}. Entries without
  * any good copy become a recovery report. What fails is tried again later.
@@ -54,7 +54,7 @@ import org.slf4j.LoggerFactory;
 public final class ReplicaAuditor implements AutoCloseable {
     /** Approximate time after which a check or repair of copies returns and says where to continue. */
     static final long DEPTH_MAX_MILLIS = 20_000;
-    /** How long the audit stays with one partition before it continues with the next one. */
+    /** About how long the audit stays with one partition before it continues with the next one. */
     private static final int TURN_MILLIS = 2_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaAuditor.class);
@@ -102,10 +102,10 @@ public final class ReplicaAuditor implements AutoCloseable {
         this.pace = new AuditPace(settings.bytesPerSecond(), client::isBusy, System::nanoTime, nanos -> {
             boolean ignored = Deadline.inNanos(nanos).await(stopped);
         });
-        this.mover = new LedgerRepair(client, room, pace::copied);
+        this.mover = new LedgerRepair(client, room, this::copied);
         this.context = new PartitionAudit.Context(
                 client,
-                new ReplicaRepair(client, room, clock, settings.settled(), this::read, pace::copied),
+                new ReplicaRepair(client, room, clock, settings.settled(), this::read, this::copied),
                 new AwayBookies(settings.goneAfter()),
                 new LossAcceptance(client.acceptedLosses(), reports, clock),
                 clock,
@@ -121,10 +121,14 @@ public final class ReplicaAuditor implements AutoCloseable {
         afterRepairs = work;
     }
 
-    /** The checks of small ledgers call this at once, while the audit's thread waits for them. */
+    /** The ledgers of {@link AuditBatches} call this at once. While one rests, the others only finish their step. */
     private synchronized void read(long bytes) {
         readBytes += bytes;
         pace.read(bytes);
+    }
+
+    private synchronized void copied(long bytes) {
+        pace.copied(bytes);
     }
 
     /** Guaranteed partitions come first, and again after each second that the others take. */

@@ -30,7 +30,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
@@ -264,7 +266,7 @@ class HealingTest {
 
         try (LedgerLog log = broker.reopen(spec, THREE)) {
             awaitAnswersOfAllBookies(log.entries().firstKey());
-            PartitionAudit audit = newAudit();
+            PartitionAudit audit = newAudit(copied -> {});
             eventually().until(() -> auditOneLedger(audit, log).written() > 0);
 
             DepthCounts counts = audit.result().counts();
@@ -272,6 +274,38 @@ class HealingTest {
             assertThat(counts.belowAckQuorum()).isZero();
             assertThat(counts.belowWriteQuorum()).isEqualTo(10);
             eventually().until(() -> auditOneLedger(audit, log).ranges().isEmpty());
+        }
+    }
+
+    @Test
+    void smallLedgersAreRepairedAtOnce() throws Exception {
+        start(3);
+        for (int i = 0; i < 5; i++) {
+            try (LedgerLog log = i == 0 ? broker.create(spec, THREE) : broker.reopen(spec, THREE)) {
+                append(log, 10 * i, 10 * i + 10);
+                awaitGoodCopy(0, log.openLedger(), 9);
+                awaitGoodCopy(2, log.openLedger(), 9);
+            }
+        }
+        cluster.replaceDisk(1);
+        broker.awaitWritableBookies(3);
+
+        try (LedgerLog log = broker.reopen(spec, THREE)) {
+            awaitAnswersOfAllBookies(log.entries().firstKey());
+            var copying = new CountDownLatch(2);
+            PartitionAudit audit = newAudit(copied -> {
+                copying.countDown();
+                assertThat(soon().await(copying))
+                        .as("another ledger is copied meanwhile")
+                        .isTrue();
+            });
+            eventually().until(() -> {
+                audit.run(owned(log), true, Set.of(), soon(), () -> false);
+                return audit.isSettled() && audit.result().ranges().isEmpty();
+            });
+
+            assertThat(audit.result().written()).isEqualTo(50);
+            log.entries().keySet().stream().limit(5).forEach(ledger -> awaitGoodCopy(1, ledger, 5));
         }
     }
 
@@ -289,13 +323,13 @@ class HealingTest {
         return audit.result();
     }
 
-    private PartitionAudit newAudit() {
+    private PartitionAudit newAudit(LongConsumer bytesCopied) {
         InstantSource clock = InstantSource.system();
         AuditSettings settings = settings(null);
         return new PartitionAudit(
                 new PartitionAudit.Context(
                         broker.client,
-                        new ReplicaRepair(broker.client, room, clock, settings.settled(), read -> {}, copied -> {}),
+                        new ReplicaRepair(broker.client, room, clock, settings.settled(), read -> {}, bytesCopied),
                         new AwayBookies(settings.goneAfter()),
                         new LossAcceptance(broker.client.acceptedLosses(), new ClusterReports(broker.metadata), clock),
                         clock,
@@ -304,7 +338,7 @@ class HealingTest {
     }
 
     private void assertThatTheRepairShowsWhileNoTurnReachesALedger(LedgerLog log) {
-        PartitionAudit audit = newAudit();
+        PartitionAudit audit = newAudit(copied -> {});
         var bookies = broker.client.bookies();
 
         eventually().until(() -> {
