@@ -8,6 +8,10 @@ import io.keptlog.archive.format.ArchiveMarker;
 import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.cluster.LocalCluster;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.storage.Archive;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
@@ -40,7 +44,7 @@ class BusyTopicTest {
         try (var node = start(archive(), "--keptlog.data-dir=" + directory.resolve("data"))) {
             Client client = client(node);
             client.createStream("s");
-            writeBoth(client, client);
+            writeBoth(client, node);
         }
     }
 
@@ -76,16 +80,18 @@ class BusyTopicTest {
                 client(one)
                         .post("/streams", "{'name': 's', 'options': {'ensemble_size': '2'}}")
                         .expect(200);
-                writeBoth(client(one), client(two));
+                writeBoth(client(one), two);
             }
         }
     }
 
-    private static void writeBoth(Client quiet, Client busy) throws Exception {
+    private static void writeBoth(Client quiet, ConfigurableApplicationContext busyServer) throws Exception {
+        Client busy = client(busyServer);
         quiet.createTopic("s", "quiet", 1, "persisted");
         quiet.createTopic("s", "busy", 2, "persisted");
         Await.until("the archive runs", PATIENCE, () -> sendArchived(quiet).status() == 201);
-        sendArchived(quiet).expect(201);
+        // Until its next heartbeat, a broker can take more than the archive uploads in time.
+        Await.until("the budget applies", PATIENCE, () -> hasBudget(busyServer));
 
         var done = new AtomicBoolean();
         var stored = new AtomicInteger();
@@ -110,7 +116,11 @@ class BusyTopicTest {
         try {
             for (int i = 0; i < 5; i++) {
                 int before = stored.get();
-                sendArchived(quiet).expect(201);
+                Reply archived = sendArchived(quiet);
+                assertThat(archived.status())
+                        .as(() -> archived.text() + " after " + stored + " busy messages: "
+                                + quiet.get("/archive").text())
+                        .isEqualTo(201);
                 Await.until("the busy topic gets on", PATIENCE, () -> flood.isDone() || stored.get() > before);
             }
         } finally {
@@ -119,6 +129,11 @@ class BusyTopicTest {
         }
         assertThat(quiet.get(Client.topic("s", "busy")).number("/messages_count"))
                 .isEqualTo(stored.get());
+    }
+
+    private static boolean hasBudget(ConfigurableApplicationContext server) {
+        return !Archive.Admission.FREE.equals(
+                server.getBean(ArchiveService.class).admit(new PartitionRef(0, 0, 0), 0, Deadline.inMillis(0)));
     }
 
     private static Reply sendArchived(Client client) {
