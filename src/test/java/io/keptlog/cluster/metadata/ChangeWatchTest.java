@@ -75,12 +75,14 @@ class ChangeWatchTest {
 
     @Test
     void aReadIsRepeatedUntilItHasSucceeded() {
-        changedAfterSync();
-        assertThat(reader.answers(Deadline.inMillis(SESSION_MILLIS))).isTrue();
-        assertThatIllegalStateException()
-                .isThrownBy(() -> watch.readIfChanged(() -> {
-                    throw new IllegalStateException();
-                }));
+        // The first attempt sets the watches, which are confirmed before the second at the latest.
+        for (int attempt = 0; attempt < 2; attempt++) {
+            assertThat(reader.answers(Deadline.inMillis(SESSION_MILLIS))).isTrue();
+            assertThatIllegalStateException()
+                    .isThrownBy(() -> watch.readIfChanged(() -> {
+                        throw new IllegalStateException();
+                    }));
+        }
 
         var reads = new AtomicInteger();
         watch.readIfChanged(reads::incrementAndGet);
