@@ -14,7 +14,9 @@ public enum Format {
     /** Data directory 6: dead letters have an owner and an origin, and groups store their start and their balance. */
     BALANCES(7),
     /** Data directory 7: streams have SNS topics, users have identities, and the catalog has the keys of issuers. */
-    SNS(8);
+    SNS(8),
+    /** Data directory 8: groups store how their jobs have ended, and topics have schedules. */
+    JOB_HISTORY(9);
 
     private final int catalogVersion;
 
