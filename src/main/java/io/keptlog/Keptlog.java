@@ -2,19 +2,20 @@
 package io.keptlog;
 
 import io.keptlog.cli.Commands;
-import io.keptlog.config.AheadOfTime;
 import io.keptlog.config.ClusterConfiguration;
 import io.keptlog.config.FileStoreConfiguration;
-import io.keptlog.config.IdleCollector;
-import io.keptlog.config.KeptlogProperties;
 import io.keptlog.config.NodeConfiguration;
-import io.keptlog.config.ProcessLog;
 import io.keptlog.config.ServerConfiguration;
-import io.keptlog.config.ServerLifecycle;
-import io.keptlog.config.StartFailure;
-import io.keptlog.config.StartupChecks;
-import io.keptlog.config.WatchdogConfiguration;
 import io.keptlog.domain.Shutdown;
+import io.keptlog.lifecycle.AheadOfTime;
+import io.keptlog.lifecycle.NodeProcess;
+import io.keptlog.lifecycle.ServerLifecycle;
+import io.keptlog.lifecycle.StartFailure;
+import io.keptlog.process.IdleCollector;
+import io.keptlog.process.ProcessLog;
+import io.keptlog.process.ProcessWatchdog;
+import io.keptlog.settings.KeptlogProperties;
+import io.keptlog.settings.StartupChecks;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -86,7 +87,7 @@ public class Keptlog {
         server.addListeners(
                 GenericApplicationListener.forEventType(ApplicationEnvironmentPreparedEvent.class, e -> {
                     ProcessLog.install();
-                    WatchdogConfiguration.start(e.getEnvironment());
+                    ProcessWatchdog.start(e.getEnvironment());
                 }),
                 GenericApplicationListener.forEventType(
                         ApplicationStartedEvent.class,
@@ -122,11 +123,12 @@ public class Keptlog {
     private static void chooseStore(ApplicationEnvironmentPreparedEvent event) {
         AheadOfTime.decide(event.getEnvironment());
         if (KeptlogProperties.Cluster.hasNodes(event.getEnvironment())) {
-            NodeConfiguration.prepareProcess();
-            event.getSpringApplication().addPrimarySources(List.of(NodeConfiguration.class));
+            NodeProcess.prepare();
+            event.getSpringApplication()
+                    .addPrimarySources(List.of(ClusterConfiguration.class, NodeConfiguration.class));
             return;
         }
-        boolean cluster = event.getEnvironment().containsProperty(ClusterConfiguration.METADATA_URI);
+        boolean cluster = event.getEnvironment().containsProperty(KeptlogProperties.Cluster.METADATA_URI);
 
         event.getSpringApplication()
                 .addPrimarySources(List.of(cluster ? ClusterConfiguration.class : FileStoreConfiguration.class));

@@ -4,7 +4,9 @@ package io.keptlog;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noFields;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noMethods;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClass;
@@ -18,13 +20,26 @@ import com.tngtech.archunit.lang.SimpleConditionEvent;
 import com.tngtech.archunit.lang.syntax.elements.GivenClassesConjunction;
 import com.tngtech.archunit.library.dependencies.SliceAssignment;
 import com.tngtech.archunit.library.dependencies.SliceIdentifier;
+import io.keptlog.cluster.node.Node;
+import io.keptlog.config.ClusterConfiguration;
+import io.keptlog.config.FileStoreConfiguration;
+import io.keptlog.config.NodeConfiguration;
+import io.keptlog.config.ServerConfiguration;
+import io.keptlog.domain.PeriodicTask;
 import io.keptlog.storage.file.FileLayer.StoreFile;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.Executors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.context.Lifecycle;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
 
 /** Rooms and arrows (docs/architecture.md): who may know whom. */
 class ArchitectureTest {
@@ -125,7 +140,12 @@ class ArchitectureTest {
         holds(noClasses()
                 .that()
                 .resideOutsideOfPackages(
-                        "io.keptlog.cluster..", "io.keptlog.config..", "io.keptlog.cli..", "io.keptlog.training")
+                        "io.keptlog.cluster..",
+                        "io.keptlog.config",
+                        "io.keptlog.lifecycle",
+                        "io.keptlog.keys",
+                        "io.keptlog.cli..",
+                        "io.keptlog.training")
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage("io.keptlog.cluster.."));
@@ -218,7 +238,11 @@ class ArchitectureTest {
                         "io.keptlog.training",
                         "io.keptlog.http..",
                         "io.keptlog.access..",
-                        "io.keptlog.config..",
+                        "io.keptlog.config",
+                        "io.keptlog.lifecycle",
+                        "io.keptlog.process",
+                        "io.keptlog.keys",
+                        "io.keptlog.settings",
                         "io.keptlog.metrics..",
                         "io.keptlog.cli..")
                 .should()
@@ -360,6 +384,71 @@ class ArchitectureTest {
                 .should()
                 .beFreeOfCycles()
                 .check(product.that(JavaClass.Predicates.resideInAPackage("io.keptlog.cluster..")));
+    }
+
+    @Test
+    void eachFeatureHasOneConfigurationInOneList() {
+        JavaClasses configurations = product.that(DescribedPredicate.describe(
+                "are in config",
+                type -> type.getPackageName().startsWith("io.keptlog.config")
+                        && type.isTopLevelClass()
+                        && !type.getSimpleName().equals("package-info")));
+        classes().should().beAnnotatedWith(Configuration.class).check(configurations);
+        List<Class<?>> features =
+                List.of(ServerConfiguration.class.getAnnotation(Import.class).value());
+        assertThat(configurations.stream().<Class<?>>map(JavaClass::reflect).filter(type -> !features.contains(type)))
+                .as("the configurations that ServerConfiguration does not list")
+                .containsExactlyInAnyOrder(
+                        ServerConfiguration.class,
+                        FileStoreConfiguration.class,
+                        ClusterConfiguration.class,
+                        NodeConfiguration.class);
+        holds(noClasses()
+                .that()
+                .doNotBelongToAnyOf(Keptlog.class, ServerConfiguration.class)
+                .and()
+                .areNotAnonymousClasses()
+                .should()
+                .dependOnClassesThat(DescribedPredicate.describe(
+                        "are configurations", type -> configurations.contain(type.getName()))));
+    }
+
+    /** Any constructor that takes such a type would get this bean, whatever its parameter means. */
+    @Test
+    void noBeanIsAPlainValue() {
+        holds(noMethods()
+                .that()
+                .areAnnotatedWith(Bean.class)
+                .should()
+                .haveRawReturnType(JavaClass.Predicates.belongToAnyOf(Duration.class, String.class, Path.class)
+                        .or(DescribedPredicate.describe("primitive", JavaClass::isPrimitive))));
+    }
+
+    @Test
+    void oneLifecycleStartsAndStopsBackgroundWork() {
+        holds(classes()
+                .that()
+                .areAssignableTo(Lifecycle.class)
+                // The drain of connections is a part of the web server's stop.
+                .should(onlyBe("io.keptlog.lifecycle.ServerLifecycle", "io.keptlog.http.edge.ConnectionDrain")));
+        holds(noClasses()
+                .that()
+                .resideInAPackage("io.keptlog.config")
+                .should()
+                .dependOnClassesThat()
+                .belongToAnyOf(PeriodicTask.class, Executors.class)
+                .orShould()
+                .callMethodWhere(DescribedPredicate.describe(
+                        "a factory starts something other than the roles of a node, which are a part of its store",
+                        call -> call.getName().startsWith("start")
+                                && !call.isDeclaredInLambda()
+                                && !call.getTargetOwner().isEquivalentTo(Node.class))));
+        holds(noMethods()
+                .should()
+                .beAnnotatedWith(DescribedPredicate.describe("@Bean(initMethod = \"start\")", annotation -> annotation
+                        .get("initMethod")
+                        .filter("start"::equals)
+                        .isPresent())));
     }
 
     @Test

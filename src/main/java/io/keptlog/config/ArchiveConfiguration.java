@@ -8,9 +8,12 @@ import io.keptlog.archive.RunningArchive;
 import io.keptlog.archive.StoredHistory;
 import io.keptlog.archive.commit.ServerSource;
 import io.keptlog.archive.store.ArchiveUrl;
+import io.keptlog.lifecycle.BackgroundWork;
+import io.keptlog.lifecycle.Stage;
 import io.keptlog.metrics.ArchiveMeters;
 import io.keptlog.service.archive.ArchiveOverview;
 import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.settings.KeptlogProperties;
 import io.keptlog.storage.ArchivedCluster;
 import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.file.DataDirectory;
@@ -21,19 +24,20 @@ import io.micrometer.core.instrument.MeterRegistry;
 import java.time.InstantSource;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 
 /** The archive. Without {@code keptlog.archive.url}, the S3 client is not loaded, and a single node starts no thread for it. */
 @Configuration(proxyBeanMethods = false)
 class ArchiveConfiguration {
-    /** After the web server has finished its requests, and before {@link ServerLifecycle} closes the store. */
-    private static final int LAST_COMMIT_PHASE = 1;
-
     /** A bean that always exists, because the definitions of beans are made before the settings are known. */
-    record MaybeArchiver(@Nullable RunningArchive archiver) {}
+    record MaybeArchiver(@Nullable RunningArchive archiver) {
+        Runnable ifPresent(Consumer<RunningArchive> action) {
+            return () -> Optional.ofNullable(archiver).ifPresent(action);
+        }
+    }
 
     @Bean
     MaybeArchiver archiver(
@@ -99,55 +103,16 @@ class ArchiveConfiguration {
     }
 
     @Bean
-    SmartLifecycle archiveLifecycle(MaybeArchiver maybe) {
-        return new Step(LAST_COMMIT_PHASE, maybe.archiver, true);
+    BackgroundWork archiving(MaybeArchiver maybe) {
+        return new BackgroundWork(
+                "archive",
+                Stage.ARCHIVE,
+                maybe.ifPresent(RunningArchive::start),
+                maybe.ifPresent(RunningArchive::close));
     }
 
-    /** Before the web server, which would wait for the writers that wait for the archive. */
     @Bean
-    SmartLifecycle archiveWaitersLifecycle(MaybeArchiver maybe) {
-        return new Step(Integer.MAX_VALUE, maybe.archiver, false);
-    }
-
-    private static final class Step implements SmartLifecycle {
-        private final int phase;
-        private final @Nullable RunningArchive archiver;
-        private final boolean whole;
-        private volatile boolean running;
-
-        /** @param whole whether this step starts and closes the archiver, or only ends the waits */
-        Step(int phase, @Nullable RunningArchive archiver, boolean whole) {
-            this.phase = phase;
-            this.archiver = archiver;
-            this.whole = whole;
-        }
-
-        @Override
-        public void start() {
-            running = true;
-            if (archiver != null && whole) {
-                archiver.start();
-            }
-        }
-
-        @Override
-        public void stop() {
-            running = false;
-            if (archiver != null && whole) {
-                archiver.close();
-            } else if (archiver != null) {
-                archiver.endWaits();
-            }
-        }
-
-        @Override
-        public boolean isRunning() {
-            return running;
-        }
-
-        @Override
-        public int getPhase() {
-            return phase;
-        }
+    BackgroundWork archiveWaitsStop(MaybeArchiver maybe) {
+        return BackgroundWork.atStop("archive-waits", Stage.ARCHIVE_WAITS, maybe.ifPresent(RunningArchive::endWaits));
     }
 }

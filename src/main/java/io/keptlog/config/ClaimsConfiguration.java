@@ -3,14 +3,20 @@ package io.keptlog.config;
 
 import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimEnvironment;
+import io.keptlog.claims.ClaimRouter;
 import io.keptlog.claims.GroupActions;
 import io.keptlog.claims.JobTimer;
 import io.keptlog.claims.Now;
 import io.keptlog.domain.HeapBudget;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
+import io.keptlog.lifecycle.BackgroundWork;
+import io.keptlog.lifecycle.Stage;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService;
+import io.keptlog.service.groups.GroupStarts;
 import io.keptlog.service.groups.QueueService;
-import io.keptlog.service.sqs.MessageMover;
+import io.keptlog.settings.KeptlogProperties;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.file.BootId;
 import io.keptlog.storage.file.DataDirectory;
@@ -18,45 +24,31 @@ import java.time.InstantSource;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import org.springframework.beans.factory.ObjectProvider;
-import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
-import org.springframework.context.annotation.Import;
 
 /** Groups that share work. Each store adds its own {@link io.keptlog.claims.ClaimRouter}. */
 @Configuration(proxyBeanMethods = false)
-@Import({ClaimService.class, QueueService.class, GroupsConfiguration.class})
 class ClaimsConfiguration {
-    /** Stops after the web server, and before the archive's last commit, which must have what the groups store when they stop. */
     @Bean
-    SmartLifecycle claimsLifecycle(ClaimCoordinator coordinator, MessageMover mover) {
-        return new SmartLifecycle() {
-            private volatile boolean running;
+    ClaimService claimService(
+            Catalog catalog,
+            OpenLogs openLogs,
+            ClaimRouter router,
+            GroupStarts starts,
+            WaitingClients waitingClients,
+            KeptlogProperties properties) {
+        return new ClaimService(catalog, openLogs, router, starts, waitingClients, properties.writeTimeout());
+    }
 
-            @Override
-            public void start() {
-                coordinator.start();
-                mover.start();
-                running = true;
-            }
+    @Bean
+    QueueService queueService(ClaimService claims, ClaimRouter router, KeptlogProperties properties) {
+        return new QueueService(claims, router, properties.writeTimeout());
+    }
 
-            @Override
-            public void stop() {
-                running = false;
-                mover.stop();
-                coordinator.close();
-            }
-
-            @Override
-            public boolean isRunning() {
-                return running;
-            }
-
-            @Override
-            public int getPhase() {
-                return 2;
-            }
-        };
+    @Bean
+    BackgroundWork claimTicks(ClaimCoordinator coordinator) {
+        return new BackgroundWork("claims", Stage.CLAIMS, coordinator::start, coordinator::close);
     }
 
     @Bean

@@ -16,16 +16,28 @@ import io.keptlog.cluster.support.NodeAddress;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Fitness;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.PeriodicTask;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.StartRetry;
 import io.keptlog.domain.catalog.CatalogLease;
+import io.keptlog.keys.ClusterSigningKeys;
+import io.keptlog.keys.RenewedManagers;
+import io.keptlog.keys.UsedBundles;
+import io.keptlog.lifecycle.BackgroundWork;
+import io.keptlog.lifecycle.BrokerStopLimit;
+import io.keptlog.lifecycle.EmptyCluster;
+import io.keptlog.lifecycle.ServerLifecycle;
+import io.keptlog.lifecycle.Stage;
 import io.keptlog.metrics.ClusterMeters;
 import io.keptlog.metrics.ServiceMeters;
 import io.keptlog.metrics.StoreMeters;
+import io.keptlog.process.RepeatedWarnings;
 import io.keptlog.service.FormatGate;
+import io.keptlog.service.retention.BookieDisks;
+import io.keptlog.service.retention.DiskSpace;
 import io.keptlog.service.status.Certificates;
 import io.keptlog.service.status.RedundancyService;
+import io.keptlog.settings.KeptlogProperties;
+import io.keptlog.settings.ServerAddress;
 import io.keptlog.storage.AllBrokers;
 import io.keptlog.storage.ArchivedCluster;
 import io.keptlog.storage.Catalog;
@@ -41,28 +53,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
-import java.util.UUID;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.annotation.Qualifier;
 import org.springframework.boot.ssl.SslBundles;
-import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
-import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Primary;
 import org.springframework.core.env.Environment;
 
-/** The store of a cluster, used instead of {@link FileStoreConfiguration} when {@link #METADATA_URI} or {@code keptlog.cluster.nodes} is set. */
+/** The store of a cluster, used instead of {@link FileStoreConfiguration} when {@code keptlog.cluster.metadata-uri} or {@code keptlog.cluster.nodes} is set. */
 @Configuration(proxyBeanMethods = false)
-@Import(ClaimsConfiguration.class)
 public class ClusterConfiguration {
-    public static final String METADATA_URI = "keptlog.cluster.metadata-uri";
-
-    private static final Set<String> EVERY_ADDRESS = Set.of("0.0.0.0", "::", "[::]", "::0", "0:0:0:0:0:0:0:0");
-
     /** {@link ServerLifecycle} closes its parts; Spring closes the connection itself after that. */
     @Bean
     BookKeeperStore clusterStore(
@@ -112,8 +115,8 @@ public class ClusterConfiguration {
     }
 
     @Bean
-    RetentionConfiguration.NodeDisks nodeDisks(BookKeeperStore store) {
-        return store::lacksRoomFor;
+    DiskSpace diskSpace(BookKeeperStore store, ArchivedCluster cluster) {
+        return new BookieDisks(cluster, store::lacksRoomFor);
     }
 
     @Bean
@@ -121,29 +124,9 @@ public class ClusterConfiguration {
         return new BrokerStopLimit(store);
     }
 
-    /** The broker has partitions only while its web server answers: that starts before it and stops after it. */
     @Bean
-    SmartLifecycle partitionsLifecycle(BookKeeperStore store) {
-        return new SmartLifecycle() {
-            private volatile boolean running;
-
-            @Override
-            public void start() {
-                store.takePartitions();
-                running = true;
-            }
-
-            @Override
-            public void stop() {
-                running = false;
-                store.handOver();
-            }
-
-            @Override
-            public boolean isRunning() {
-                return running;
-            }
-        };
+    BackgroundWork partitionOwnership(BookKeeperStore store) {
+        return new BackgroundWork("partitions", Stage.PARTITIONS, store::takePartitions, store::handOver);
     }
 
     private static ClusterSettings settings(
@@ -154,7 +137,7 @@ public class ClusterConfiguration {
             QuorumPolicy inherited) {
         KeptlogProperties.Cluster cluster = properties.cluster();
         String uri = node == null ? Objects.requireNonNull(cluster.metadataUri()) : node.metadataUri();
-        String http = httpAddress(
+        String http = ServerAddress.httpAddress(
                 cluster,
                 environment,
                 node == null ? cluster.peerHost() : node.self().host());
@@ -164,7 +147,7 @@ public class ClusterConfiguration {
                     uri,
                     cluster.bookkeeperUri() != null ? cluster.bookkeeperUri() : ClusterSettings.bookKeeperUri(uri),
                     node == null
-                            ? brokerName(cluster, environment)
+                            ? ServerAddress.brokerName(cluster, environment)
                             : node.self().toString(),
                     http,
                     node == null
@@ -189,23 +172,6 @@ public class ClusterConfiguration {
         } catch (IllegalArgumentException e) {
             throw new KeptlogException(ErrorCode.INVALID_CONFIGURATION, "keptlog.cluster: " + e.getMessage() + ".");
         }
-    }
-
-    private static String httpAddress(KeptlogProperties.Cluster cluster, Environment environment, String peerHost) {
-        if (cluster.advertisedAddress() != null) {
-            return cluster.advertisedAddress();
-        }
-        String host = environment.getProperty("server.address", "127.0.0.1");
-        return (EVERY_ADDRESS.contains(host) ? peerHost : host) + ":" + environment.getProperty("server.port", "3000");
-    }
-
-    /** Two brokers must never get the same name by default: each would take the other for its own former run. */
-    static String brokerName(KeptlogProperties.Cluster cluster, Environment environment) {
-        if (cluster.brokerName() != null) {
-            return cluster.brokerName();
-        }
-        String http = httpAddress(cluster, environment, cluster.peerHost());
-        return http.endsWith(":0") ? http + "/" + UUID.randomUUID() : http;
     }
 
     /** With a bundle, brokers accept only certificates that it trusts, from both sides. */
@@ -291,12 +257,12 @@ public class ClusterConfiguration {
     }
 
     @Bean
-    PeriodicTask redundancyCheck(RedundancyService redundancy) {
-        return ServerConfiguration.refreshing("redundancy-check", redundancy::check);
+    BackgroundWork redundancyCheck(RedundancyService redundancy) {
+        return BackgroundWork.refreshing("redundancy-check", redundancy::check);
     }
 
     @Bean
-    PeriodicTask clusterGauges(
+    BackgroundWork clusterGauges(
             BookKeeperStore store,
             Replication replication,
             MeterRegistry registry,
@@ -305,7 +271,7 @@ public class ClusterConfiguration {
             RedundancyService redundancy) {
         service.alsoUnderPulsarsName();
         var meters = new ClusterMeters(registry, store::status);
-        return ServerConfiguration.refreshing("cluster-gauges", () -> {
+        return BackgroundWork.refreshing("cluster-gauges", () -> {
             storeMeters.scrubbed(store.takeScrubbedBytes());
             meters.showOldestCheck(redundancy.last().oldestCheck());
             if (store.status().session()) {

@@ -10,9 +10,16 @@ import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.lifecycle.BackgroundWork;
+import io.keptlog.lifecycle.EmptyStart;
+import io.keptlog.lifecycle.Stage;
 import io.keptlog.metrics.StoreMeters;
+import io.keptlog.process.LocalDisk;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.groups.LocalClaims;
+import io.keptlog.service.retention.DiskSpace;
+import io.keptlog.settings.KeptlogProperties;
+import io.keptlog.settings.OpenFileLimit;
 import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.PartitionLogs;
 import io.keptlog.storage.RecoveryReports.QuarantineFiles;
@@ -35,7 +42,6 @@ import java.util.Optional;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.DependsOn;
-import org.springframework.context.annotation.Import;
 
 /**
  * The store of a single node. Its beans open it in the order of their dependencies, before the first request: data directory (lock,
@@ -43,7 +49,6 @@ import org.springframework.context.annotation.Import;
  * reverse order what was opened.
  */
 @Configuration(proxyBeanMethods = false)
-@Import(ClaimsConfiguration.class)
 public class FileStoreConfiguration {
     @Bean
     FileLayer fileLayer() {
@@ -151,7 +156,6 @@ public class FileStoreConfiguration {
         return new QuarantineDirectory(data.files(), data.root());
     }
 
-    /** Does not run when the rate is 0. */
     @Bean
     Scrubber scrubber(
             PartitionLogs logs,
@@ -160,20 +164,27 @@ public class FileStoreConfiguration {
             StoreMeters meters,
             InstantSource clock,
             KeptlogProperties properties) {
-        long rate = properties.scrub().rate().toBytes();
-        var scrubber = new Scrubber(
+        return new Scrubber(
                 logs,
                 data.files(),
                 reports,
                 meters,
                 clock,
                 Thread.ofPlatform().daemon().name("scrub").factory(),
-                rate,
+                properties.scrub().rate().toBytes(),
                 properties.scrub().every().toMillis());
-        if (rate > 0) {
-            scrubber.start();
-        }
-        return scrubber;
+    }
+
+    /** The scrubber does not run if its rate is 0. */
+    @Bean
+    BackgroundWork scrubbing(Scrubber scrubber, KeptlogProperties properties) {
+        Runnable start = properties.scrub().rate().toBytes() > 0 ? scrubber::start : () -> {};
+        return new BackgroundWork("scrub", Stage.HOUSEKEEPING, start, scrubber::close);
+    }
+
+    @Bean
+    DiskSpace diskSpace(DataDirectory data) {
+        return new LocalDisk(data);
     }
 
     @Bean

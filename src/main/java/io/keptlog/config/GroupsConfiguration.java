@@ -4,24 +4,27 @@ package io.keptlog.config;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.claims.JobTimer;
 import io.keptlog.claims.Now;
-import io.keptlog.domain.PeriodicTask;
 import io.keptlog.domain.Stall;
 import io.keptlog.domain.Usage;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.lifecycle.BackgroundWork;
 import io.keptlog.metrics.AttentionGauge;
 import io.keptlog.metrics.JobDurations;
 import io.keptlog.metrics.UsageMeters;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.service.groups.ClaimService;
 import io.keptlog.service.groups.DeadLetterService;
 import io.keptlog.service.groups.GroupReset;
+import io.keptlog.service.groups.GroupService;
 import io.keptlog.service.groups.GroupServices;
 import io.keptlog.service.groups.GroupStarts;
 import io.keptlog.service.groups.JobService;
 import io.keptlog.service.groups.LagService;
 import io.keptlog.service.groups.PartitionLags;
 import io.keptlog.service.groups.ScheduledEvents;
+import io.keptlog.service.read.OffsetService;
 import io.keptlog.service.retention.RetentionService;
 import io.keptlog.service.sns.SnsActivity;
 import io.keptlog.service.status.AttentionService;
@@ -30,6 +33,7 @@ import io.keptlog.service.status.ServerAttention;
 import io.keptlog.service.status.UsageSurvey;
 import io.keptlog.service.status.UserAttention;
 import io.keptlog.service.workers.WorkerService;
+import io.keptlog.settings.KeptlogProperties;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.file.DataDirectory;
@@ -46,26 +50,53 @@ import org.springframework.context.annotation.Import;
 @Import({
     DeadLetterService.class,
     GroupServices.class,
-    GroupReset.class,
     GroupStarts.class,
-    JobService.class,
     ScheduledEvents.class,
-    LagService.class,
     UsageSurvey.class,
     ServerAttention.class,
     AttentionGauge.class,
     UserAttention.class,
-    AttentionService.class,
-    ExpiryConfiguration.class,
-    WorkersConfiguration.class
+    AttentionService.class
 })
 class GroupsConfiguration {
     /** A cluster can store starts only when its last broker is upgraded, so this is not just a step of the start. */
     @Bean
-    PeriodicTask groupStartUpkeep(GroupStarts starts) {
-        var task = new PeriodicTask("group-starts", Duration.ofSeconds(10), starts::bringUpToDate);
-        task.start(Duration.ZERO);
-        return task;
+    BackgroundWork groupStartUpkeep(GroupStarts starts) {
+        return BackgroundWork.nowAndEvery("group-starts", Duration.ofSeconds(10), starts::bringUpToDate);
+    }
+
+    @Bean
+    GroupService groupService(
+            Catalog catalog,
+            OpenLogs openLogs,
+            OffsetStore offsets,
+            GroupStarts starts,
+            InstantSource clock,
+            KeptlogProperties properties) {
+        return new GroupService(catalog, openLogs, offsets, starts, clock, properties.maxGroupsPerTopic());
+    }
+
+    @Bean
+    GroupReset groupReset(
+            GroupService groups,
+            OffsetService offsets,
+            OpenLogs openLogs,
+            ClaimRouter router,
+            ScheduledEvents scheduled,
+            InstantSource clock,
+            KeptlogProperties properties) {
+        return new GroupReset(groups, offsets, openLogs, router, scheduled, clock, properties.writeTimeout());
+    }
+
+    @Bean
+    JobService jobService(
+            Catalog catalog, OpenLogs openLogs, ClaimRouter router, ClaimService claims, KeptlogProperties properties) {
+        return new JobService(catalog, openLogs, router, claims, properties.writeTimeout());
+    }
+
+    @Bean
+    LagService lagService(Catalog catalog, OpenLogs openLogs, PartitionLags lags, KeptlogProperties properties) {
+        return new LagService(catalog, openLogs, lags, properties.writeTimeout());
     }
 
     @Bean
@@ -102,12 +133,12 @@ class GroupsConfiguration {
     }
 
     @Bean
-    PeriodicTask stallGauges(AttentionGauge attention, Stall.Source watchdog) {
-        return ServerConfiguration.refreshing("stall-gauges", () -> attention.showStalls(watchdog.findings()));
+    BackgroundWork stallGauges(AttentionGauge attention, Stall.Source watchdog) {
+        return BackgroundWork.refreshing("stall-gauges", () -> attention.showStalls(watchdog.findings()));
     }
 
     @Bean
-    PeriodicTask usageGauges(
+    BackgroundWork usageGauges(
             UsageSurvey survey,
             SnsActivity sns,
             AttentionService server,
@@ -116,7 +147,7 @@ class GroupsConfiguration {
             Optional<DataDirectory> data,
             MeterRegistry registry) {
         var meters = new UsageMeters(registry);
-        return ServerConfiguration.refreshing("usage-gauges", () -> {
+        return BackgroundWork.refreshing("usage-gauges", () -> {
             data.map(directory -> directory.root().toFile())
                     .ifPresent(root -> meters.showDisk(root.getUsableSpace(), root.getTotalSpace()));
             meters.showSns(sns.survey());

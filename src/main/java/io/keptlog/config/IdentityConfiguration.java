@@ -7,8 +7,12 @@ import io.keptlog.access.TemporaryKeys;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Proxies;
+import io.keptlog.keys.KeyFetcher;
+import io.keptlog.lifecycle.BackgroundWork;
+import io.keptlog.lifecycle.Stage;
 import io.keptlog.service.identity.IdentityService;
 import io.keptlog.service.identity.Issuer;
+import io.keptlog.settings.KeptlogProperties;
 import io.keptlog.storage.Catalog;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -16,7 +20,6 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import org.springframework.beans.factory.ObjectProvider;
-import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.boot.ssl.SslBundles;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
@@ -47,10 +50,9 @@ class IdentityConfiguration {
         return new IdentityService(issuers, catalog, clock);
     }
 
-    /** Only a server that has started may change the catalog. */
     @Bean
-    SmartInitializingSingleton issuerKeys(IdentityService identities) {
-        return identities::start;
+    BackgroundWork issuerKeys(IdentityService identities) {
+        return new BackgroundWork("issuer-keys", Stage.PERIODIC, identities::start, identities::close);
     }
 
     private static Supplier<SSLContext> tls(String issuer, String bundle, SslBundles bundles) {

@@ -3,7 +3,7 @@ package io.keptlog.config;
 
 import io.keptlog.access.InboxAccess;
 import io.keptlog.access.ReadLinks;
-import io.keptlog.domain.PeriodicTask;
+import io.keptlog.lifecycle.BackgroundWork;
 import io.keptlog.service.inboxes.InboxActivity;
 import io.keptlog.service.inboxes.InboxService;
 import java.time.Duration;
@@ -19,9 +19,7 @@ class InboxesConfiguration {
     private static final Duration STORE_ACTIVITY_EVERY = Duration.ofSeconds(5);
 
     @Bean
-    PeriodicTask inboxActivityStore(InboxActivity activity) {
-        var task = new PeriodicTask("inbox-activity", STORE_ACTIVITY_EVERY, activity::store);
-        task.start(STORE_ACTIVITY_EVERY);
-        return task;
+    BackgroundWork inboxActivityStore(InboxActivity activity) {
+        return BackgroundWork.every("inbox-activity", STORE_ACTIVITY_EVERY, activity::store);
     }
 }

@@ -9,38 +9,24 @@ import io.keptlog.cluster.support.NodeLogin;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.HeapBudget;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.PeriodicTask;
-import io.keptlog.domain.Shutdown;
+import io.keptlog.keys.RenewedManagers;
+import io.keptlog.lifecycle.NodeProcess;
+import io.keptlog.process.ProcessWatchdog;
+import io.keptlog.process.RepeatedWarnings;
+import io.keptlog.settings.KeptlogProperties;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.boot.ssl.NoSuchSslBundleException;
 import org.springframework.boot.ssl.SslBundles;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
-import org.springframework.context.annotation.Import;
 import org.springframework.context.event.ContextClosedEvent;
 
 /** A broker with its own ZooKeeper server and bookie. The broker's store depends on the {@link Node}, so Spring starts that first and closes it last. */
 @Configuration(proxyBeanMethods = false)
-@Import(ClusterConfiguration.class)
 public class NodeConfiguration {
-    private static final Logger LOG = LoggerFactory.getLogger(NodeConfiguration.class);
-    private static final int EXIT_CODE_FAILED = 1;
-    private static final int EXIT_CODE_SIGTERM = 143;
-    private static final Duration STOP_MAX = Duration.ofSeconds(13);
-
-    /** Call this before any bean exists. */
-    public static void prepareProcess() {
-        HeapBudget.reserveForStorageRoles();
-        Node.prepareProcess();
-        LibraryExit.watch(NodeConfiguration::end);
-    }
-
     @Bean(initMethod = "install")
     NodeLogin nodeLogin(KeptlogProperties properties, SslBundles bundles) {
         String bundle = properties.cluster().sslBundle();
@@ -56,26 +42,17 @@ public class NodeConfiguration {
     Node node(KeptlogProperties properties, NodeLogin login) throws IOException {
         RepeatedWarnings.limit();
         NodeSettings settings = settings(properties);
-        WatchdogConfiguration.takeTurn(
+        ProcessWatchdog.takeTurn(
                 settings.nodes().indexOf(settings.self()), settings.nodes().size());
-        return Node.start(settings, login, NodeConfiguration::end);
+        return Node.start(settings, login, NodeProcess::end);
     }
 
     @Bean
     ApplicationListener<ContextClosedEvent> nodeStop(Node node) {
         return event -> {
             node.brokerStops();
-            if (Shutdown.hasBegun()) {
-                new PeriodicTask("node-stop-limit", STOP_MAX, NodeConfiguration::endStop).start(STOP_MAX);
-            }
+            NodeProcess.limitStop();
         };
-    }
-
-    /** The timeouts of the steps add up when all nodes stop at once. */
-    private static void endStop() {
-        LOG.warn(
-                "This node exits without finishing its stop. The bookies have all acknowledged writes, but an archive may lack the newest ones.");
-        ProcessLog.halt(EXIT_CODE_SIGTERM);
     }
 
     private static NodeSettings settings(KeptlogProperties properties) {
@@ -99,11 +76,5 @@ public class NodeConfiguration {
 
     private static KeptlogException invalid(RuntimeException e) {
         return new KeptlogException(ErrorCode.INVALID_CONFIGURATION, "keptlog.cluster: " + e.getMessage() + ".");
-    }
-
-    /** A graceful stop would need the role that has failed. */
-    private static void end(String reason) {
-        LOG.error("This node exits, and the others take over. {}", reason);
-        ProcessLog.halt(EXIT_CODE_FAILED);
     }
 }

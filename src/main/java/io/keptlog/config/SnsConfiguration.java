@@ -9,6 +9,11 @@ import io.keptlog.service.sns.SnsAttention;
 import io.keptlog.service.sns.SnsPublisher;
 import io.keptlog.service.sns.SnsRules;
 import io.keptlog.service.sns.SnsTopics;
+import io.keptlog.settings.KeptlogProperties;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.PartitionOwners;
+import java.util.Optional;
+import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 
@@ -17,11 +22,21 @@ import org.springframework.context.annotation.Import;
 @Import({
     SnsRules.class,
     SnsTopics.class,
-    SnsPublisher.class,
     CopyWriter.class,
     SequenceLogs.class,
     FailingQueues.class,
     SnsActivity.class,
     SnsAttention.class
 })
-class SnsConfiguration {}
+class SnsConfiguration {
+    @Bean
+    SnsPublisher snsPublisher(
+            Catalog catalog,
+            Optional<PartitionOwners> owners,
+            CopyWriter copies,
+            SequenceLogs sequences,
+            SnsActivity activity,
+            KeptlogProperties properties) {
+        return new SnsPublisher(catalog, owners, copies, sequences, activity, properties.writeTimeout());
+    }
+}

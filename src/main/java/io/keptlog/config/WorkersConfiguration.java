@@ -2,7 +2,7 @@
 package io.keptlog.config;
 
 import com.github.benmanes.caffeine.cache.Ticker;
-import io.keptlog.domain.PeriodicTask;
+import io.keptlog.lifecycle.BackgroundWork;
 import io.keptlog.service.groups.JobService;
 import io.keptlog.service.workers.FailureLog;
 import io.keptlog.service.workers.FailureService;
@@ -48,9 +48,7 @@ class WorkersConfiguration {
     }
 
     @Bean
-    PeriodicTask failuresCleanUp(FailureService failures) {
-        var task = new PeriodicTask("failures-clean-up", CLEAN_UP_EVERY, failures::cleanUp);
-        task.start(CLEAN_UP_EVERY);
-        return task;
+    BackgroundWork failuresCleanUp(FailureService failures) {
+        return BackgroundWork.every("failures-clean-up", CLEAN_UP_EVERY, failures::cleanUp);
     }
 }

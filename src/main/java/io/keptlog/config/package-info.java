@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** The settings and their checks, the Spring beans of the server and of its store, and how the server starts and stops. */
+/** One Spring configuration for each feature and for each store. {@link io.keptlog.config.ServerConfiguration} lists the features. */
 @NullMarked
 package io.keptlog.config;
 

@@ -73,7 +73,7 @@ record CallStack(String thread, List<String> frames) {
 
     boolean isWritingLog() {
         return isIn(FILE_CALLS)
-                && has("io.keptlog.domain.LogQueue.", "io.keptlog.config.LogFailures$", "java.lang.System$Out.");
+                && has("io.keptlog.domain.LogQueue.", "io.keptlog.process.LogFailures$", "java.lang.System$Out.");
     }
 
     boolean isInDiskCall() {

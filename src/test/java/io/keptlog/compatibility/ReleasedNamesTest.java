@@ -3,9 +3,9 @@ package io.keptlog.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.keptlog.config.KeptlogProperties;
 import io.keptlog.http.ServerTest;
 import io.keptlog.service.catalog.ClusterStreamOptions;
+import io.keptlog.settings.KeptlogProperties;
 import io.keptlog.system.harness.Client;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;

@@ -6,13 +6,13 @@ import static org.awaitility.Awaitility.await;
 
 import io.keptlog.Keptlog;
 import io.keptlog.config.FileStoreConfiguration;
-import io.keptlog.config.KeptlogProperties;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Limits;
 import io.keptlog.http.edge.ErrorWriter;
 import io.keptlog.service.read.OffsetService;
 import io.keptlog.service.read.PollService;
 import io.keptlog.service.send.ProduceService;
+import io.keptlog.settings.KeptlogProperties;
 import io.keptlog.storage.file.FaultyFiles;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;

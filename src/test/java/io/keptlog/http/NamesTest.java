@@ -3,7 +3,7 @@ package io.keptlog.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.keptlog.config.KeptlogProperties;
+import io.keptlog.settings.KeptlogProperties;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.RawSocket;
 import io.keptlog.system.harness.Reply;

@@ -4,8 +4,8 @@ package io.keptlog.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.keptlog.config.KeptlogProperties;
 import io.keptlog.service.users.TokenService;
+import io.keptlog.settings.KeptlogProperties;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import java.io.IOException;

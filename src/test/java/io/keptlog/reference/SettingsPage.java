@@ -3,7 +3,7 @@ package io.keptlog.reference;
 
 import static io.keptlog.reference.Page.code;
 
-import io.keptlog.config.KeptlogProperties;
+import io.keptlog.settings.KeptlogProperties;
 import java.lang.reflect.Parameter;
 import java.lang.reflect.RecordComponent;
 import java.util.Iterator;

@@ -4,7 +4,7 @@ package io.keptlog.cli.admin;
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.client.ServerOptions;
 import io.keptlog.cli.terminal.OutputOption;
-import io.keptlog.config.settings.ProcessVariables;
+import io.keptlog.settings.ProcessVariables;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.URI;

@@ -3,9 +3,9 @@ package io.keptlog.cli.launch;
 
 import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.cli.terminal.Misuse;
-import io.keptlog.config.DevelopmentServer;
 import io.keptlog.domain.DevelopmentMode;
 import io.keptlog.domain.HostPort;
+import io.keptlog.lifecycle.DevelopmentServer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,7 +3,7 @@ package io.keptlog.cli.launch;
 
 import io.keptlog.Keptlog;
 import io.keptlog.cli.terminal.Output;
-import io.keptlog.config.DevelopmentServer;
+import io.keptlog.lifecycle.DevelopmentServer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

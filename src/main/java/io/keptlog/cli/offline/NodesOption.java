@@ -5,7 +5,7 @@ import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.cluster.node.Node;
 import io.keptlog.cluster.support.NodeAddress;
 import io.keptlog.cluster.support.NodeLogin;
-import io.keptlog.config.settings.ProcessVariables;
+import io.keptlog.settings.ProcessVariables;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

@@ -16,7 +16,7 @@ import io.keptlog.client.Worker;
 import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
-import io.keptlog.config.settings.ProcessVariables;
+import io.keptlog.settings.ProcessVariables;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.nio.file.Path;

@@ -8,6 +8,9 @@ import io.keptlog.domain.PartitionRef;
 /** The room that is left where messages are stored: in the data directory, or on the bookies. Thread-safe. */
 @FunctionalInterface
 public interface DiskSpace {
+    /** A disk is short if less than this share of it is free. Bookies stop taking writes at half of this share. */
+    double FREE_SHARE_MIN = 0.1;
+
     DiskSpace AMPLE = () -> false;
 
     boolean isShort();

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.Keptlog;
-import io.keptlog.config.DevelopmentServer;
 import io.keptlog.domain.DevelopmentMode;
+import io.keptlog.lifecycle.DevelopmentServer;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.RawSocket;
 import io.keptlog.system.harness.SnsClient;

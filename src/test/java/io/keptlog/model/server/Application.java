@@ -3,8 +3,8 @@ package io.keptlog.model.server;
 
 import io.keptlog.Keptlog;
 import io.keptlog.config.FileStoreConfiguration;
-import io.keptlog.config.KeptlogProperties;
 import io.keptlog.service.users.UserService.PasswordHashing;
+import io.keptlog.settings.KeptlogProperties;
 import io.keptlog.system.harness.Client;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -17,6 +17,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -24,6 +25,7 @@ import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.aop.target.SimpleBeanTargetSource;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.beans.factory.config.DependencyDescriptor;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.beans.factory.support.RootBeanDefinition;
 import org.springframework.boot.context.TypeExcludeFilter;
@@ -59,6 +61,13 @@ final class Application {
 
     private static final class Beans extends DefaultListableBeanFactory {
         private final Map<Object, String[]> names = new HashMap<>();
+        /** The beans that a start neither makes nor gives to the lifecycle. */
+        private Predicate<String> leftOut = name -> false;
+
+        @Override
+        public boolean isAutowireCandidate(String name, DependencyDescriptor descriptor) {
+            return !leftOut.test(name) && super.isAutowireCandidate(name, descriptor);
+        }
 
         /** Otherwise Spring's routes would keep the controllers of the first start. */
         @Override
@@ -136,8 +145,7 @@ final class Application {
         context.refresh();
         ofProcess.add("meters");
         Stream.of(beans.getBeanDefinitionNames()).filter(this::isOfProcess).forEach(ofProcess::add);
-        // It only feeds the charts of the console.
-        ofProcess.remove("statsSampler");
+
         dispatcher = new Dispatcher(context, ofProcess);
     }
 
@@ -167,7 +175,9 @@ final class Application {
             Stream.of(beans.getBeanNamesForType(KeptlogProperties.class)).forEach(beans::forget);
         }
         ofProcess.forEach(beans::forget);
-        ofProcess.stream().filter(name -> gauges || !name.endsWith("Gauges")).forEach(beans::getBean);
+        // The sampler only feeds the charts of the console.
+        beans.leftOut = name -> name.equals("statsSampler") || (!gauges && name.endsWith("Gauges"));
+        ofProcess.stream().filter(beans.leftOut.negate()).forEach(beans::getBean);
         // No post-processor has work with the product's beans, but they take long to find that out.
         ofProcess.forEach(name -> ((RootBeanDefinition) beans.getMergedBeanDefinition(name)).setSynthetic(true));
 

@@ -2,8 +2,8 @@
 package io.keptlog.system.browser;
 
 import io.keptlog.Keptlog;
-import io.keptlog.config.DevelopmentServer;
 import io.keptlog.domain.DevelopmentMode;
+import io.keptlog.lifecycle.DevelopmentServer;
 import java.nio.file.Path;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.config;
+
+import io.keptlog.lifecycle.BackgroundWork;
+import io.keptlog.lifecycle.Stage;
+import io.keptlog.service.FormatGate;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.service.catalog.CatalogService;
+import io.keptlog.service.catalog.DeletionWorker;
+import io.keptlog.service.catalog.PartitionCreator;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.OffsetStore;
+import io.keptlog.storage.PartitionLogs;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
+
+/** Streams, topics and partitions. */
+@Configuration(proxyBeanMethods = false)
+@Import({OpenLogs.class, CatalogService.class, FormatGate.class})
+class TopicsConfiguration {
+    @Bean
+    PartitionCreator partitionCreator(Catalog catalog, PartitionLogs logs, OpenLogs openLogs) {
+        return new PartitionCreator(catalog, logs, openLogs);
+    }
+
+    @Bean
+    DeletionWorker deletionWorker(Catalog catalog, PartitionLogs logs, OffsetStore offsets) {
+        return new DeletionWorker(catalog, logs, offsets);
+    }
+
+    @Bean
+    BackgroundWork deletions(DeletionWorker worker) {
+        return new BackgroundWork("removals", Stage.HOUSEKEEPING, worker::start, worker::close);
+    }
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.lifecycle;
+
+import io.keptlog.domain.DevelopmentMode;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.service.Micros;
+import io.keptlog.service.definitions.StartupDefinitions;
+import io.keptlog.service.users.AccessKeyService;
+import io.keptlog.storage.Catalog;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.context.event.ApplicationStartedEvent;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.ApplicationContextInitializer;
+import org.springframework.context.event.GenericApplicationListener;
+import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.core.env.AbstractEnvironment;
+import org.springframework.core.env.MapPropertySource;
+
+/** The server of {@code keptlog dev}. It reads no variables, system properties or files of settings, so it never finds an archive or a cluster. */
+public record DevelopmentServer(DevelopmentMode mode, String address, int port, Path data, @Nullable Path definitions) {
+    public void configure(SpringApplication server) {
+        // Unlike Spring's standard environment, this one begins without any source.
+        var environment = new AbstractEnvironment() {};
+        environment.getPropertySources().addFirst(new MapPropertySource("keptlog dev", settings()));
+        server.setEnvironment(environment);
+        server.addInitializers((ApplicationContextInitializer<GenericApplicationContext>) context -> {
+            context.registerBean(DevelopmentMode.class, () -> mode);
+            context.registerBean(
+                    "developmentStream", SmartInitializingSingleton.class, () -> () -> createStream(context));
+        });
+        server.addListeners(GenericApplicationListener.forEventType(
+                ApplicationStartedEvent.class, event -> requireDefinitions(event.getApplicationContext())));
+    }
+
+    private Map<String, Object> settings() {
+        var settings = new HashMap<String, Object>(Map.of(
+                "spring.config.location",
+                "classpath:/application.yaml",
+                "io.keptlog.jar",
+                "",
+                "server.address",
+                address,
+                "server.port",
+                port,
+                "keptlog.data-dir",
+                data.toString(),
+                "keptlog.root-username",
+                DevelopmentMode.ROOT,
+                "keptlog.root-password",
+                DevelopmentMode.ROOT,
+                "keptlog.sqs.accept-unenforced-attributes",
+                true));
+        if (definitions != null) {
+            settings.put("keptlog.definitions", definitions.toAbsolutePath().toString());
+        }
+        return settings;
+    }
+
+    private static void createStream(ApplicationContext context) {
+        Catalog catalog = context.getBean(Catalog.class);
+        if (context.getBean(AccessKeyService.class).findAccount(DevelopmentMode.ACCOUNT_ID) == null
+                && catalog.state().findStream(new Identifier.Name(DevelopmentMode.STREAM)) == null) {
+            catalog.change(state -> new CatalogChange.StreamCreated(
+                    state.nextStreamId(),
+                    Micros.now(InstantSource.system()),
+                    DevelopmentMode.STREAM,
+                    Map.of(StreamEntry.ACCOUNT_ID, DevelopmentMode.ACCOUNT_ID)));
+        }
+    }
+
+    /** An ordinary server with data starts anyway. Here, tests would then fail without saying why. */
+    private static void requireDefinitions(ApplicationContext context) {
+        StartupDefinitions.Status status =
+                context.getBean(StartupDefinitions.class).status();
+        if (status.state() == StartupDefinitions.State.FAILED) {
+            throw new KeptlogException(
+                    ErrorCode.INVALID_CONFIGURATION, status.problems().getFirst());
+        }
+    }
+}

@@ -1,0 +1,326 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.settings;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_16;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.lifecycle.StartFailure;
+import java.io.IOException;
+import java.nio.charset.Charset;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.LoggerFactory;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.bootstrap.DefaultBootstrapContext;
+import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
+import org.springframework.boot.support.EnvironmentPostProcessorApplicationListener;
+import org.springframework.core.env.StandardEnvironment;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
+
+/** Settings mean what people typed, wherever they put them and however they saved them, and never leave data behind. */
+class SettingsSourcesTest {
+    private static final String ROOT_IN_YAML = "keptlog:\n  root-username: root\n  root-password: ";
+    private static final String ROOT_IN_PROPERTIES = "keptlog.root-username=root\nkeptlog.root-password=";
+
+    @TempDir
+    Path directory;
+
+    private final Map<String, Object> variables = new HashMap<>();
+    private Path home;
+
+    @BeforeEach
+    void placeTheJar() throws IOException {
+        home = Files.createDirectory(directory.resolve("a b,c;[d]%41"));
+        variables.put("IO_KEPTLOG_JAR", home.resolve("keptlog.jar").toString());
+    }
+
+    /** The first steps of a start. */
+    private StandardEnvironment start() {
+        var environment = new StandardEnvironment();
+        String name = StandardEnvironment.SYSTEM_ENVIRONMENT_PROPERTY_SOURCE_NAME;
+        environment.getPropertySources().replace(name, new SystemEnvironmentPropertySource(name, variables));
+        ConfigurationPropertySources.attach(environment);
+        var event = new ApplicationEnvironmentPreparedEvent(
+                new DefaultBootstrapContext(), new SpringApplication(), new String[0], environment);
+        new EnvironmentPostProcessorApplicationListener().onApplicationEvent(event);
+        new StartupChecks().onApplicationEvent(event);
+        return environment;
+    }
+
+    private KeptlogProperties settings() {
+        return Binder.get(start()).bindOrCreate("keptlog", KeptlogProperties.class);
+    }
+
+    private Path named(String file, String text) throws IOException {
+        Path path = Files.writeString(directory.resolve(file), text);
+        variables.put("SPRING_CONFIG_ADDITIONAL_LOCATION", "file:" + path);
+        return path;
+    }
+
+    private Path withData(String name) throws IOException {
+        Path data = Files.createDirectory(directory.resolve(name));
+        Files.writeString(data.resolve("format"), "1\n");
+        return data;
+    }
+
+    @Test
+    void aFileBesideTheJarIsReadAndEverythingElseWinsOverIt() throws IOException {
+        Path beside = Files.writeString(
+                home.resolve("application.yaml"),
+                "server.port: 3001\nkeptlog: {flush-age: 2s, write-timeout: 2s, retention-interval: 2s}");
+        Path other = named("other.properties", "keptlog.write-timeout=3s");
+        variables.put("KEPTLOG_RETENTION_INTERVAL", "4s");
+
+        assertThat(settings())
+                .extracting(
+                        KeptlogProperties::flushAge,
+                        KeptlogProperties::writeTimeout,
+                        KeptlogProperties::retentionInterval)
+                .containsExactly(Duration.ofSeconds(2), Duration.ofSeconds(3), Duration.ofSeconds(4));
+        assertThat(start().getProperty("server.port")).isEqualTo("3001");
+        assertThat(SettingsSources.files(start())).containsExactly(other.toString(), beside.toString());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"UTF-8,false", "UTF-8,true", "UTF-16LE,true", "UTF-16BE,true", "UTF-16LE,false", "UTF-32LE,true"})
+    void filesAreReadInEveryEncodingOfUnicodeAndWithCrLf(String charset, boolean mark) throws IOException {
+        for (var file : Map.of("s.yaml", ROOT_IN_YAML, "s.properties", ROOT_IN_PROPERTIES)
+                .entrySet()) {
+            String text = (mark ? "\uFEFF" : "") + file.getValue() + "gehäim-pass-1\n";
+            Files.writeString(named(file.getKey(), ""), text.replace("\n", "\r\n"), Charset.forName(charset));
+            assertThat(settings().rootPassword()).isEqualTo("gehäim-pass-1");
+        }
+    }
+
+    private List<String> warningsOfAStart() {
+        var logger = (Logger) LoggerFactory.getLogger("io.keptlog");
+        var lines = new ListAppender<ILoggingEvent>();
+        lines.start();
+        logger.addAppender(lines);
+        try {
+            start();
+        } finally {
+            logger.detachAppender(lines);
+        }
+        return lines.list.stream()
+                .filter(line -> line.getLevel() == Level.WARN)
+                .map(ILoggingEvent::getFormattedMessage)
+                .toList();
+    }
+
+    @Test
+    void anEmptyValueLeavesTheDefaultButNotInSilence() throws IOException {
+        variables.put("KEPTLOG_DATA_DIR", "");
+        variables.put("KEPTLOG_ALLOWED_ORIGINS", "");
+        named("s.yaml", "keptlog:\n  flush-age:\n");
+
+        assertThat(settings().dataDir()).hasFileName("data");
+        assertThat(warningsOfAStart())
+                .satisfiesExactly(
+                        line -> assertThat(line).contains("empty", "keptlog.data-dir", "./data"),
+                        line -> assertThat(line).contains("empty", "keptlog.flush-age", "1s"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"${NO_SUCH_VARIABLE}/data", "$HOME/data"})
+    void aVariableThatNobodyReplacedIsNamed(String path) throws IOException {
+        named("s.properties", "keptlog.data-dir=" + path);
+        assertThat(warningsOfAStart()).singleElement().asString().contains("variable", path);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"application.YAML", "Application.yml", "application.properties.txt", "keptlog.yaml"})
+    void aFileThatOnlyLooksLikeSettingsIsNamed(String name) throws IOException {
+        Path file = Files.writeString(home.resolve(name), "keptlog.flush-age: 2s");
+        assumeFalse(Files.exists(home.resolve("application.yaml")) || Files.exists(home.resolve("application.yml")));
+
+        assertThat(settings().flushAge()).isEqualTo(Duration.ofSeconds(1));
+        assertThat(warningsOfAStart()).singleElement().asString().contains(file.toString(), "application.yaml");
+    }
+
+    /** Web pages and chats turn spaces into no-break spaces. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "keptlog:\n  data-dir:/srv/secret",
+                "server:\n  address:\u00a0secret",
+                "server:\n\u00a0\u00a0address: secret"
+            })
+    void aLineThatYamlTakesForSomethingElseIsNamedWithoutItsValue(String yaml) throws IOException {
+        Path file = named("s.yaml", yaml);
+        assertThat(warningsOfAStart())
+                .singleElement()
+                .asString()
+                .contains("file=" + file + " line=2", "space")
+                .doesNotContain("secret");
+    }
+
+    @Test
+    void aNamedFileWithAnEndingInCapitalsIsRefusedWithThatCause() throws IOException {
+        named("s.YAML", "");
+        assumeFalse(Files.exists(directory.resolve("s.yaml")));
+        assertThat(StartFailure.describe(catchThrowable(this::start)))
+                .get()
+                .asString()
+                .contains("lower case");
+    }
+
+    @Test
+    void aFileThatIsReadGetsNoWarning() throws IOException {
+        Files.writeString(home.resolve("application.yaml"), "");
+        Files.createSymbolicLink(home.resolve("keptlog.yaml"), named("s.yaml", ""));
+        assertThat(warningsOfAStart()).isEmpty();
+    }
+
+    @Test
+    void latin1IsTheEncodingOfPropertiesButNotOfYaml() throws IOException {
+        Files.writeString(named("s.properties", ""), ROOT_IN_PROPERTIES + "gehäim", ISO_8859_1);
+        assertThat(settings().rootPassword()).isEqualTo("gehäim");
+        Files.writeString(named("s.yaml", ""), ROOT_IN_YAML + "gehäim", ISO_8859_1);
+        assertThatThrownBy(this::start).hasMessageContainingAll("s.yaml", "Save it as UTF-8");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {"01234567012", "0x1F2E", "1_000", "1e10", "12:30:45", "1.10", "+123", "off", "True", ".inf"})
+    void aTextInYamlIsNeitherANumberNorABoolean(String typed) throws IOException {
+        named("s.yaml", ROOT_IN_YAML + typed + "\n  cluster.broker-name: ${mine}\nmine: " + typed);
+        assertThat(settings().rootPassword()).isEqualTo(typed);
+        assertThat(settings().cluster().brokerName()).isEqualTo(typed);
+    }
+
+    @Test
+    void numbersInYamlAreDecimal() throws IOException {
+        named("s.yaml", "keptlog: {flush-age: 0500, max-request-body: 1_000_000, cluster.enforce-min-racks: yes}");
+        assertThat(settings().flushAge()).isEqualTo(Duration.ofMillis(500));
+        assertThat(settings().maxRequestBody().toBytes()).isEqualTo(1_000_000);
+        assertThat(settings().cluster().enforceMinRacks()).isTrue();
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {"*hidden", "!hidden", "@hidden", "{hidden}", "[hidden]", "hidden: x", "\"hidden", "%hidden"})
+    void aPasswordThatYamlCannotReadIsRefusedWithoutShowingIt(String typed) throws IOException {
+        named("s.yaml", ROOT_IN_YAML + typed);
+        assertThatThrownBy(this::start)
+                .isInstanceOf(KeptlogException.class)
+                .hasMessageContainingAll("s.yaml", "single quotes")
+                .hasMessageNotContaining("hidden");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"'word \t',word", "'word\\ ','word '", "pa\\ss\\user$1,pa\\ss\\user$1", "a\\\\b\\u00e4\\=,a\\bä="})
+    void propertiesLoseInvisibleBlanksAndPasswordsKeepTheirBackslashes(String typed, String meant) throws IOException {
+        named("s.properties", ROOT_IN_PROPERTIES + typed + "\n");
+        assertThat(settings().rootPassword()).isEqualTo(meant);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"\"/srv/log\"", "~/log"})
+    void aPathThatWasMeantForAShellIsRefused(String path) throws IOException {
+        named("s.properties", "keptlog.data-dir=" + path);
+        assertThatThrownBy(this::start).hasMessageContainingAll(path, "without quotes");
+    }
+
+    @Test
+    void variablesLoseWhatAFileAddedToThem() {
+        variables.putAll(Map.of(
+                "KEPTLOG_ROOT_USERNAME",
+                "root\r",
+                "KEPTLOG_ROOT_PASSWORD",
+                "\uFEFFword\r\n",
+                "KEPTLOG_FLUSH_AGE",
+                "2s\n"));
+        assertThat(settings())
+                .extracting(
+                        KeptlogProperties::rootUsername, KeptlogProperties::rootPassword, KeptlogProperties::flushAge)
+                .containsExactly("root", "word", Duration.ofSeconds(2));
+    }
+
+    @Test
+    void secretFilesAreDecoded() throws IOException {
+        Path secrets = Files.createDirectory(directory.resolve("secrets"));
+        Files.writeString(secrets.resolve("keptlog.root-username"), "\uFEFFroot\n\n");
+        Files.writeString(secrets.resolve("keptlog.root-password"), "gehäim\r\n", UTF_16);
+        variables.put("SPRING_CONFIG_IMPORT", "configtree:" + secrets + "/");
+        assertThat(settings())
+                .extracting(KeptlogProperties::rootUsername, KeptlogProperties::rootPassword)
+                .containsExactly("root", "gehäim");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"KEPTLOG", "KEPTLOG_HEADLESS", "KEPTLOG_CLUSTER_PEER", "SERVER"})
+    void theLinksOfAnyKubernetesServiceAreNoSettingsButMistakesStillAre(String service) {
+        variables.putAll(Map.of(
+                service + "_SERVICE_HOST", "10.96.0.7",
+                service + "_SERVICE_PORT", "80",
+                service + "_SERVICE_PORT_HTTP_ALT", "80",
+                service + "_PORT", "tcp://10.96.0.7:80",
+                service + "_PORT_80_TCP", "tcp://10.96.0.7:80",
+                service + "_PORT_53_UDP_PROTO", "udp",
+                service + "_PORT_80_TCP_PORT", "80",
+                service + "_PORT_80_SCTP_ADDR", "10.96.0.7"));
+        assertThat(settings().cluster().peerPort()).isZero();
+        assertThat(start().getProperty("server.port")).isEqualTo("3000");
+
+        variables.put("KEPTLOG_PORT", "3001");
+        assertThatThrownBy(this::start).hasMessageContaining("KEPTLOG_PORT");
+    }
+
+    @Test
+    void theSettingsFileWinsOverThePackageButNotWhileThatLeavesTheDataBehind() throws IOException {
+        Path old = withData("old");
+        Path moved = directory.resolve("moved");
+        variables.put("KEPTLOG_DEFAULT_DATA_DIR", old.toString());
+        assertThat(settings().dataDir()).isEqualTo(old);
+
+        named("keptlog.properties", "keptlog.data-dir=" + moved);
+        assertThatThrownBy(this::start).hasMessageContainingAll("The data is in " + old, moved + ", which has no data");
+        assertThat(moved).doesNotExist();
+
+        Files.move(old, moved);
+        assertThat(settings().dataDir()).isEqualTo(moved);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"keptlog.data-dir=empty", "keptlog.cluster.metadata-uri=zk:127.0.0.1:2181"})
+    void aFileBesideTheJarDoesNotLeaveTheDataBehind(String setting) throws IOException {
+        Path old = withData("old");
+        variables.put("KEPTLOG_DEFAULT_DATA_DIR", old.toString());
+        Files.writeString(home.resolve("application.properties"), setting);
+        assertThatThrownBy(this::start).hasMessageContaining("The data is in " + old);
+    }
+
+    @Test
+    void aNameThatWasMisreadDoesNotLeaveTheDataBehind() throws IOException {
+        Path withCr = withData("data\r");
+        variables.put("KEPTLOG_DATA_DIR", withCr.toString());
+        assertThatThrownBy(this::start).hasMessageContaining("The data is in " + directory + "/data\\r,");
+
+        variables.remove("KEPTLOG_DATA_DIR");
+        Path withBlank = withData("data ");
+        named("s.properties", "keptlog.data-dir=" + withBlank);
+        assertThatThrownBy(this::start).hasMessageContaining("The data is in " + withBlank);
+    }
+}
