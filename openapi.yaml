@@ -392,7 +392,9 @@ paths:
       - System
   /bookies:
     get:
-      description: Needs read_servers. The metrics are a few seconds old.
+      description: "Needs read_servers. The metrics are a few seconds old. Without\
+        \ ZooKeeper, the broker answers with the list that it knew last, and with\
+        \ the warning bookies_outdated."
       operationId: listBookies
       responses:
         "200":

@@ -17,6 +17,7 @@ import io.keptlog.domain.DepthReport.StreamDepth;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
@@ -36,6 +37,14 @@ public interface Replication {
 
     /** Bookies, by id. */
     List<BookieView> bookies();
+
+    /** Works like {@link #bookies}, but returns what this broker knew last if the metadata store does not answer. */
+    default KnownBookies knownBookies() {
+        return new KnownBookies(bookies(), null);
+    }
+
+    /** @param age how old the list is, or null if it is current */
+    record KnownBookies(List<BookieView> bookies, @Nullable Duration age) {}
 
     /** The ZooKeeper servers in this broker's settings. Works without a session. */
     List<ZooKeeperView> zooKeeperServers();

@@ -285,8 +285,12 @@ class StaleBrokerTest {
 
         assertThat(replies.getFirst().expect(503).text()).contains("lost contact with ZooKeeper");
         replies.subList(1, replies.size()).forEach(reply -> reply.expect(200));
-        // ZooKeeper itself has the list of bookies.
-        assertThat(stale.get("/bookies").text()).doesNotContain("catalog");
+        Await.until("the broker says that its list of bookies is old", PATIENCE, () -> {
+            Reply bookies = stale.get("/bookies").expect(200);
+            assertThat(bookies.json()).hasSize(2);
+            return bookies.headers().allValues("Keptlog-Warning").stream()
+                    .anyMatch(warning -> warning.startsWith("bookies_outdated"));
+        });
     }
 
     /** Lets the broker trust its catalog for ever, as if none of its clocks saw the time pass. */

@@ -61,6 +61,10 @@ public final class Bookies {
             .asMap());
 
     private @Nullable Listed listed;
+    private volatile @Nullable Known known;
+
+    /** An answer of the metadata store, and when it was asked for, on the clock of {@link System#nanoTime}. */
+    public record Known(Set<String> writable, Set<String> live, long atNanos) {}
 
     private record Listed(CompletableFuture<Set<String>> writable, CompletableFuture<Set<String>> live, long atNanos) {}
 
@@ -102,7 +106,16 @@ public final class Bookies {
 
     /** The bookies that accept new ledgers. */
     public Set<String> writable(Deadline deadline) {
-        Set<String> registered = ClusterErrors.await(listed().writable(), deadline, "The bookies cannot be listed");
+        return withoutLeaving(ClusterErrors.await(listed().writable(), deadline, "The bookies cannot be listed"));
+    }
+
+    /** Returns the latest list that this broker has received, or null if there is none. Asks nobody. */
+    public @Nullable Known lastKnown() {
+        Known last = known;
+        return last == null ? null : new Known(withoutLeaving(last.writable), last.live, last.atNanos);
+    }
+
+    private Set<String> withoutLeaving(Set<String> registered) {
         Set<String> marked = leaving.now();
         return marked.isEmpty() ? registered : Set.copyOf(Sets.difference(registered, marked));
     }
@@ -154,10 +167,13 @@ public final class Bookies {
         if (listed == null || (listed.live().isDone() && isOutdated(listed))) {
             var writable = registrations().getWritableBookies().thenApply(Bookies::names);
             var readOnly = registrations().getReadOnlyBookies().thenApply(Bookies::names);
-            listed = new Listed(
-                    writable,
-                    writable.thenCombine(readOnly, (a, b) -> Set.copyOf(Sets.union(a, b))),
-                    System.nanoTime());
+            long askedNanos = System.nanoTime();
+            CompletableFuture<Set<String>> live = writable.thenCombine(readOnly, (some, others) -> {
+                Set<String> all = Set.copyOf(Sets.union(some, others));
+                known = new Known(some, all, askedNanos);
+                return all;
+            });
+            listed = new Listed(writable, live, askedNanos);
         }
         return listed;
     }

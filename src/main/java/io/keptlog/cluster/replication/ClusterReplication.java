@@ -3,6 +3,7 @@ package io.keptlog.cluster.replication;
 
 import com.google.common.collect.Lists;
 import io.keptlog.cluster.bookies.BookieMonitor;
+import io.keptlog.cluster.bookies.Bookies;
 import io.keptlog.cluster.bookies.RepairRoom;
 import io.keptlog.cluster.ledgers.LedgerClient;
 import io.keptlog.cluster.ledgers.LedgerLog;
@@ -168,8 +169,29 @@ public final class ClusterReplication implements Replication {
     /** A bookie that does not answer delays this by at most a second, and only the first time. */
     @Override
     public List<BookieView> bookies() {
-        Set<String> writable = client.bookies().writable(Deadline.inMillis(LOOKUP_MILLIS));
-        Set<String> live = client.bookies().live(Deadline.inMillis(LOOKUP_MILLIS));
+        return views(
+                client.bookies().writable(Deadline.inMillis(LOOKUP_MILLIS)),
+                client.bookies().live(Deadline.inMillis(LOOKUP_MILLIS)));
+    }
+
+    @Override
+    public KnownBookies knownBookies() {
+        Bookies.Known last = client.bookies().lastKnown();
+        if (last == null) {
+            return new KnownBookies(bookies(), null);
+        }
+        if (brokers.leaseHolds()) {
+            try {
+                return new KnownBookies(bookies(), null);
+            } catch (KeptlogException e) {
+                LOG.debug("the last known bookies are shown: {}", e.reason());
+            }
+        }
+        return new KnownBookies(
+                views(last.writable(), last.live()), Duration.ofNanos(System.nanoTime() - last.atNanos()));
+    }
+
+    private List<BookieView> views(Set<String> writable, Set<String> live) {
         Map<String, Long> underReplicated = monitor.underReplicated();
         Map<String, JournalSync> journalSync = journalSync(live);
         Map<String, Set<Integer>> deciding = decidingBookies();

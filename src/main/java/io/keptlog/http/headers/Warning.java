@@ -44,6 +44,10 @@ public enum Warning {
     QUEUES_SHARE_TOPIC(
             "A queue was put on a topic that has another one. Each of them also gets what is sent to the other."),
 
+    // The cluster
+    BOOKIES_OUTDATED(
+            "The broker cannot reach ZooKeeper, so `GET /bookies` shows what it knew last. The reason says how old that list is."),
+
     // Sending
     CONTENT_DIFFERS(
             "An idempotent producer has used sequence numbers again, with other messages. The earlier messages stay, and those"

@@ -10,12 +10,15 @@ import io.keptlog.domain.ClusterView.DecommissionReport.LastCopies;
 import io.keptlog.domain.ClusterView.DecommissionReport.StrandedStream;
 import io.keptlog.domain.ClusterView.Removal;
 import io.keptlog.http.WireValues;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.service.status.ClusterService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.media.Schema;
 import io.swagger.v3.oas.annotations.responses.ApiResponse;
 import io.swagger.v3.oas.annotations.tags.Tag;
+import jakarta.servlet.http.HttpServletResponse;
 import jakarta.validation.Valid;
+import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpStatus;
@@ -42,11 +45,22 @@ class BookieController {
         this.access = access;
     }
 
-    @Operation(summary = "List the bookies", description = "Needs read_servers. The metrics are a few seconds old.")
+    @Operation(
+            summary = "List the bookies",
+            description =
+                    "Needs read_servers. The metrics are a few seconds old. Without ZooKeeper, the broker answers with the list that it knew last, and with the warning bookies_outdated.")
     @GetMapping
-    List<BookieReply> listBookies() {
+    List<BookieReply> listBookies(HttpServletResponse response) {
         access.readServers();
-        return cluster.bookies().stream().map(BookieReply::of).toList();
+        var known = cluster.knownBookies();
+        Duration age = known.age();
+        if (age != null) {
+            Warning.BOOKIES_OUTDATED.add(
+                    response,
+                    "This broker cannot reach ZooKeeper, so it shows the bookies as it knew them " + age.toSeconds()
+                            + " s ago.");
+        }
+        return known.bookies().stream().map(BookieReply::of).toList();
     }
 
     @Operation(

@@ -88,6 +88,11 @@ public final class ClusterService {
         return cluster().bookies();
     }
 
+    /** Also answers without ZooKeeper. */
+    public Replication.KnownBookies knownBookies() {
+        return cluster().knownBookies();
+    }
+
     /**
      * Sets the rack of a bookie, which decides where the copies of new ledgers go.
      *
