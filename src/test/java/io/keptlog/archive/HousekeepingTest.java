@@ -3,6 +3,7 @@ package io.keptlog.archive;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.Mockito.doAnswer;
 import static org.mockito.Mockito.mock;
@@ -282,6 +283,24 @@ class HousekeepingTest {
         assertThatThrownBy(() -> machine.committer.clean(bytes -> machine.committer.close()))
                 .hasMessageContaining("closed");
         assertThat(store.keys(Commit.PREFIX)).hasSize(16);
+    }
+
+    @Test
+    void aCleanUpThatIsOvertakenWhileItWaitsDeletesNothingThatTheHeirNeeds() throws IOException {
+        for (int round = 0; round < 22; round++) {
+            work();
+        }
+        var takeOver = new RestoreRequest(Machine.DATA, moments.firstKey(), null, false, true);
+        var once = new AtomicBoolean();
+
+        Throwable refusal = catchThrowable(() -> machine.committer.clean(bytes -> {
+            if (!once.getAndSet(true)) {
+                new Restore(store, new SimulatedFiles(7), machine.clock, takeOver, Restore.Listener.NONE).run();
+            }
+        }));
+
+        assertThat(Machine.restored(store)).isEqualTo(moments.firstEntry().getValue());
+        assertThat(refusal).isInstanceOf(RefusedException.class);
     }
 
     @Test

@@ -115,8 +115,10 @@ public final class Cleaner {
         return needed;
     }
 
+    /** A take-over can bring back a moment that has expired, so each deletion first confirms that there was none. */
     private void delete(String key) throws IOException {
         throttle.before(0);
+        lineage.requireNoSuccessor();
         lineage.requireOpen();
         store.delete(key);
     }

@@ -166,6 +166,22 @@ final class Lineage implements Closeable {
                 && commits.read(span.newest()).header().lineage().equals(id);
     }
 
+    /**
+     * Throws if another writer has taken this lineage's next number, as a take-over does first of all.
+     *
+     * @throws RefusedException it has
+     */
+    void requireNoSuccessor() throws IOException {
+        long number = Objects.requireNonNull(head).header().number() + 1;
+        Commits.Stored found = commits.readIfIntact(number);
+        // This lineage records a number before it sends the commit, so the record is read second.
+        if (found != null
+                && (!found.header().lineage().equals(id)
+                        || number > Objects.requireNonNull(persisted).sent())) {
+            throw overtaken(number, id);
+        }
+    }
+
     /** Whether a commit is due even if nothing has changed. */
     boolean needsFullManifest(long nowMillis) {
         Commits.State known = head;
