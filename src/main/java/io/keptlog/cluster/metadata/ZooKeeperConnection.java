@@ -2,7 +2,9 @@
 package io.keptlog.cluster.metadata;
 
 import io.keptlog.cluster.support.NodeLogin;
+import io.keptlog.domain.Deadline;
 import java.io.IOException;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -18,8 +20,12 @@ import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.WatchedEvent;
 import org.apache.zookeeper.Watcher;
+import org.apache.zookeeper.Watcher.Event.EventType;
 import org.apache.zookeeper.Watcher.Event.KeeperState;
 import org.apache.zookeeper.ZooKeeper;
+import org.apache.zookeeper.client.ConnectStringParser;
+import org.apache.zookeeper.client.HostProvider;
+import org.apache.zookeeper.client.StaticHostProvider;
 import org.apache.zookeeper.server.quorum.QuorumPeerConfig.ConfigException;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +50,13 @@ public final class ZooKeeperConnection extends PulsarZooKeeperClient {
 
     private volatile Runnable newSession = () -> {};
     private volatile boolean closing;
+    private volatile boolean disconnected;
+
+    /** The servers of the newest session's client; null during the first session. */
+    private volatile @Nullable HostProvider newestHosts;
+
+    private final String servers;
+    private final int sessionTimeoutMillis;
 
     private ZooKeeperConnection(String servers, int sessionTimeoutMillis, RetryPolicy requests)
             throws IOException, ConfigException {
@@ -58,6 +71,8 @@ public final class ZooKeeperConnection extends PulsarZooKeeperClient {
                 0,
                 false,
                 null);
+        this.servers = servers;
+        this.sessionTimeoutMillis = sessionTimeoutMillis;
     }
 
     /**
@@ -86,12 +101,25 @@ public final class ZooKeeperConnection extends PulsarZooKeeperClient {
     /** A connection that breaks during the SASL exchange can end a client for good, so it needs a new session too. */
     @Override
     public void process(WatchedEvent event) {
+        if (event.getType() == EventType.None) {
+            disconnected = event.getState() == KeeperState.Disconnected;
+            if (disconnected && NodeLogin.current().isPresent()) {
+                hurry();
+            }
+        }
         boolean ended = event.getState() == KeeperState.AuthFailed
                 && NodeLogin.current().isPresent();
         if (ended) {
             LockSupport.parkNanos(this, TimeUnit.MILLISECONDS.toNanos(ALIVE_CHECK_MILLIS));
         }
         super.process(ended ? new WatchedEvent(event.getType(), KeeperState.Expired, event.getPath()) : event);
+    }
+
+    /** An outage that lasts longer than a session is no election, so the client may then rest again. */
+    private void hurry() {
+        HostProvider hosts = Objects.requireNonNullElse(newestHosts, hostProvider);
+        var deadline = Deadline.inMillis(sessionTimeoutMillis);
+        Thread.startVirtualThread(() -> QuickReconnect.skipRests(hosts, () -> disconnected && !closing, deadline));
     }
 
     /** The listener runs for every session after the first, before other requests can use it. */
@@ -107,14 +135,17 @@ public final class ZooKeeperConnection extends PulsarZooKeeperClient {
         }
         var connected = new CountDownLatch(1);
         // Pulsar's watcher blocks until this method has returned, so it hears nothing before the connection.
-        ZooKeeper next = super.createZooKeeper(event -> {
+        Watcher afterConnection = event -> {
             if (event.getState() == KeeperState.SyncConnected) {
                 connected.countDown();
             }
             if (connected.getCount() == 0) {
                 watcher.process(event);
             }
-        });
+        };
+        var hosts = new StaticHostProvider(new ConnectStringParser(servers).getServerAddresses());
+        var next = new ZooKeeper(servers, sessionTimeoutMillis, afterConnection, false, hosts);
+        newestHosts = hosts;
         newest = next;
         try {
             while (!closing && next.getState().isAlive()) {
