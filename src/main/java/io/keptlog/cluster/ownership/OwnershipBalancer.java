@@ -25,6 +25,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -71,6 +72,7 @@ public final class OwnershipBalancer implements AutoCloseable {
     private final HighWaterMarkWriter marks;
     private final AtomicBoolean handingOver = new AtomicBoolean();
     private volatile boolean resumed;
+    private final AtomicLong incarnationSum = new AtomicLong();
     private Deadline maintenanceDue = Deadline.inMillis(0);
     private final CompletableFuture<Void> hasShare = new CompletableFuture<>();
     private final PeriodicTask task = new PeriodicTask("ownership-balancer", Duration.ofMillis(500), this::round);
@@ -120,6 +122,21 @@ public final class OwnershipBalancer implements AutoCloseable {
         task.wake();
     }
 
+    /**
+     * Starts a round at once if partitions were created or deleted. Other changes can wait for the next regular round, which would
+     * also catch a change that leaves the sum of the random incarnations the same.
+     */
+    public void catalogChanged() {
+        long sum = catalog.state().streams().values().stream()
+                .flatMap(stream -> stream.topics().values().stream())
+                .flatMap(topic -> topic.partitions().stream())
+                .mapToLong(partition -> partition.incarnation() + partition.carryIncarnation())
+                .sum();
+        if (incarnationSum.getAndSet(sum) != sum) {
+            task.wake();
+        }
+    }
+
     private void round() {
         if (!brokers.keepAlive()) {
             LOG.warn(
@@ -141,7 +158,7 @@ public final class OwnershipBalancer implements AutoCloseable {
             hasShare.complete(null);
         }
         client.bookies().avoidSlow();
-        // Each change of the catalog starts a round, and those rounds need not maintain every partition again.
+        // Each new partition starts a round, and those rounds need not maintain every partition again.
         boolean isDue = maintenanceDue.passed();
         if (isDue) {
             maintenanceDue = Deadline.inMillis(MAINTAIN_EVERY_MILLIS);

@@ -74,6 +74,20 @@ class ChangeWatchTest {
     }
 
     @Test
+    void aPathStaysWatchedWhileAnotherOneChanges() {
+        watch = reader.watch(PATH, "/busy");
+        try (var writer = connect()) {
+            writer.create(PATH, new byte[0]);
+            writer.create("/busy", new byte[0]);
+            for (String path : List.of("/busy", "/busy", PATH, PATH, "/busy")) {
+                settle();
+                writer.update(path, old -> new byte[1]);
+                assertThat(changedAfterSync()).isTrue();
+            }
+        }
+    }
+
+    @Test
     void aReadIsRepeatedUntilItHasSucceeded() {
         // The first attempt sets the watches, which are confirmed before the second at the latest.
         for (int attempt = 0; attempt < 2; attempt++) {

@@ -4,12 +4,18 @@ package io.keptlog.cluster.ownership;
 import static io.keptlog.storage.TestLogs.refused;
 import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.Mockito.clearInvocations;
+import static org.mockito.Mockito.doAnswer;
 import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.spy;
+import static org.mockito.Mockito.times;
+import static org.mockito.Mockito.verify;
 
 import io.keptlog.cluster.LocalCluster;
 import io.keptlog.cluster.metadata.CatalogValues;
 import io.keptlog.cluster.metadata.ClusterCatalog;
 import io.keptlog.cluster.metadata.ClusterMetadata;
+import io.keptlog.cluster.metadata.LocalCopy;
 import io.keptlog.cluster.ownership.Brokers.Broker;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
@@ -26,6 +32,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -38,6 +45,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 class ClusterCatalogLeaseTest {
     private static final int SESSION_MILLIS = 60_000;
+    private static final String HEAD = ClusterMetadata.ROOT + "/catalog";
     private static final Duration BRIEFLY = Duration.ofMillis(50);
 
     private static LocalCluster cluster;
@@ -68,7 +76,9 @@ class ClusterCatalogLeaseTest {
 
     private final class Member {
         final LossyLink link = new LossyLink(cluster.zooKeeperPort());
-        final ClusterMetadata metadata = new ClusterMetadata(link.uri(), SESSION_MILLIS);
+        final ClusterMetadata metadata = spy(new ClusterMetadata(link.uri(), SESSION_MILLIS));
+        final LocalCopy keys = mock();
+        volatile Runnable afterReading = () -> {};
         final Brokers brokers;
         final ClusterCatalog catalog;
         final ClusterCatalogLease lease;
@@ -79,8 +89,14 @@ class ClusterCatalogLeaseTest {
             brokers.keepAlive();
             brokers.acknowledgeSessionLoss();
             catalog = new ClusterCatalog(metadata, InstantSource.system(), QuorumPolicy.DEFAULT, CatalogValues.FORMAT);
+            doAnswer(call -> {
+                        afterReading.run();
+                        return null;
+                    })
+                    .when(keys)
+                    .refreshIfChanged();
             lease = new ClusterCatalogLease(
-                    metadata, catalog, mock(), brokers, () -> Instant.now().plus(clockAhead), (addresses, deadline) -> {
+                    metadata, catalog, keys, brokers, () -> Instant.now().plus(clockAhead), (addresses, deadline) -> {
                         tellings.incrementAndGet();
                         return false;
                     });
@@ -103,6 +119,19 @@ class ClusterCatalogLeaseTest {
             link.cut();
         }
 
+        /** Returns when a refresh has read the catalog, and holds that refresh until the result is completed. */
+        CompletableFuture<Void> holdRefresh() {
+            var reached = new CompletableFuture<Void>();
+            var released = new CompletableFuture<Void>();
+            afterReading = () -> {
+                reached.complete(null);
+                soon().parkUntilDone(released);
+            };
+            var unused = lease.refreshSoon();
+            assertThat(reached).succeedsWithin(Duration.ofMinutes(1));
+            return released;
+        }
+
         void refuses() {
             refused(ErrorCode.QUORUM_UNAVAILABLE, () -> lease.require(BRIEFLY));
         }
@@ -122,6 +151,61 @@ class ClusterCatalogLeaseTest {
         deaf.lease.refresh(soon());
         assertThat(deaf.catalog.state().streams()).containsKey(stream);
         assertThat(deaf.lease.require()).isEqualTo(changer.catalog.revision());
+    }
+
+    @Test
+    void aCallerSharesNoRefreshThatBeganBeforeItAsked() throws IOException {
+        var changer = new Member("changer");
+        var reader = new Member("reader");
+        CompletableFuture<Void> earlier = reader.holdRefresh();
+        int stream = changer.createStream();
+
+        var found = reader.lease
+                .refreshSoon()
+                .thenApply(done -> reader.catalog.state().streams().containsKey(stream));
+        earlier.complete(null);
+
+        assertThat(found).succeedsWithin(Duration.ofMinutes(1)).isEqualTo(true);
+    }
+
+    /** With an older catalog, the broker would take its change for failed, and delete the values that the catalog names. */
+    @Test
+    void aChangeWhoseReplyIsLostDuringARefreshIsMadeOnce() throws IOException {
+        var changer = new Member("changer");
+        var reader = new Member("reader");
+        long before = reader.metadata.getLatest(HEAD).version();
+        int streams = reader.catalog.refresh().streams().size();
+        var lost = new AtomicBoolean();
+        CompletableFuture<Void> earlier = changer.holdRefresh();
+        changer.link.loseAnswerIf(() -> reader.metadata.get(HEAD).version() > before && !lost.getAndSet(true));
+
+        int stream = changer.createStream();
+        earlier.complete(null);
+
+        // The broker's deletions come before this on its connection.
+        changer.metadata.sync();
+        assertThat(lost).isTrue();
+        assertThat(new Member("new").catalog.state().streams())
+                .hasSize(streams + 1)
+                .containsKey(stream);
+    }
+
+    @Test
+    void aBrokerReadsTheCatalogOnceForAChange() throws IOException {
+        var changer = new Member("changer");
+        var reader = new Member("reader");
+        reader.lease.refresh(soon());
+        clearInvocations(reader.metadata);
+
+        int changes = 5;
+        for (int change = 0; change < changes; change++) {
+            changer.createStream();
+            for (int refresh = 0; refresh < 3; refresh++) {
+                reader.lease.refresh(soon());
+            }
+        }
+
+        verify(reader.metadata, times(changes)).get(HEAD);
     }
 
     @Test
