@@ -16,6 +16,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -122,6 +123,29 @@ class ClientWorkerTest extends ClientFixture {
         worker.close();
         assertThat(seen).containsExactly("no_reply", "a/1");
         assertThat(group().lag()).isZero();
+    }
+
+    @Test
+    void aServerThatStopsIsAnOutageOnlyIfNoOtherTakesOver() {
+        store("a");
+        var nanos = new AtomicLong();
+        var listener = new WorkerListener() {
+            @Override
+            public void onOutage(KeptlogException why) {
+                seen.add(why.code());
+            }
+        };
+        var stopping = FaultyProxy.refuse(503, "shutting_down", 0);
+        proxy.next("/claims?", stopping, stopping);
+        worker().nanoClock(() -> nanos.addAndGet(seen.isEmpty() ? 0 : 10_000_000_000L))
+                .listener(listener)
+                .start(this::see);
+        until(() -> !seen.isEmpty());
+        assertThat(seen).containsExactly("a/1");
+
+        // An idle worker's wait for work may take the first of these.
+        proxy.next("/claims?", stopping, stopping, stopping);
+        until(() -> seen.contains("shutting_down"));
     }
 
     @Test

@@ -3,6 +3,7 @@ package io.keptlog.client;
 
 import io.keptlog.client.internal.Backoff;
 import io.keptlog.client.internal.Request;
+import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
@@ -74,7 +75,7 @@ public final class Worker implements AutoCloseable {
         context = settings.context;
         groupPath = settings.groupPath;
         listener = settings.listener;
-        outage = new OutageNotifier(listener, this::stopForBug, settings.nanoClock);
+        outage = new OutageNotifier(listener, this::stopForBug, settings.nanoClock, context.servers());
         handlerTimeout = settings.handlerTimeout;
         shutdownTimeout = settings.shutdownTimeout;
         int maxMessages = Objects.requireNonNullElse(settings.maxMessages, inBatches ? BATCH_EVENTS : 1);
@@ -189,7 +190,9 @@ public final class Worker implements AutoCloseable {
             } else {
                 outage.failed(e);
             }
-            return backoff.nextMillis(e);
+            // The next claim goes to another server, for which this one's Retry-After does not count.
+            boolean movesOn = context.servers() > 1 && e instanceof ServerRefused refused && refused.isShuttingDown();
+            return backoff.nextMillis(movesOn ? null : e);
         } finally {
             sharing.claimed(false, null);
         }

@@ -73,6 +73,10 @@ public final class ServerRefused extends IOException {
         return isCode("history_unavailable");
     }
 
+    public boolean isShuttingDown() {
+        return isCode("shutting_down");
+    }
+
     public boolean isDamage() {
         return isCode("partition_damaged");
     }
