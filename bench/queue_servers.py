@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Starts the servers that queues.py compares. All listen on loopback, and end with the stack that is passed in."""
 import contextlib
+import functools
 import os
 import pathlib
 import secrets
@@ -21,6 +22,8 @@ START_SECONDS = 300
 class Servers(typing.NamedTuple):
     ports: list[int]
     pids: list[int]
+    # For Keptlog: each of these starts one server again, and returns its process.
+    starts: tuple[typing.Callable[[], int], ...] = ()
 
 
 def spawn(stack: contextlib.ExitStack, log: pathlib.Path, command: list[str], environment: dict[str, str]) -> int:
@@ -42,18 +45,20 @@ def await_text(log: pathlib.Path, text: str) -> None:
 
 
 def keptlog(stack: contextlib.ExitStack, home: pathlib.Path, package: pathlib.Path, count: int, settings: list[str], first_port: int) -> Servers:
-    """A node takes some ports behind the one in its name."""
+    """The package is an unpacked tar.gz, or a jar. A node takes some ports behind the one in its name."""
     ports, names = [run.free_port() for _ in range(count)], [f"127.0.0.1:{first_port + 10 * number}" for number in range(count)]
     environment = {"KEPTLOG_ROOT_USERNAME": "root", "KEPTLOG_ROOT_PASSWORD": "root-pass-1", "JAVA_OPTS": f"-Xmx1g {os.environ.get('JAVA_OPTS', '')}"}
     shared = [f"--keptlog.cluster.nodes={','.join(names)}", f"--keptlog.cluster.secret={secrets.token_hex(32)}"]
-    pids = []
+    launcher = [run.JAVA, *environment["JAVA_OPTS"].split(), "-jar", str(package)] if package.is_file() else [str(package / "bin/keptlog")]
+    starts = []
     for port, name in zip(ports, names, strict=True):
         cluster = [f"--keptlog.cluster.node={name}", *shared] if count > 1 else []
-        command = [str(package / "bin/keptlog"), "--server.address=127.0.0.1", f"--server.port={port}", f"--keptlog.data-dir=data{port}"]
-        pids.append(spawn(stack, home / f"{port}.log", [*command, *cluster, *settings], environment))
+        command = [*launcher, "--server.address=127.0.0.1", f"--server.port={port}", f"--keptlog.data-dir=data{port}"]
+        starts.append(functools.partial(spawn, stack, home / f"{port}.log", [*command, *cluster, *settings], environment))
+    pids = [start() for start in starts]
     for port in ports:
         await_text(home / f"{port}.log", "Ready")
-    return Servers(ports, pids)
+    return Servers(ports, pids, tuple(starts))
 
 
 def rabbitmq(stack: contextlib.ExitStack, home: pathlib.Path) -> Servers:

@@ -4,7 +4,7 @@
 
 Jobs have 1 KB, and a sender waits until two nodes have synced its job. Each queue has a worker. New servers first get 50 jobs a second on twenty queues,
 and then 64 senders for a minute. The warm loads are 64 senders on one queue and on twenty (the median of three rounds), 200 jobs a second on twenty
-queues, and workers that only wait. Each side has the machine alone, one after the other.
+queues, and workers that only wait. Last, one caller creates 1,000 queues with a job each. Each side has the machine alone, one after the other.
 The side keptlog-1 is a single server. Flushes, context switches and TCP segments are those of the whole machine, so they include the client's.
 
 The table is also written to target/bench-queues.md. Takes eight minutes for a side of Keptlog and four for the others, and needs the tar.gz
@@ -32,6 +32,7 @@ import run
 SIDES = ("keptlog", "keptlog-1", "rabbitmq", "nats")
 SENDERS = 64
 QUEUES = 20
+QUIET_QUEUES = 1000
 FIRST_RATE = 50
 WARM_UP_RATE = 100
 LOW_RATE = 200
@@ -43,18 +44,24 @@ FLUSHES = 15
 Figures = dict[str, float]
 
 
-def client_class_path(package: pathlib.Path) -> str:
-    """The client of that package, without the server's libraries."""
-    with zipfile.ZipFile(package / "app/keptlog.jar") as jar:
-        jar.extractall(package / "client", [name for name in jar.namelist() if name.startswith("io/keptlog/client/")])
-    libraries = [file for pattern in ("jackson-*-3.*", "jackson-annotations*", "httpcore5-[0-9]*") for file in (package / "app/lib").glob(pattern)]
-    return ":".join(map(str, [package / "client", *libraries, kafka.class_path_of("queues")]))
+def client_class_path(package: pathlib.Path, directory: pathlib.Path) -> str:
+    """Unpacks the client of an unpacked tar.gz or a jar into the directory. Its class path lacks the server's libraries."""
+    is_jar = package.is_file()
+    with zipfile.ZipFile(package if is_jar else package / "app/keptlog.jar") as jar:
+        jar.extractall(directory, [name for name in jar.namelist() if "io/keptlog/client/" in name or name.startswith("BOOT-INF/lib/")])
+    classes, lib = (directory / "BOOT-INF/classes", directory / "BOOT-INF/lib") if is_jar else (directory, package / "app/lib")
+    libraries = [file for pattern in ("jackson-*-3.*", "jackson-annotations*", "httpcore5-[0-9]*") for file in lib.glob(pattern)]
+    return ":".join(map(str, [classes, *libraries, kafka.class_path_of("queues")]))
+
+
+def metrics_of(port: int) -> str:
+    login = {"Authorization": "Basic " + base64.b64encode(b"root:root-pass-1").decode()}
+    with urllib.request.urlopen(urllib.request.Request(f"http://127.0.0.1:{port}/actuator/prometheus", headers=login), timeout=60) as reply:
+        return str(reply.read().decode())
 
 
 def http_requests(port: int) -> float:
-    login = {"Authorization": "Basic " + base64.b64encode(b"root:root-pass-1").decode()}
-    with urllib.request.urlopen(urllib.request.Request(f"http://127.0.0.1:{port}/actuator/prometheus", headers=login), timeout=60) as reply:
-        metrics = reply.read().decode()
+    metrics = metrics_of(port)
     # Each call in a shared request counts as a request too.
     counted, shared = (sum(map(float, re.findall(rf"^{name}\b.* (\S+)$", metrics, re.MULTILINE)))
                        for name in ("http_server_requests_seconds_count", "keptlog_shared_calls_total"))
@@ -89,15 +96,21 @@ class Load:
         return counters
 
     def ask(self, queues: int, threads: int, seconds: int, rate: int = 0) -> list[float]:
+        return self.answer_to(queues, threads, seconds, rate)
+
+    def create_quiet(self, queues: int) -> Figures:
+        return {"seconds": self.answer_to("quiet", queues)[0]}
+
+    def answer_to(self, *words: object) -> list[float]:
         assert self.process.stdout
-        print(queues, threads, seconds, rate, file=self.process.stdin, flush=True)
+        print(*words, file=self.process.stdin, flush=True)
         if not (answer := self.process.stdout.readline()):
             raise SystemExit(f"The load on {self.side} has failed.")
         return [float(figure) for figure in answer.split()]
 
     def round(self, queues: int, threads: int, seconds: int, rate: int = 0) -> Figures:
         before = self.counters()
-        jobs, took, median, p99 = self.ask(queues, threads, seconds, rate)
+        jobs, took, median, p99, *_ = self.ask(queues, threads, seconds, rate)
         result = {"median ms to the handler": median, "p99 ms to the handler": p99} if rate else {"jobs a second": jobs / took}
         return result | {f"{name} for a job": (now - before[name]) / jobs for name, now in self.counters().items()}
 
@@ -137,6 +150,7 @@ LOADS: dict[str, tuple[str, collections.abc.Callable[[Load, int], Figures]]] = {
     "many": (f"{QUEUES} queues", lambda load, warm_up: load.busy(QUEUES, warm_up)),
     "slow": (f"{LOW_RATE} jobs a second", lambda load, _: load.round(QUEUES, QUEUES, 15, LOW_RATE)),
     "idle": ("workers wait", lambda load, _: load.idle()),
+    "create": (f"creating {QUIET_QUEUES:,} queues", lambda load, _: load.create_quiet(QUIET_QUEUES)),
 }
 
 
@@ -169,7 +183,7 @@ def table(results: dict[str, Figures]) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--sides", default=",".join(SIDES), help="some of " + ", ".join(SIDES))
-    parser.add_argument("--only", default=",".join(LOADS), help="some of " + ", ".join(LOADS) + "; the last two need a load before them")
+    parser.add_argument("--only", default=",".join(LOADS), help="some of " + ", ".join(LOADS) + "; slow and idle need a load before them")
     parser.add_argument("--package", default=max(kafka.TARGET.glob("keptlog-*.tar.gz"), key=os.path.getmtime, default=None), help="the tar.gz")
     parser.add_argument("--warm-up", type=int, default=50, help="seconds of full load for Keptlog before the warm rows; it gets three times as many of light load")
     parser.add_argument("--setting", action="append", default=[], help="for Keptlog's servers, whose JVMs also read JAVA_OPTS")
@@ -185,7 +199,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as directory:
         package = pathlib.Path(directory)
         subprocess.run(["tar", "xf", options.package, "-C", package, "--strip-components=1"], check=True)
-        java = [run.JAVA, "-Xmx1g", *shlex.split(options.client_options), "-cp", client_class_path(package)]
+        java = [run.JAVA, "-Xmx1g", *shlex.split(options.client_options), "-cp", client_class_path(package, package / "client")]
         for side in sides:
             # Otherwise this side would wait while the disk writes what the last one has left in the page cache.
             os.sync()

@@ -6,7 +6,9 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
 import io.keptlog.client.KeptlogClient;
+import io.keptlog.client.KeptlogException;
 import io.keptlog.client.Message;
+import io.keptlog.client.WorkerListener;
 import io.nats.client.JetStreamOptions;
 import io.nats.client.Nats;
 import io.nats.client.api.AckPolicy;
@@ -39,7 +41,9 @@ import java.util.concurrent.locks.LockSupport;
  * acknowledges it. The arguments are the side and its addresses.
  *
  * <p>Each line of the input asks for a round: {@code QUEUES THREADS SECONDS JOBS_A_SECOND}, where a rate of 0 means as
- * many as possible. The answer is the jobs, the seconds, and the median and p99 to the handler in milliseconds.
+ * many as possible. The answer is the jobs, the seconds, the median, p99 and longest time to the handler in milliseconds,
+ * and the outages that workers have reported. The line {@code quiet QUEUES} creates that many queues with one job and no
+ * worker, and its answer is the seconds.
  */
 public class Jobs {
     /** So many jobs may wait for a worker. */
@@ -48,10 +52,11 @@ public class Jobs {
     private static final Semaphore ROOM = new Semaphore(AHEAD);
     private static final LongAdder DONE = new LongAdder();
     private static final Queue<Long> DELAYS = new ConcurrentLinkedQueue<>();
+    private static final LongAdder OUTAGES = new LongAdder();
     private static final byte[] JOB = new byte[1024];
 
     private interface Creator {
-        void createWithWorker(String queue) throws Exception;
+        void create(String queue, boolean withWorker) throws Exception;
     }
 
     private interface Sender {
@@ -67,11 +72,22 @@ public class Jobs {
                 .build();
         client.admin().createStream("s");
         var producer = client.newProducer().build();
+        var listener = new WorkerListener() {
+            @Override
+            public void onOutage(KeptlogException why) {
+                OUTAGES.increment();
+                System.err.println("A worker reports an outage: " + why.getMessage());
+            }
+        };
         var synced = Map.of("durability", "persisted", "consumer_offset_durability", "persisted");
         return new Side(
-                queue -> {
+                (queue, withWorker) -> {
                     client.admin().createTopic("s", queue, 1, synced);
-                    client.newWorker("s", queue, "g").concurrency(4).start(event -> handle(event.payload()));
+                    if (!withWorker) {
+                        client.admin().createGroup("s", queue, "g", Map.of());
+                        return;
+                    }
+                    client.newWorker("s", queue, "g").concurrency(4).listener(listener).start(event -> handle(event.payload()));
                 },
                 (queue, job) -> producer.send("s", queue, Message.of(job)).join());
     }
@@ -91,10 +107,14 @@ public class Jobs {
                 },
                 (tag, all) -> waiting.get(tag).completeExceptionally(new IllegalStateException("A job was refused.")));
         return new Side(
-                queue -> {
-                    Channel channel = working.createChannel();
+                (queue, withWorker) -> {
+ Channel channel = working.createChannel();
                     channel.queueDeclare(queue, true, false, false, Map.of("x-queue-type", "quorum"));
-                    channel.basicQos(300);
+                    if (!withWorker) {
+ channel.close();
+ return;
+ }
+ channel.basicQos(300);
                     channel.basicConsume(
                             queue,
                             false,
@@ -119,17 +139,13 @@ public class Jobs {
         var patient = JetStreamOptions.builder().requestTimeout(Duration.ofSeconds(30));
         var sending = Nats.connect("nats://" + address).jetStream(patient.build());
         return new Side(
-                queue -> {
-                    var stream = StreamConfiguration.builder().name(queue).subjects(queue);
+                (queue, withWorker) -> {
+ var stream = StreamConfiguration.builder().name(queue).subjects(queue);
                     working.jetStreamManagement()
                             .addStream(stream.replicas(3).storageType(StorageType.File).build());
                     var consumer = ConsumerConfiguration.builder().durable("g").ackPolicy(AckPolicy.Explicit);
-                    working.getStreamContext(queue)
-                            .createOrUpdateConsumer(consumer.build())
-                            .consume(job -> {
-                                handle(job.getData());
-                                job.ack();
-                            });
+                    var created = working.getStreamContext(queue).createOrUpdateConsumer(consumer.build());
+ if (withWorker) { created.consume(job -> { handle(job.getData()); job.ack(); }); }
                 },
                 sending::publish);
     }
@@ -169,7 +185,16 @@ public class Jobs {
         awaitRoom(AHEAD);
         ROOM.release(AHEAD);
         double took = (System.nanoTime() - start) / 1e9;
-        System.out.printf(Locale.ROOT, "%d %f %f %f%n", DONE.sumThenReset(), took, delay(50), delay(99));
+        System.out.printf(Locale.ROOT, "%d %f %f %f %f %d%n", DONE.sumThenReset(), took, delay(50), delay(99), delay(100), OUTAGES.sumThenReset());
+    }
+
+    private static void createQuiet(Side side, int queues) throws Exception {
+        long start = System.nanoTime();
+        for (int number = 0; number < queues; number++) {
+            side.creator().create("quiet" + number, false);
+            side.sender().send("quiet" + number, JOB);
+        }
+        System.out.printf(Locale.ROOT, "%f%n", (System.nanoTime() - start) / 1e9);
     }
 
     private static void awaitRoom(int jobs) throws InterruptedException {
@@ -180,7 +205,7 @@ public class Jobs {
 
     private static double delay(int percentile) {
         long[] sorted = DELAYS.stream().mapToLong(each -> each).sorted().toArray();
-        return sorted.length == 0 ? 0 : sorted[sorted.length * percentile / 100] / 1e6;
+        return sorted.length == 0 ? 0 : sorted[Math.min(sorted.length - 1, sorted.length * percentile / 100)] / 1e6;
     }
 
     public static void main(String[] arguments) throws Exception {
@@ -200,9 +225,14 @@ public class Jobs {
         var input = new Scanner(System.in, StandardCharsets.UTF_8);
         int created = 0;
         while (input.hasNext()) {
-            int queues = input.nextInt();
+            if (input.hasNext("quiet")) {
+ input.next();
+ createQuiet(side, input.nextInt());
+ continue;
+ }
+ int queues = input.nextInt();
             while (created < queues) {
-                side.creator().createWithWorker("q" + created++);
+                side.creator().create("q" + created++, true);
             }
             round(side.sender(), queues, input.nextInt(), input.nextInt(), input.nextInt());
         }
