@@ -100,6 +100,10 @@ public final class BookKeeperStore implements AutoCloseable {
 
     private static final int TELL_BROKERS_MILLIS = 1_000;
     private static final int HANDOVER_MILLIS = 5_000;
+
+    /** A move to a broker that is busy or has just started can take seconds, and must end before this node's bookie stops. */
+    private static final int LAST_MOVE_STARTS_MILLIS = 2_000;
+
     private static final int JOIN_MILLIS = 8_000;
     private static final int COMMAND_SESSION_MILLIS = 10_000;
     /** ZooKeeper may be starting at the same time, and the first TLS handshake of a JVM can take longer than a short session. */
@@ -407,7 +411,7 @@ public final class BookKeeperStore implements AutoCloseable {
             return;
         }
         if (ClusterCatalog.concerns(path)) {
-            var unused = catalogLease.refreshSoon().thenRun(balancer::wake);
+            var unused = catalogLease.refreshSoon().thenRun(balancer::catalogChanged);
         }
         if (Brokers.concerns(path)) {
             var unused = catalogLease.refreshSoon();
@@ -480,7 +484,7 @@ public final class BookKeeperStore implements AutoCloseable {
         if (!brokers.leaseHolds()) {
             return;
         }
-        var lastStart = Deadline.inMillis(HANDOVER_MILLIS - PartitionOwnership.MOVE_MILLIS);
+        var lastStart = Deadline.inMillis(LAST_MOVE_STARTS_MILLIS);
         var deadline = Deadline.inMillis(HANDOVER_MILLIS);
         try {
             deadline.get(CompletableFuture.runAsync(brokers::pause, executor));

@@ -50,6 +50,9 @@ public final class LedgerLog extends OwnedLog {
     private static final Logger LOG = LoggerFactory.getLogger(LedgerLog.class);
     private static final long NEXT_LEDGER_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
+    /** A drain with less time left is in a hurry, or has found the bookies or the metadata store slow. */
+    private static final long LAST_SNAPSHOT_NEEDS_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private final LedgerClient client;
     private final BookieMonitor bookieMonitor;
     private final Consumer<HighWaterMark> raiseMark;
@@ -408,6 +411,9 @@ public final class LedgerLog extends OwnedLog {
         appender.close();
         boolean idle = appender.awaitIdle(deadline);
         recordNewestLedgerIfPossible();
+        if (idle && deadline.remainingNanos() > LAST_SNAPSHOT_NEEDS_NANOS) {
+            producers.snapshotAtEnd(appender);
+        }
         return idle;
     }
 

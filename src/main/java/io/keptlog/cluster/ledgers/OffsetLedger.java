@@ -68,7 +68,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     /** After a kill, the next owner reads each entry with a request of its own, so {@link #shortenWhenDue} keeps them near this number. */
     private static final int SHORT_ENTRIES = 1_000;
     /** Reading this many entries takes about as long as starting a new ledger. */
-    private static final int FEW_ENTRIES = 100;
+    private static final int FEW_ENTRIES = 20;
     /** Writers wait for a new ledger, so shortening happens at most this often, and its snapshot may take a tenth of that time. */
     private static final int SHORTEN_EVERY_MILLIS = 10_000;
 

@@ -40,6 +40,14 @@ final class ProducerSnapshots {
     /** The next owner has often just started, and then reads only some hundred frames a second while senders wait. */
     private static final long HANDOVER_FRAMES = 200;
 
+    /** An owner that has seen no more frames than this leaves them to the next one, which keeps the stop quick for quiet partitions. */
+    private static final long FEW_FRAMES = 16;
+
+    /** After a kill, the next owner reads each frame with a request of its own. So this many lead to a snapshot too, but not too often. */
+    private static final long SHORT_FRAMES = 1_000;
+
+    private static final int SHORTEN_EVERY_MILLIS = 10_000;
+
     private static final Logger LOG = LoggerFactory.getLogger(ProducerSnapshots.class);
 
     /** A ZooKeeper server that was cut off answers from memory for up to 10 s, and may not know a new ledger yet. */
@@ -59,6 +67,8 @@ final class ProducerSnapshots {
     private final AtomicLong newestLedger = new AtomicLong(NO_LEDGER);
     private final AtomicInteger ledgersSinceSnapshot = new AtomicInteger();
     private final AtomicLong framesSinceSnapshot = new AtomicLong();
+    private final AtomicLong frames = new AtomicLong();
+    private volatile Deadline shortenDue = Deadline.inMillis(SHORTEN_EVERY_MILLIS);
     private long bytesAtSnapshot;
 
     ProducerSnapshots(LedgerClient client, ClusterMetadata metadata, Supplier<QuorumPolicy> policy, String partition) {
@@ -179,6 +189,7 @@ final class ProducerSnapshots {
     /** Call this for each frame after the newest snapshot. */
     void passed(StoredFrame frame) {
         framesSinceSnapshot.incrementAndGet();
+        frames.incrementAndGet();
         long ledger = frame.position().ledgerId();
         if (newestLedger.getAndAccumulate(ledger, Math::max) < ledger) {
             ledgersSinceSnapshot.incrementAndGet();
@@ -221,7 +232,10 @@ final class ProducerSnapshots {
 
     /** Takes a new snapshot when enough was appended since the last one. A failure is not reported, because the next call tries again. */
     void snapshotWhenDue(LedgerAppender appender) {
-        snapshotAfter(appender, Limits.PRODUCER_SNAPSHOT_EVERY_BYTES, PRODUCER_SNAPSHOT_EVERY_FRAMES);
+        snapshotAfter(
+                appender,
+                Limits.PRODUCER_SNAPSHOT_EVERY_BYTES,
+                shortenDue.passed() ? SHORT_FRAMES : PRODUCER_SNAPSHOT_EVERY_FRAMES);
     }
 
     /** As {@link #snapshotWhenDue}, but earlier, so that the next owner has little to read. */
@@ -229,11 +243,22 @@ final class ProducerSnapshots {
         snapshotAfter(appender, Limits.PRODUCER_SNAPSHOT_EVERY_BYTES / 10, HANDOVER_FRAMES);
     }
 
-    private synchronized void snapshotAfter(LedgerAppender appender, long bytes, long frames) {
+    /**
+     * Call this when the last append has been answered. Even for a single frame after the snapshot, the next owner would have to search the
+     * ledger for it, with one read after the other.
+     */
+    synchronized void snapshotAtEnd(LedgerAppender appender) {
+        if (snapshotEnd >= 0 && frames.get() > FEW_FRAMES) {
+            storeIfPossible(() -> snapshot(appender));
+        }
+    }
+
+    private synchronized void snapshotAfter(LedgerAppender appender, long bytes, long framesMax) {
         if (snapshotEnd >= 0
                 && (ledgersSinceSnapshot.get() >= PRODUCER_SNAPSHOT_EVERY_LEDGERS
                         || appender.confirmedBytes() - bytesAtSnapshot >= bytes
-                        || framesSinceSnapshot.get() >= frames)) {
+                        || framesSinceSnapshot.get() >= framesMax)) {
+            shortenDue = Deadline.inMillis(SHORTEN_EVERY_MILLIS);
             storeIfPossible(() -> snapshot(appender));
         }
     }

@@ -11,14 +11,23 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.StepTimes;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.LongSummaryStatistics;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BinaryOperator;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -67,13 +76,16 @@ public final class PartitionHandover {
             Deadline deadline) {
         long start = System.nanoTime();
         var paced = new PacedMoves(moves);
+        var longest = new AtomicReference<>(new StepTimes());
         int left = partitions.size();
         for (OwnedPartition partition : partitions) {
             Deadline due = lastStart == null ? deadline : Deadline.inNanos(lastStart.remainingNanos() / left--);
             if (!paced.awaitTurn(due, deadline) || !mayMove.test(partition)) {
                 break;
             }
-            paced.start(() -> handOver(partition, deadline));
+            paced.start(() -> longest.accumulateAndGet(
+                    handOver(partition, deadline),
+                    BinaryOperator.maxBy(Comparator.comparingLong(StepTimes::totalMillis))));
         }
         if (!paced.awaitAll(deadline)) {
             LOG.info("Not all partitions were handed over in time; their next owners recover them.");
@@ -81,10 +93,11 @@ public final class PartitionHandover {
         LongSummaryStatistics durations = paced.durations();
         if (durations.getCount() > 0) {
             LOG.info(
-                    "Partitions handed over: count={} duration_ms={} longest_ms={}",
+                    "Partitions handed over: count={} duration_ms={} longest_ms={} ({})",
                     durations.getCount(),
                     TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start),
-                    durations.getMax());
+                    durations.getMax(),
+                    longest.get());
         }
     }
 
@@ -105,29 +118,43 @@ public final class PartitionHandover {
         }
     }
 
-    private void handOver(OwnedPartition partition, Deadline deadline) {
+    private StepTimes handOver(OwnedPartition partition, Deadline deadline) {
+        var steps = new StepTimes();
         ownership.moveBegins();
         OffsetLedger offsets = partition.offsetsIfOpen();
-        boolean isBusy = offsets != null && offsets.isBusy();
+        boolean isBusy = isBusy(partition);
         LedgerLog log = partition.writableLog();
         try {
             if (offsets != null && log != null && isBusy && deadline.remainingNanos() > SHORTEN_NEEDS.toNanos()) {
                 offsets.shorten(log::canCreateLedger);
+                steps.ended("shorten");
             }
             ownership.release(partition, Deadline.inMillis(DRAIN_MILLIS));
+            steps.ended("release");
             Broker next = brokers.preferredOwner(partition.name());
             if (!next.equals(brokers.self())) {
                 open(next, partition.spec(), deadline);
+                steps.ended("open_messages");
                 if (isBusy) {
                     // Any question about the offsets opens them. This broker's bookie must stay until that is done.
                     var unused = peers.offset(next.peerAddress(), partition.spec(), ANY_GROUP, deadline);
+                    steps.ended("open_offsets");
                 }
             }
         } catch (KeptlogException e) {
             LOG.debug("partition {} was not handed over: {}", partition.spec().ref(), e.reason());
+            steps.ended("failed");
         }
         // Save the high-water mark last, so that the partition's writers don't have to wait for that.
         boolean unused = partition.saveHighWaterMark();
+        steps.ended("save_mark");
+        LOG.debug("the move of partition {} has ended: {}", partition.spec().ref(), steps);
+        return steps;
+    }
+
+    private static boolean isBusy(OwnedPartition partition) {
+        OffsetLedger offsets = partition.offsetsIfOpen();
+        return offsets != null && offsets.isBusy();
     }
 
     private void open(Broker next, PartitionSpec spec, Deadline deadline) {
@@ -155,11 +182,18 @@ public final class PartitionHandover {
     public void leave(Deadline lastStart, Deadline deadline) {
         ownership.stopTaking();
         while (!ownership.isEmpty() && !deadline.passed()) {
-            List<OwnedPartition> left = ownership.open();
-            left.stream()
+            // Busy partitions come first, because their moves take longest and must not be cut short.
+            Map<Boolean, List<OwnedPartition>> byUse =
+                    ownership.open().stream().collect(Collectors.partitioningBy(PartitionHandover::isBusy));
+            List<OwnedPartition> left = Stream.of(true, false)
+                    .flatMap(busy -> Objects.requireNonNull(byUse.get(busy)).stream())
+                    .toList();
+            var prepared = left.stream()
                     .map(partition -> brokers.preferredOwner(partition.name()))
                     .distinct()
-                    .forEach(this::prepare);
+                    .map(next -> CompletableFuture.runAsync(() -> prepare(next), moves))
+                    .toArray(CompletableFuture[]::new);
+            deadline.parkUntilDone(CompletableFuture.allOf(prepared));
             handOver(left, partition -> true, lastStart, deadline);
             LockSupport.parkNanos(this, TimeUnit.MILLISECONDS.toNanos(LEAVE_RETRY_MILLIS));
         }

@@ -43,7 +43,7 @@ public final class PartitionOwnership {
     private static final int OPEN_WAIT_MILLIS = 40_000;
 
     /** How long a partition counts as moving after its move has begun. Nearly every move takes less time. */
-    public static final int MOVE_MILLIS = 700;
+    private static final int MOVE_MILLIS = 700;
 
     private final ClusterCatalog catalog;
     private final Brokers brokers;

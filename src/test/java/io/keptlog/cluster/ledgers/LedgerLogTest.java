@@ -510,6 +510,31 @@ class LedgerLogTest {
         }
     }
 
+    @Test
+    void aHandOverOfABusyPartitionLeavesNoFrameToReplay() {
+        PartitionSpec spec = LedgerFixture.newSpec(Durability.PERSISTED);
+        int frames = 30;
+        long end;
+        try (LedgerLog log = broker.create(spec, POLICY)) {
+            for (int i = 0; i < frames; i++) {
+                log.append(sent(i, 1), soon());
+            }
+            end = log.append(IdempotentAppendContract.once("last", "body"), soon())
+                    .endOffset();
+            assertThat(log.drain(soon())).isTrue();
+        }
+
+        var snapshots =
+                new ProducerSnapshots(broker.client, broker.metadata, () -> POLICY, PartitionStorage.name(spec));
+        assertThat(snapshots.read().endOffset()).isEqualTo(end);
+        try (LedgerLog log = broker.reopen(spec, POLICY)) {
+            assertThat(log.append(sent(frames - 1, 1), soon()).duplicate()).isTrue();
+            assertThat(log.append(IdempotentAppendContract.once("last", "body"), soon())
+                            .duplicate())
+                    .isTrue();
+        }
+    }
+
     /** On slow bookies, each opening would otherwise read the same frames until its time is up. */
     @Test
     void anOpeningThatFailsKeepsWhatItHasLearnedOfTheProducers() throws Exception {

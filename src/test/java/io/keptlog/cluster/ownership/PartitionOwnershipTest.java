@@ -17,6 +17,7 @@ import io.keptlog.cluster.dev.LocalBookie;
 import io.keptlog.cluster.ledgers.LedgerFixture;
 import io.keptlog.cluster.ledgers.LedgerLog;
 import io.keptlog.cluster.ledgers.OffsetLedger;
+import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
 import io.keptlog.cluster.metadata.CatalogValues;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.ownership.Brokers.Broker;
@@ -198,7 +199,7 @@ class PartitionOwnershipTest {
     }
 
     @Test
-    void aHandOverOpensOnlyTheOffsetsThatAreInUse() throws Exception {
+    void aHandOverShortensAndOpensOnlyTheOffsetsThatAreInUse() throws Exception {
         try (var cluster = new LocalCluster(directory, 2);
                 BookKeeperStore first = cluster.openBroker("first")) {
             PartitionRef topic = createTopic(first, 2, Map.of());
@@ -207,7 +208,9 @@ class PartitionOwnershipTest {
             OffsetLedger offsets =
                     first.ownership().acquire(log(first, topic, 0).spec()).offsets();
             var deadline = Deadline.inMillis(120_000);
-            offsets.awaitReplicated(offsets.store(consumer, 7, deadline), deadline);
+            for (int offset = 0; offset < 50; offset++) {
+                offsets.awaitReplicated(offsets.store(consumer, offset, deadline), deadline);
+            }
 
             try (BookKeeperStore second = cluster.openBroker("second")) {
                 LocalCluster.awaitEachOther(first, second);
@@ -222,6 +225,10 @@ class PartitionOwnershipTest {
                                 .map(partition -> partition.spec().ref().partitionId())
                                 .toList()
                                 .equals(List.of(0)));
+                EntryPosition lastToReplay = ReflectionTestUtils.invokeMethod(offsets, "lastConfirmed");
+                assertThat(lastToReplay.entryId())
+                        .as("the snapshot's only entry")
+                        .isZero();
             }
         }
     }
