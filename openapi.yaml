@@ -866,6 +866,36 @@ paths:
       summary: List the groups of all topics
       tags:
       - Consumer groups
+  /consumer-groups/rates:
+    get:
+      description: "Adds up the first 1,000 groups of the topics for which the caller\
+        \ has read_topic."
+      operationId: getAllGroupRates
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/RatesReply"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: Count all groups' done and failed jobs of the last hour
+      tags:
+      - Consumer groups
   /definitions:
     get:
       description: "Has the topics that you may read and the users whom you may change,\
@@ -2645,6 +2675,71 @@ paths:
       summary: Delete an SNS topic
       tags:
       - SNS topics
+  /streams/{stream_id}/sns-topics/{name}/publish:
+    post:
+      description: Needs send_messages on the whole stream. It answers when every
+        matching queue has its copy.
+      operationId: publishToSnsTopic
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: news
+        in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      - description: "A retry with the same key and message gets the same id, and\
+          \ stores only the missing copies. A FIFO topic uses deduplication_id instead."
+        in: header
+        name: Idempotency-Key
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/PublishMessage"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/PublishReply"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: "Publish a message to an SNS topic, or see which subscriptions it matches"
+      tags:
+      - SNS topics
   /streams/{stream_id}/sns-topics/{name}/subscriptions/{queue}:
     put:
       description: "Needs manage_topics. The queue must exist. If it is subscribed\
@@ -4241,6 +4336,56 @@ paths:
         "503":
           $ref: "#/components/responses/Refused503"
       summary: Show the details of a job's failures
+      tags:
+      - Consumer groups
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/rates:
+    get:
+      description: Needs read_topic.
+      operationId: getGroupRates
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/RatesReply"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: Count a group's done and failed jobs of the last hour
       tags:
       - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/reset:
@@ -7666,6 +7811,11 @@ components:
           format: int32
         name:
           type: string
+        queue:
+          type:
+          - string
+          - "null"
+          description: "The group's name as an SQS queue, if it is one."
         stream_id:
           type: integer
           format: int32
@@ -9431,6 +9581,9 @@ components:
           format: int64
           description: "Deliveries that ended in a retry, a dead letter or an expired\
             \ lease, in the same time."
+        gets_dead_letters:
+          type: boolean
+          description: Whether the group is the dead letter queue of an SQS queue.
         held:
           type: integer
           format: int64
@@ -10636,6 +10789,68 @@ components:
           type: integer
           format: int32
           example: 0
+    PublishMessage:
+      type: object
+      example:
+        message: Order 7 was paid.
+        attributes:
+          kind: paid
+        dry_run: true
+      properties:
+        attributes:
+          type:
+          - object
+          - "null"
+          additionalProperties: {}
+          description: "Each is a string, or an object with the strings 'type' and\
+            \ 'value'. The type is a DataType of SNS, such as Number or String.Array.\
+            \ A binary value is base64."
+        deduplication_id:
+          type:
+          - string
+          - "null"
+          description: "The MessageDeduplicationId, for a FIFO topic."
+        dry_run:
+          type:
+          - boolean
+          - "null"
+          description: Only checks the message and lists the subscriptions.
+        group_id:
+          type:
+          - string
+          - "null"
+          description: "The MessageGroupId, which a FIFO topic needs."
+        message:
+          type:
+          - string
+          - "null"
+          example: Order 7 was paid.
+        subject:
+          type:
+          - string
+          - "null"
+          description: Only envelopes have it.
+      required:
+      - message
+    PublishReply:
+      type: object
+      properties:
+        message_id:
+          type:
+          - string
+          - "null"
+          description: Absent after a dry run.
+        sequence_number:
+          type:
+          - string
+          - "null"
+          description: Only for a FIFO topic.
+        subscriptions:
+          type: array
+          description: "All subscriptions of the topic, as they were when the call\
+            \ began."
+          items:
+            $ref: "#/components/schemas/SubscriptionMatch"
     QueueList:
       type: object
       properties:
@@ -10701,6 +10916,38 @@ components:
           - "null"
           description: "1 to 64 letters, digits, dots, hyphens and underscores."
           example: rack-a
+    RatesReply:
+      type: object
+      description: "Lists of the same length, oldest first. The last interval is still\
+        \ being counted. Each server counts in memory, so a restart loses its share."
+      properties:
+        complete:
+          type: boolean
+          description: "False if a broker did not answer, or if some groups were left\
+            \ out."
+        done:
+          type: array
+          description: The jobs that workers acknowledged in each interval.
+          items:
+            type: integer
+            format: int64
+        failed:
+          type: array
+          description: "The deliveries that ended in a retry, a dead letter or an\
+            \ expired lease."
+          items:
+            type: integer
+            format: int64
+        interval_seconds:
+          type: integer
+          format: int32
+          example: 10
+        times:
+          type: array
+          description: "When each interval ends, in seconds since 1970."
+          items:
+            type: integer
+            format: int64
     RawToken:
       type: object
       properties:
@@ -11469,6 +11716,17 @@ components:
             $ref: "#/components/schemas/OptionText"
           description: "RawMessageDelivery, FilterPolicyScope, and FilterPolicy as\
             \ a string of JSON. An empty policy removes the filter."
+    SubscriptionMatch:
+      type: object
+      properties:
+        matches:
+          type: boolean
+          description: Whether the message passes the subscription's filter.
+        queue:
+          type: string
+        queue_exists:
+          type: boolean
+          description: The copy for a queue that does not exist is dropped.
     SubscriptionReply:
       type: object
       properties:

@@ -11,6 +11,7 @@ import io.keptlog.process.SnapshotParts;
 import io.keptlog.service.status.ClusterService;
 import io.keptlog.service.status.DiskProbeCache;
 import io.keptlog.service.status.ExplainService;
+import io.keptlog.service.status.GroupRates;
 import io.keptlog.service.status.HealthService;
 import io.keptlog.service.status.RecoveryService;
 import io.keptlog.service.status.SnapshotService;
@@ -33,6 +34,7 @@ import org.springframework.core.env.ConfigurableEnvironment;
 @Import({
     ClusterService.class,
     StatsService.class,
+    GroupRates.class,
     RecoveryService.class,
     ExplainService.class,
     HealthService.class,

@@ -42,7 +42,10 @@ class PackagedCommandsIT {
             new Case("cluster", "keptlog cluster status --wait || test $? = 1", "is a single node"),
             new Case("inbox", "keptlog inbox create shop orders github", "/inboxes/kpin_"),
             new Case("queue", "keptlog queue create shop mails", "/mails"),
-            new Case("sns", "keptlog sns create shop news", "news is ready"),
+            new Case(
+                    "sns",
+                    "keptlog sns create shop news && echo hello | keptlog sns publish shop news -",
+                    "Published message"),
             new Case("apply", "echo 'streams: {bakery: {}}' | keptlog apply -", "create stream bakery"),
             new Case("export", "keptlog export", "bakery"),
             new Case("explain", "keptlog explain shop orders", "power loss"),

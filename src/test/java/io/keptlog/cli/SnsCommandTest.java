@@ -49,6 +49,17 @@ class SnsCommandTest {
         assertThat(user.run("sns list press --queue paid").out())
                 .contains("news")
                 .doesNotContain("idle");
+        assertThat(user.run("sns publish press news a -a kind=free --dry-run").out())
+                .contains("Nothing was published.")
+                .containsPattern("all +matches, but the queue is missing")
+                .containsPattern("paid +filtered out");
+        assertThat(user.run("sns publish press news a -a kind=paid -a total:Number=1.50")
+                        .out())
+                .containsPattern("Published message [0-9a-f-]{36}")
+                .containsPattern("paid +matches");
+        root.get("/streams/press/topics/paid/events").has("/events/0/headers/total", "1.50");
+        assertThat(user.run("sns publish press news a -a total:Number=many").err())
+                .contains("not a number");
         assertThat(user.run("sns subscribe press news typo").err()).contains("no queue named 'typo'");
         assertThat(user.run("sns subscribe press news paid -a FilterPolicy=paid")
                         .err())

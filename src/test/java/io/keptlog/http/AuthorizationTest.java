@@ -65,6 +65,8 @@ class AuthorizationTest {
                 "DELETE " + topic + "/partitions?partitions_count=1",
                 "GET " + topic + "/consumer-groups",
                 "GET " + topic + "/consumer-groups/0",
+                "GET " + topic + "/consumer-groups/0/rates",
+                "POST " + stream + "/sns-topics/news/publish {'message': 'x'}",
                 "DELETE " + topic + "/consumer-groups/0",
                 "PUT " + topic + "/consumer-offsets {'offset': 0}",
                 "DELETE " + topic + "/consumer-offsets/1",

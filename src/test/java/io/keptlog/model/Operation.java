@@ -15,7 +15,7 @@ enum Operation {
     SEND_TO_INBOX(4, 2, Sends::toInbox, "createInbox", "postToInbox", "putToInbox", "deleteInbox"),
     SEND_TO_QUEUE(1, 3, Sends::toQueue, "SendMessage", "SendMessageBatch"),
 
-    PUBLISH(3, 4, SnsTopic::publish, "Publish", "PublishBatch"),
+    PUBLISH(3, 4, SnsTopic::publish, "Publish", "PublishBatch", "publishToSnsTopic"),
     SUBSCRIBE(
             6,
             1,

@@ -167,13 +167,19 @@ final class SnsTopic {
                 }
             }
         }
-        Api.Call call = call(entries.size() == 1 ? "Publish" : "PublishBatch", form(entries));
+        boolean byRoute = byRoutes && entries.size() == 1;
+        if (byRoute) {
+            checkDryRun(entries.getFirst());
+        }
+        Api.Call call = byRoute
+                ? publishByRoute(entries.getFirst(), false)
+                : call(entries.size() == 1 ? "Publish" : "PublishBatch", form(entries));
         Reply first = call.once();
         Reply last = losesReply || Api.isInDoubt(first) ? call.once() : first;
         if (Api.isDone(first) && Api.isDone(last)) {
-            List<String> ids = SqsClient.xml(first, "//MessageId");
+            List<String> ids = idsOf(first, byRoute);
             Rule.SERVER_WORKS.require(
-                    Set.copyOf(ids).size() == entries.size() && ids.equals(SqsClient.xml(last, "//MessageId")),
+                    Set.copyOf(ids).size() == entries.size() && ids.equals(idsOf(last, byRoute)),
                     "a retry has other ids than %s: %s",
                     ids,
                     last);
@@ -183,6 +189,38 @@ final class SnsTopic {
             Sends.record(message, Api.isDone(last), false);
         });
         return last;
+    }
+
+    private static List<String> idsOf(Reply reply, boolean byRoute) {
+        return byRoute ? List.of(reply.text("/message_id")) : SqsClient.xml(reply, "//MessageId");
+    }
+
+    private Api.Call publishByRoute(Entry entry, boolean dryRun) {
+        String message = dryRun ? "dry run of " + entry.name : entry.name;
+        var body = new TreeMap<String, Object>(
+                Map.of("message", message, "attributes", Map.of("colour", entry.colour), "dry_run", dryRun));
+        if (entry.group != null) {
+            body.put("group_id", entry.group);
+        }
+        if (isFifo() && !byContent) {
+            body.put("deduplication_id", entry.name);
+        }
+        return model.api.http(
+                "POST", model.stream + "/sns-topics/" + name + "/publish", body, "Idempotency-Key", entry.name);
+    }
+
+    /** The model knows no message of a dry run, so a queue that got one would break a rule. */
+    private void checkDryRun(Entry entry) {
+        Reply reply = publishByRoute(entry, true).once();
+        if (Api.isDone(reply)) {
+            var said = new TreeMap<String, Boolean>();
+            reply.at("/subscriptions")
+                    .forEach(one -> said.put(
+                            one.path("queue").asString(), one.path("matches").asBoolean()));
+            var expected = new TreeMap<String, Boolean>();
+            subscribers.forEach((queue, one) -> expected.put(queue, one.filter.passes(entry.colour)));
+            Rule.SERVER_WORKS.require(said.equals(expected), "a dry run does not match %s: %s", expected, reply);
+        }
     }
 
     private Map<String, String> form(List<Entry> entries) {

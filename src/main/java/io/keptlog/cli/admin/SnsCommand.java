@@ -10,6 +10,9 @@ import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.Table;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -20,18 +23,22 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 @Command(
         name = "sns",
-        description = "Manages SNS topics, which copy each message to their queues.",
+        description = "Manages SNS topics, which copy each message to their queues, and publishes to them.",
         footer = ServerCommand.EXIT_CODES,
-        synopsisSubcommandLabel = "(create | list | show | subscribe | unsubscribe | delete)")
+        synopsisSubcommandLabel = "(create | list | show | subscribe | unsubscribe | publish | delete)")
 public final class SnsCommand {
     private static final String STREAM = "Name or ID of the stream.";
     private static final String TOPIC = "Name of the SNS topic.";
     private static final String QUEUE = "Name of the queue.";
     private static final Table TOPICS = new Table("NAME", "PUBLISHED", "UNROUTED", "FAILED", "QUEUES");
     private static final Table SUBSCRIPTIONS = new Table("QUEUE", "DELIVERED", "FILTERED", "DROPPED", "ATTRIBUTES");
+    private static final Table MATCHES = new Table("QUEUE", "RESULT");
+    /** No SNS topic takes a larger message. */
+    private static final int MESSAGE_MAX_BYTES = 1 << 20;
 
     @Command(description = "Creates an SNS topic. End its name in .fifo for a FIFO topic.")
     void create(
@@ -133,6 +140,92 @@ public final class SnsCommand {
             client.delete(subscriptionPath(stream, name, queue));
             output.printDone("unsubscribed", queue, "Unsubscribed queue " + queue + " from " + name + ".");
         }
+    }
+
+    @Command(
+            description = "Publishes a message, and shows which subscriptions it matches.",
+            footer = "Example: keptlog sns publish shop orders 'Order 7' -a kind=paid -a total:Number=12.5 --dry-run")
+    void publish(
+            @Mixin ServerOptions server,
+            @Mixin OutputOption output,
+            @Parameters(paramLabel = "STREAM", description = STREAM) String stream,
+            @Parameters(paramLabel = "TOPIC", description = TOPIC) String name,
+            @Parameters(paramLabel = "MESSAGE", description = "The message, or - for standard input.") String message,
+            @Option(
+                            names = {"-a", "--attribute"},
+                            paramLabel = "NAME[:TYPE]=VALUE",
+                            description =
+                                    "A message attribute. Its type is String, unless you name another, such as Number.")
+                    @Nullable
+                    Map<String, String> attributes,
+            @Option(names = "--subject", paramLabel = "TEXT", description = "The subject, which only envelopes have.")
+                    @Nullable
+                    String subject,
+            @Option(
+                            names = "--group-id",
+                            paramLabel = "ID",
+                            description = "The message group, which a FIFO topic needs.")
+                    @Nullable
+                    String groupId,
+            @Option(
+                            names = "--deduplication-id",
+                            paramLabel = "ID",
+                            description = "The deduplication id, for a FIFO topic.")
+                    @Nullable
+                    String deduplicationId,
+            @Option(names = "--dry-run", description = "Publish nothing, and only show the subscriptions.")
+                    boolean dryRun)
+            throws IOException, InterruptedException {
+        ObjectNode body = Output.JSON
+                .createObjectNode()
+                .put("message", message.equals("-") ? standardInput() : message)
+                .put("subject", subject)
+                .put("group_id", groupId)
+                .put("deduplication_id", deduplicationId)
+                .put("dry_run", dryRun);
+        orNone(attributes).forEach((key, value) -> {
+            String[] nameAndType = key.split(":", 2);
+            body.withObjectProperty("attributes")
+                    .putObject(nameAndType[0])
+                    .put("type", nameAndType.length == 2 ? nameAndType[1] : "String")
+                    .put("value", value);
+        });
+        try (ServerClient client = server.connect()) {
+            JsonNode reply = client.json("POST", path(stream) + ServerClient.path(name, "publish"), body);
+            List<JsonNode> subscriptions =
+                    reply.path("subscriptions").valueStream().toList();
+            output.print(
+                    reply,
+                    (dryRun
+                                    ? "Nothing was published."
+                                    : "Published message " + GroupText.safe(reply.path("message_id")) + ".")
+                            + (subscriptions.isEmpty()
+                                    ? " The topic has no subscriptions."
+                                    : "\n\n" + MATCHES.text(subscriptions, SnsCommand::matchRow)));
+        }
+    }
+
+    private static String standardInput() throws IOException {
+        byte[] bytes = System.in.readNBytes(MESSAGE_MAX_BYTES + 1);
+        if (bytes.length > MESSAGE_MAX_BYTES) {
+            throw new Misuse("A message can have at most " + MESSAGE_MAX_BYTES + " bytes.");
+        }
+        try {
+            return StandardCharsets.UTF_8
+                    .newDecoder()
+                    .decode(ByteBuffer.wrap(bytes))
+                    .toString();
+        } catch (CharacterCodingException e) {
+            throw new IOException("The message must be text in UTF-8.", e);
+        }
+    }
+
+    private static List<String> matchRow(JsonNode subscription) {
+        String ifMatching =
+                subscription.path("queue_exists").asBoolean() ? "matches" : "matches, but the queue is missing";
+        return List.of(
+                GroupText.safe(subscription.path("queue")),
+                subscription.path("matches").asBoolean() ? ifMatching : "filtered out");
     }
 
     @Command(description = "Deletes an SNS topic with its subscriptions. The queues keep their messages.")

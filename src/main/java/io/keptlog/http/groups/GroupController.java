@@ -29,6 +29,7 @@ import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.groups.LagService;
 import io.keptlog.service.groups.ScheduledEvents;
 import io.keptlog.service.sqs.QueueLifecycle;
+import io.keptlog.service.sqs.QueueViews;
 import io.keptlog.service.status.GroupAttention;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.media.Content;
@@ -71,6 +72,7 @@ public class GroupController {
 
     private final GroupService groups;
     private final QueueLifecycle queues;
+    private final QueueViews queueViews;
     private final GroupReset resets;
     private final LagService lags;
     private final GroupAttention attention;
@@ -81,6 +83,7 @@ public class GroupController {
     GroupController(
             GroupService groups,
             QueueLifecycle queues,
+            QueueViews queueViews,
             GroupReset resets,
             LagService lags,
             GroupAttention attention,
@@ -89,6 +92,7 @@ public class GroupController {
             JsonMapper mapper) {
         this.groups = groups;
         this.queues = queues;
+        this.queueViews = queueViews;
         this.resets = resets;
         this.lags = lags;
         this.attention = attention;
@@ -106,7 +110,10 @@ public class GroupController {
         Extras.refuseAll(http, NO_PARAMETERS);
         List<GroupView> found = groups.readableBy(access.caller().userId(), LISTED_MAX + 1);
         return AllGroupsReply.of(
-                lags.of(found.stream().limit(LISTED_MAX).toList()), found.size() > LISTED_MAX, attention.check());
+                lags.of(found.stream().limit(LISTED_MAX).toList()),
+                found.size() > LISTED_MAX,
+                attention.check(),
+                queueViews.deadLetterQueues());
     }
 
     @Operation(summary = "List a topic's consumer groups", description = "Needs read_topic.")

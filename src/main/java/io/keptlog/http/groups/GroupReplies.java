@@ -20,6 +20,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Consumer groups and their lag, as replies show them. */
@@ -232,18 +233,33 @@ final class GroupReplies {
 
     public record AllGroupsReply(
             List<GroupOfTopic> groups, @Schema(description = "Whether there are more than these 1,000.") boolean more) {
-        static AllGroupsReply of(List<GroupLag> groups, boolean more, Check attention) {
+        static AllGroupsReply of(
+                List<GroupLag> groups, boolean more, Check attention, Predicate<GroupView> deadLetterQueues) {
             return new AllGroupsReply(
-                    groups.stream().map(one -> GroupOfTopic.of(one, attention)).toList(), more);
+                    groups.stream()
+                            .map(one -> GroupOfTopic.of(one, attention, deadLetterQueues.test(one.group())))
+                            .toList(),
+                    more);
         }
     }
 
     public record GroupOfTopic(
-            int streamId, String streamName, int topicId, String topicName, @JsonUnwrapped GroupReply group) {
-        static GroupOfTopic of(GroupLag one, Check attention) {
+            int streamId,
+            String streamName,
+            int topicId,
+            String topicName,
+            @Schema(description = "Whether the group is the dead letter queue of an SQS queue.")
+                    boolean getsDeadLetters,
+            @JsonUnwrapped GroupReply group) {
+        static GroupOfTopic of(GroupLag one, Check attention, boolean getsDeadLetters) {
             TopicEntry topic = one.group().topic();
             return new GroupOfTopic(
-                    topic.streamId(), one.group().stream(), topic.id(), topic.name(), GroupReply.of(one, attention));
+                    topic.streamId(),
+                    one.group().stream(),
+                    topic.id(),
+                    topic.name(),
+                    getsDeadLetters,
+                    GroupReply.of(one, attention));
         }
     }
 }

@@ -4,6 +4,7 @@ package io.keptlog.http.status;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.keptlog.access.AccessControl;
+import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.http.FindingReply;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.status.AttentionService;
@@ -54,15 +55,25 @@ class AttentionController {
         }
     }
 
-    record AffectedGroup(int streamId, String streamName, int topicId, String topicName, int id, String name) {
+    @JsonInclude(JsonInclude.Include.NON_NULL)
+    record AffectedGroup(
+            int streamId,
+            String streamName,
+            int topicId,
+            String topicName,
+            int id,
+            String name,
+            @Nullable @Schema(description = "The group's name as an SQS queue, if it is one.") String queue) {
         static AffectedGroup of(GroupView group) {
+            QueueEntry queue = group.entry().options().queue();
             return new AffectedGroup(
                     group.topic().streamId(),
                     group.stream(),
                     group.topic().id(),
                     group.topic().name(),
                     group.id(),
-                    group.name());
+                    group.name(),
+                    queue == null ? null : queue.name());
         }
     }
 }

@@ -11,12 +11,14 @@ import io.keptlog.domain.catalog.SnsTopicEntry;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.groups.Queue;
 import io.keptlog.service.sns.Publication.Published;
 import io.keptlog.service.sqs.Invocation;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionOwners;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -98,6 +100,28 @@ public final class SnsPublisher {
             }
             throw e;
         }
+    }
+
+    /**
+     * What a subscription would make of a message.
+     *
+     * @param matches whether the message passes the subscription's filter
+     */
+    public record Match(String queue, boolean matches, boolean queueExists) {}
+
+    /**
+     * Checks one message as a Publish does, and returns the topic's subscriptions, sorted by their queues. It stores and
+     * counts nothing.
+     */
+    public List<Match> match(int streamId, SnsTopicEntry topic, SnsMessage message) {
+        SnsMessage.requireFit(topic, List.of(message));
+        CatalogState state = catalog.state();
+        DeliveryPlan plan = DeliveryPlan.of(state, streamId, topic, message.forTopic(topic));
+        return topic.subscriptions().values().stream()
+                .map(one -> new Match(
+                        one.queue(), !plan.filtered().contains(one), Queue.find(state, streamId, one.queue()) != null))
+                .sorted(Comparator.comparing(Match::queue))
+                .toList();
     }
 
     private SnsTopicEntry topicOf(Publication publication) {

@@ -8,6 +8,7 @@ import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.groups.GroupService.GroupView;
@@ -15,8 +16,12 @@ import io.keptlog.service.groups.LagService;
 import io.keptlog.service.groups.LagService.GroupLag;
 import io.keptlog.service.groups.Queue;
 import io.keptlog.storage.Catalog;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Describes queues for the server's own API. It checks no permission. Thread-safe. */
@@ -42,6 +47,12 @@ public final class QueueViews {
         return CatalogLookup.stream(catalog.state(), stream, Missing.SPECIFIC).id();
     }
 
+    /** @throws KeptlogException STREAM_ID_NOT_FOUND */
+    public String accountId(int streamId) {
+        return CatalogLookup.stream(catalog.state(), new Identifier.Numeric(streamId), Missing.SPECIFIC)
+                .accountId();
+    }
+
     /** The first of the stream's queues that are wanted, sorted by name. */
     public List<QueueView> list(int streamId, Predicate<Queue> wanted, int max) {
         CatalogState state = catalog.state();
@@ -53,6 +64,25 @@ public final class QueueViews {
 
     public QueueView of(Queue queue) {
         return views(catalog.state(), queue.topic().streamId(), List.of(queue)).getFirst();
+    }
+
+    /** Returns a test of whether a group is some queue's dead letter queue. It looks at each stream once, and is for one thread. */
+    public Predicate<GroupView> deadLetterQueues() {
+        CatalogState state = catalog.state();
+        var byStream = new HashMap<Integer, Set<String>>();
+        return group -> {
+            QueueEntry queue = group.entry().options().queue();
+            return queue != null
+                    && byStream.computeIfAbsent(group.topic().streamId(), id -> deadLetterQueueNames(state, id))
+                            .contains(queue.name());
+        };
+    }
+
+    private static Set<String> deadLetterQueueNames(CatalogState state, int streamId) {
+        return Queue.all(state, streamId).stream()
+                .flatMap(source -> Stream.ofNullable(QueueLifecycle.deadLetterQueue(state, source)))
+                .map(target -> target.entry().name())
+                .collect(Collectors.toSet());
     }
 
     private List<QueueView> views(CatalogState state, int streamId, List<Queue> queues) {

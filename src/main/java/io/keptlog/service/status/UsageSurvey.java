@@ -54,6 +54,7 @@ public final class UsageSurvey {
     private final OffsetStore offsets;
     private final PartitionLags lags;
     private final GroupAttention attention;
+    private final GroupRates rates;
     private final InstantSource clock;
     /** By incarnation: a consumer lags here also if all its offsets are with other brokers. */
     private final Map<Long, List<ConsumerKey>> consumersElsewhere = new HashMap<>();
@@ -73,12 +74,14 @@ public final class UsageSurvey {
             OffsetStore offsets,
             PartitionLags lags,
             GroupAttention attention,
+            GroupRates rates,
             InstantSource clock) {
         this.catalog = catalog;
         this.logs = logs;
         this.offsets = offsets;
         this.lags = lags;
         this.attention = attention;
+        this.rates = rates;
         this.clock = clock;
         this.newSinceMicros = Micros.now(clock);
     }
@@ -126,7 +129,9 @@ public final class UsageSurvey {
                 .sorted(Comparator.comparingLong(Usage.Topic::sizeBytes).reversed())
                 .limit(TOPICS_MAX)
                 .toList();
-        var usage = new Usage(topics, consumers(shares));
+        var gains = new HashMap<RateHistory.Group, JobTotals.Gain>();
+        var usage = new Usage(topics, consumers(shares, gains));
+        rates.history().add(gains, clock.millis());
         endOffsets = ends;
         totals.endRound();
         // Not beyond now, where a clock that was ahead has left it.
@@ -182,7 +187,8 @@ public final class UsageSurvey {
         }
     }
 
-    private List<Usage.Consumer> consumers(List<Share> shares) {
+    /** @param gains receives what each group has done since the previous round */
+    private List<Usage.Consumer> consumers(List<Share> shares, Map<RateHistory.Group, JobTotals.Gain> gains) {
         var deadline = Deadline.inMillis(ROUND_MAX_MILLIS);
         GroupAttention.Check check = attention.check();
         return shares.stream()
@@ -195,6 +201,9 @@ public final class UsageSurvey {
                     JobTotals.Gain gain = group == null
                             ? JobTotals.Gain.NONE
                             : totals.since(group, one.share.own, lag, group.createdAtMicros() >= newSinceMicros);
+                    if (group != null) {
+                        gains.put(GroupRates.keyOf(one.share.topic, group), gain);
+                    }
                     return new Usage.Consumer(
                             one.share.stream,
                             one.share.topic.name(),

@@ -19,6 +19,7 @@ import io.keptlog.service.workers.WorkerCounts;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
@@ -49,6 +50,7 @@ class UsageSurveyTest {
                     server.catalogStore,
                     new LagService(server.catalogStore, server.openLogs, lags, Duration.ofMinutes(1)),
                     () -> new WorkerCounts(Map.of(), true)),
+            new GroupRates(server.catalogStore, Optional.empty(), server.clock),
             server.clock);
 
     @Test
