@@ -18,10 +18,15 @@ export const toneOf = ({severity}) => (severity === 'critical' ? 'bad' : 'warn')
 /** The text of a partition's fault begins with its IDs. */
 const partitionOf = ({text}) => /^partition (?<stream_id>\d+)\/(?<topic_id>\d+)\/(?<id>\d+)(?<rest>:.*)/s.exec(text)?.groups;
 
-function content(finding, topicName) {
+/** @param inSeveralStreams whether a queue's name alone could be ambiguous */
+function content(finding, topicName, inSeveralStreams) {
   const {group, bookie, reason, text} = finding;
+  const board = group && path`#/groups/${group.stream_id}/${group.topic_id}/${group.id}`;
+  if (group?.queue) {
+    return ['Queue ', link(board, group.queue), inSeveralStreams && ` in ${group.stream_name}`, `: ${text}.`];
+  }
   if (group) {
-    return ['Group ', link(path`#/groups/${group.stream_id}/${group.topic_id}/${group.id}`, group.name), ` of ${group.stream_name}/${group.topic_name}: ${text}.`];
+    return ['Group ', link(board, group.name), ` of ${group.stream_name}/${group.topic_name}: ${text}.`];
   }
   if (bookie) {
     return ['Bookie ', link('#/cluster', bookie), `: ${text}.`];
@@ -47,7 +52,8 @@ export async function attention(signal) {
   // Many groups must not hide a finding about the server.
   const shown = findings.filter((one, i) => i < SHOWN_MAX || !one.group);
   const topicName = await loadNames(shown.map(partitionOf).filter(Boolean), signal);
-  const item = (one) => h('li', {class: toneOf(one)}, icon(toneOf(one) === 'bad' ? ICONS.cross : ICONS.warn), h('span', {}, content(one, topicName)));
-  const more = findings.length > shown.length && h('p', {}, `And ${format.count(findings.length - shown.length)} more about `, link('#/groups', 'groups'), '.');
+  const inSeveralStreams = new Set(shown.filter((one) => one.group).map((one) => one.group.stream_id)).size > 1;
+  const item = (one) => h('li', {class: toneOf(one)}, icon(toneOf(one) === 'bad' ? ICONS.cross : ICONS.warn), h('span', {}, content(one, topicName, inSeveralStreams)));
+  const more = findings.length > shown.length && h('p', {}, `And ${format.count(findings.length - shown.length)} more about `, link('#/groups', 'queues and groups'), '.');
   return card('Needs attention', h('ul', {class: 'problems findings'}, shown.map(item)), more, limited);
 }

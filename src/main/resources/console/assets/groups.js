@@ -40,20 +40,35 @@ export function age({lag_messages: messages, lag_seconds: seconds}) {
   return Number(messages) === 0 ? '–' : format.span(seconds);
 }
 
-/** Columns for a group, or for one of its partitions. */
+/** The name by which SQS clients know a group, or else its own. */
+export const nameOf = (group) => group.options.queue?.value ?? group.name;
+
+export const nounOf = (group) => (group.options.queue?.value ? 'queue' : 'group');
+
+export const boardOf = (group) => path`#/groups/${group.stream_id}/${group.topic_id}/${group.id}`;
+
+const figure = (text) => (text === '0' || text === '–' ? h('span', {class: 'zero'}, text) : text);
+
+/** Columns for a group, or for one of its partitions. The letters of a row with `gets_dead_letters` count as dead, and not as waiting. */
 export const FIGURES = [
-  ['Lag', lag, {number: true}],
-  ['Oldest', age, {number: true}],
-  ['Ready', (row) => format.count(row.ready), {number: true}],
-  ['Running', (row) => format.count(row.claimed), {number: true}],
-  ['Retrying', (row) => format.count(row.retrying), {number: true}],
-  ['Scheduled', (row) => format.count(row.scheduled), {number: true}],
-  ['Dead', (row) => format.count(row.dead), {number: true}],
-];
+  ['Lag', (row) => (row.gets_dead_letters ? '–' : lag(row))],
+  ['Oldest', age],
+  ['Ready', (row) => (row.gets_dead_letters ? '–' : format.count(row.ready))],
+  ['Running', (row) => format.count(row.claimed)],
+  ['Retrying', (row) => format.count(row.retrying)],
+  ['Scheduled', (row) => format.count(row.scheduled)],
+  ['Dead', (row) => format.count(row.gets_dead_letters ? Number(row.ready) + Number(row.dead) : row.dead)],
+].map(([title, text]) => [title, (row) => figure(text(row)), {number: true}]);
+
+/** A queue's topic is named only if it has another name than the queue. */
+export const placeOf = (group) => (nounOf(group) === 'queue' && nameOf(group) === group.topic_name ? group.stream_name : `${group.stream_name}/${group.topic_name}`);
+
+/** A column for groups from the list of the whole server. */
+export const PLACE = ['In', (group) => h('a', {href: `#/streams/${group.stream_id}${placeOf(group) === group.stream_name ? '' : `/topics/${group.topic_id}`}`}, placeOf(group))];
 
 /** @param more columns that follow the name; each group needs a stream_id and a topic_id */
 export function groupColumns(...more) {
-  return [['Group', (g) => h('a', {class: 'strong', href: path`#/groups/${g.stream_id}/${g.topic_id}/${g.id}`}, g.name)], ...more, ['State', (g) => state(g)], ...FIGURES];
+  return [['Name', (g) => h('a', {class: 'strong', href: boardOf(g)}, nameOf(g))], ...more, ['State', (g) => state(g, g.gets_dead_letters)], ...FIGURES];
 }
 
-export const groupsTable = (groups) => table('Groups', groupColumns(), groups);
+export const groupsTable = (caption, groups, ...more) => table(caption, groupColumns(...more), groups, {compact: true});

@@ -3,6 +3,7 @@
 import * as bytes from './bytes.js';
 import * as format from './format.js';
 import {h, icon} from './dom.js';
+import {preview} from './envelope.js';
 import {headersOf, valueText} from './event.js';
 import {ICONS} from './icons.js';
 import {jobFailures} from './job-failures.js';
@@ -61,7 +62,7 @@ export function jobRows(frame, state, jobs, {at, isQueue, keyLink, taskLink, sel
     jobs.some((job) => job.task !== undefined) && ['Task', ({task}) => task && h('a', {class: 'cut verbatim', title: task, href: taskLink(task)}, task)],
     jobs.some((job) => job.task_args !== undefined) && ARGUMENTS,
     // The beginning of a framework's payload says nothing.
-    jobs.some((job) => job.task === undefined) && ['Payload', (job) => (job.base64 === undefined ? h('span', {class: 'quiet'}, 'deleted') : h('span', {class: 'cut verbatim'}, preview(job.base64)))],
+    jobs.some((job) => job.task === undefined) && ['Payload', (job) => (job.base64 === undefined ? h('span', {class: 'quiet'}, 'deleted') : h('span', {class: 'cut verbatim'}, previewOf(job.base64)))],
     ...OF_STATE[state],
   ].filter(Boolean);
   const element = table(`${state} jobs`, columns, jobs);
@@ -78,7 +79,7 @@ export function jobRows(frame, state, jobs, {at, isQueue, keyLink, taskLink, sel
 }
 
 /** Decodes only the beginning, because a payload can have megabytes. */
-const preview = (base64) => bytes.preview(bytes.fromBase64(base64.slice(0, 8_000)));
+const previewOf = (base64) => preview(bytes.fromBase64(base64.slice(0, 8_000)));
 
 function opener(job, content) {
   let opened = null;

@@ -97,7 +97,7 @@ function navigation() {
   const links = [
     ['Overview', '', () => may('read_servers')],
     ['Streams', 'streams', seesStreams],
-    ['Groups', 'groups', () => seesStreams() || may('read_topics')],
+    ['Queues', 'groups', () => seesStreams() || may('read_topics')],
     ['Recovery', 'recovery', () => may('read_servers')],
     ['Archive', 'archive', () => may('read_servers')],
     ['Users', 'users', () => may('read_users')],

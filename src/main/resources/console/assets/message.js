@@ -2,6 +2,7 @@
 // Everything about one message: its payload as JSON, text or hex, its headers, and what can be done with it.
 import * as bytes from './bytes.js';
 import * as format from './format.js';
+import {envelopeOf} from './envelope.js';
 import {headersOf, valueText} from './event.js';
 import {h} from './dom.js';
 import {download} from './download.js';
@@ -10,7 +11,7 @@ import {button, copyButton, facts} from './ui.js';
 
 /** Longer payloads are cut in the page; the download has all of it. */
 const SHOWN_BYTES = 64 * 1024;
-const VIEWS = {json: 'JSON', text: 'Text', hex: 'Hex'};
+const VIEWS = {message: 'Message', json: 'JSON', text: 'Text', hex: 'Hex'};
 
 export function messageDetails(frame, message, content) {
   const {header, partition, offset, event} = message;
@@ -42,19 +43,21 @@ function extension(content) {
   return {json: 'json', text: 'txt', hex: 'bin'}[bytes.kindOf(content)];
 }
 
-/** The payload as what it is; it can also be looked at in the other ways. */
+/** The payload as what it is; it can also be looked at in the other ways. An envelope of SNS opens on its message. */
 export function payloadView(content) {
   const kind = bytes.kindOf(content);
   const short = content.length > SHOWN_BYTES ? content.subarray(0, SHOWN_BYTES) : content;
+  const envelope = envelopeOf(short);
+  const inside = envelope && bytes.utf8(envelope.Message);
   const text = h('pre', {class: 'payload', tabindex: '0', role: 'region', 'aria-label': 'Payload'});
   const choices = Object.entries(VIEWS)
-    .filter(([view]) => view === 'hex' || view === kind || (view === 'text' && kind === 'json'))
-    .map(([view, name]) => button(name, () => show(view), {kind: 'small', data: {view}}));
+    .filter(([view]) => view === 'hex' || view === kind || (view === 'text' && kind === 'json') || (view === 'message' && inside))
+    .map(([view, name]) => button(inside && view === 'json' ? 'SNS envelope' : name, () => show(view), {kind: 'small', data: {view}}));
   const show = (view) => {
-    text.textContent = bytes.view(short, view);
+    text.textContent = view === 'message' ? bytes.view(inside, bytes.kindOf(inside)) : bytes.view(short, view);
     choices.forEach((b) => b.setAttribute('aria-pressed', String(b.dataset.view === view)));
   };
-  show(kind);
+  show(inside ? 'message' : kind);
   return [
     h('div', {class: 'segments', role: 'group', 'aria-label': 'Show the payload as'}, choices),
     text,

@@ -7,8 +7,8 @@ const HEIGHT = 160;
 const SPAN_MIN_SECONDS = 300;
 /** Labels have no seconds, so the grid must not be finer than a minute. */
 const TIME_STEPS = [60, 120, 300, 600, 900, 1800, 3600];
-/** Samples come every five seconds. If two are further apart than this, the server was stopped or frozen in between. */
-const GAP_SECONDS = 9;
+/** If two samples are more than so many intervals apart, the server was stopped or frozen in between. */
+const GAP_INTERVALS = 1.8;
 
 /** The indexes of values without a neighbour. No line reaches them, so they are drawn as dots. */
 const isolated = (values) => values.flatMap((value, i) => (value !== null && (values[i - 1] ?? values[i + 1] ?? null) === null ? [i] : []));
@@ -16,10 +16,10 @@ const isolated = (values) => values.flatMap((value, i) => (value !== null && (va
 const clock = (seconds) => new Date(seconds * 1000).toISOString().slice(11, 19);
 
 /** Adds an empty sample at both ends of each gap, so that no line crosses it and the pointer finds no value in it. */
-function withGaps(samples) {
+function withGaps(samples, intervalSeconds) {
   return samples.flatMap((sample, i) => {
     const before = samples[i - 1]?.time ?? sample.time;
-    return sample.time - before > GAP_SECONDS ? [{time: before + 1, missing: true}, {time: sample.time - 1, missing: true}, sample] : [sample];
+    return sample.time - before > GAP_INTERVALS * intervalSeconds ? [{time: before + 1, missing: true}, {time: sample.time - 1, missing: true}, sample] : [sample];
   });
 }
 
@@ -39,10 +39,12 @@ function colour(name) {
  * @param format a value as text
  * @param steps the distances that lines of the grid can have, for values that are not decimal
  * @param least the scale ends there at the lowest, so that noise does not look like a load
+ * @param height of the drawing, in pixels
  * @param uPlot the library
  */
-export function plot(uPlot, {title, note, series, format, steps, least}) {
+export function plot(uPlot, {title, note, series, format, steps, least, height = HEIGHT}) {
   const canvas = h('div', {class: 'canvas', 'aria-hidden': 'true'});
+  canvas.style.height = `${height}px`;
   const at = h('li', {class: 'quiet'});
   const now = series.map(() => h('strong', {class: 'verbatim'}, '–'));
   const legend = h('ul', {class: 'legend'}, series.map((s, i) => h('li', {}, h('span', {class: `dot ${s.tone}`}), s.name, ' ', now[i])), at);
@@ -66,7 +68,7 @@ export function plot(uPlot, {title, note, series, format, steps, least}) {
     chart = new uPlot(
       {
         width: Math.max(120, canvas.clientWidth),
-        height: HEIGHT,
+        height,
         legend: {show: false},
         cursor: {y: false, points: {show: false}, drag: {x: false}, sync: {key: 'overview'}},
         // Room for half a label at the right edge.
@@ -97,14 +99,14 @@ export function plot(uPlot, {title, note, series, format, steps, least}) {
 
   const resized = new ResizeObserver(() => {
     if (chart !== null && canvas.clientWidth > 0) {
-      chart.setSize({width: canvas.clientWidth, height: HEIGHT});
+      chart.setSize({width: canvas.clientWidth, height});
     }
   });
   return {
     figure,
     /** Shows the samples; the last value of each series is also text. */
-    update(samples) {
-      const points = withGaps(samples);
+    update(samples, intervalSeconds = 5) {
+      const points = withGaps(samples, intervalSeconds);
       data = [points.map((p) => p.time), ...series.map((s) => points.map((p) => (p.missing ? null : s.value(p))))];
       if (chart === null) {
         build();

@@ -2,9 +2,9 @@
 // SQS queues: their list, their addresses, and the dialogs that create and delete them.
 import {call, get, path, remove, warningsOf} from './api.js';
 import {h} from './dom.js';
-import {FIGURES, state} from './groups.js';
+import {groupsTable} from './groups.js';
 import {go} from './router.js';
-import {button, card, confirmByName, copyButton, dialog, field, form, input, notice, problemBox, select, table} from './ui.js';
+import {button, card, confirmByName, copyButton, dialog, field, form, input, notice, problemBox, select} from './ui.js';
 
 /** @typedef {{name: string, url: string, topic_id: number, durability: string, dead_letter_queue: ?string, gets_dead_letters: boolean, group: {id: number}}} Queue */
 
@@ -27,12 +27,8 @@ const boardOf = (streamId, queue) => path`/groups/${streamId}/${queue.topic_id}/
  * @returns {HTMLElement | false}
  */
 export function queuesCard(streamId, {queues, more}) {
-  const columns = [
-    ['Queue', (queue) => h('a', {class: 'strong', href: `#${boardOf(streamId, queue)}`}, queue.name)],
-    ['State', (queue) => state(queue.group, queue.gets_dead_letters)],
-    ...FIGURES.map(([title, cell, style]) => [title, (queue) => cell(queue.group), style]),
-  ];
-  return queues.length > 0 && card('Queues', table('Queues', columns, queues), more && h('p', {class: 'hint'}, 'There are more queues. “keptlog queue list” shows them all.'));
+  const groups = queues.map((queue) => ({...queue.group, stream_id: streamId, topic_id: queue.topic_id, gets_dead_letters: queue.gets_dead_letters}));
+  return queues.length > 0 && card('Queues', groupsTable('Queues', groups), more && h('p', {class: 'hint'}, 'There are more queues. “keptlog queue list” shows them all.'));
 }
 
 /**
@@ -81,6 +77,7 @@ export function queueCard(streamId, queue, mayDelete) {
       'div',
       {class: 'actions'},
       copyButton('queue URL', () => url),
+      h('a', {class: 'button', href: path`#/streams/${streamId}/topics/${queue.topic_id}`}, 'Its topic'),
       h('a', {class: 'button', href: '#/access-keys'}, 'Your access keys'),
       mayDelete && button('Delete queue', () => deleteQueue(streamId, queue.name), {kind: 'danger-quiet'}),
     ),

@@ -4,6 +4,7 @@ import * as format from './format.js';
 import {get, path, post, put, remove} from './api.js';
 import {h} from './dom.js';
 import {may} from './permissions.js';
+import {publishDialog} from './sns-publish.js';
 import {button, card, confirmByName, dialog, errorBox, field, form, input, notice, pill, select, table} from './ui.js';
 
 /** @typedef {{queue: string, topic_id: ?number, group_id: ?number, attributes: Object<string, string>}} Subscription */
@@ -66,8 +67,9 @@ export function feedersCard(streamId, queue, signal) {
  */
 export function snsCards(streamId, queues, {signal, again}) {
   const at = ({name}) => path`/streams/${streamId}/sns-topics/${name}`;
-  const actions = (buttons) => (may('manage_topics', streamId) ? [['', (row) => h('div', {class: 'actions'}, buttons(row))]] : []);
-  const removal = (target, question) => button(question.verb, () => confirmByName({...question, act: () => remove(target).then(again)}), {kind: 'danger-quiet'});
+  const [manages, sends] = [may('manage_topics', streamId), may('send_messages', streamId)];
+  const actions = (offered, buttons) => (offered ? [['', (row) => h('div', {class: 'row-actions'}, buttons(row))]] : []);
+  const removal = (target, question) => button(question.verb, () => confirmByName({...question, act: () => remove(target).then(again)}), {kind: 'small danger-quiet'});
   const topicColumns = [
     TOPIC,
     count('Published', 'published'),
@@ -75,16 +77,17 @@ export function snsCards(streamId, queues, {signal, again}) {
     count('Failed', 'failed'),
     count('Refused', 'refused'),
     ['Last refusal (UTC)', refusalOf],
-    ...actions((topic) => [
-      button('Subscribe a queue', () => subscribe(at(topic), topic, queues, again)),
-      removal(at(topic), {verb: 'Delete', title: 'Delete the SNS topic', name: topic.name, text: 'Publishing to it will fail. Its queues keep the messages that they have.'}),
+    ...actions(sends, (topic) => [
+      button('Publish', () => publishDialog(at(topic), topic, again), {kind: 'small'}),
+      manages && button('Subscribe a queue', () => subscribe(at(topic), topic, queues, again), {kind: 'small'}),
+      manages && removal(at(topic), {verb: 'Delete', title: 'Delete the SNS topic', name: topic.name, text: 'Publishing to it will fail. Its queues keep the messages that they have.'}),
     ]),
   ];
   const subscriptionColumns = [
     TOPIC,
     ['Queue', (row) => (row.topic_id === null ? pill(`${row.queue} is missing`, 'bad') : h('a', {href: path`#/groups/${streamId}/${row.topic_id}/${row.group_id}`}, row.queue))],
     ...COPIES,
-    ...actions((row) =>
+    ...actions(manages, (row) =>
       removal(at(row) + path`/subscriptions/${row.queue}`, {verb: 'Unsubscribe', title: 'End the subscription', name: row.queue, text: `The queue keeps its messages, and gets no more from ${row.name}.`}),
     ),
   ];

@@ -50,12 +50,12 @@ export function facts(pairs) {
 
 /**
  * A table that becomes a list of cards where there is no room. Roles are named, because the cards are no table to the browser any more.
- * Columns: [title, cell(row), {number}].
+ * Columns: [title, cell(row), {number}]. The cards of a compact table have their cells side by side, and leave out those of the class `zero`.
  */
-export function table(caption, columns, rows) {
+export function table(caption, columns, rows, {compact = false} = {}) {
   return h(
     'table',
-    {role: 'table', class: 'data'},
+    {role: 'table', class: compact ? 'data compact' : 'data'},
     h('caption', {class: 'hidden'}, caption),
     h('thead', {role: 'rowgroup'}, h('tr', {role: 'row'}, columns.map(([title, , o]) => h('th', {role: 'columnheader', scope: 'col', class: o?.number && 'number'}, title || h('span', {class: 'hidden'}, 'Actions'))))),
     h(
@@ -69,15 +69,15 @@ export function table(caption, columns, rows) {
 }
 
 /** A card with a table of streams, topics or users, sorted by name. */
-export function listByName(caption, columns, rows, nameOf = (row) => row.name) {
+export function listByName(caption, columns, rows, nameOf = (row) => row.name, style = {}) {
   const {compare} = new Intl.Collator('en', {numeric: true});
   const sorted = rows.toSorted((a, b) => compare(nameOf(a), nameOf(b)));
-  const list = h('div', {}, table(caption, columns, sorted));
+  const list = h('div', {}, table(caption, columns, sorted, style));
   const status = h('p', {class: 'hint', role: 'status'});
   const filter = ({target}) => {
     const found = sorted.filter((row) => nameOf(row).toLowerCase().includes(target.value.trim().toLowerCase()));
     status.textContent = `${found.length} of ${rows.length} ${caption.toLowerCase()}`;
-    fill(list, found.length > 0 && table(caption, columns, found));
+    fill(list, found.length > 0 && table(caption, columns, found, style));
   };
   return card(null, rows.length > UNFILTERED_MAX && h('div', {class: 'list-head'}, field('Name contains', input('filter', {type: 'search', on: {input: filter}})), status), list);
 }

@@ -3,7 +3,7 @@
 import * as format from '../format.js';
 import {get, path, remove} from '../api.js';
 import {h} from '../dom.js';
-import {groupsTable} from '../groups.js';
+import {groupsTable, nounOf} from '../groups.js';
 import {readTopic, topicFrame} from '../topic-frame.js';
 import {button, card, confirmByName, empty, pill, table} from '../ui.js';
 import {OFFSET_POLICIES} from '../words.js';
@@ -15,14 +15,16 @@ const OPEN_MAX = 3;
 export async function consumersPage({params, signal, again}) {
   const frame = await readTopic(params, signal);
   const [{consumers: positions, more}, groups] = await Promise.all([get(`${frame.at}/consumers`, {signal}), get(`${frame.at}/consumer-groups`, {signal})]);
-  const ofTopic = groups.map((group) => ({...group, stream_id: frame.stream.id, topic_id: frame.topic.id}));
+  const queues = groups.some((group) => nounOf(group) === 'queue') ? (await get(path`/streams/${frame.stream.id}/queues`, {signal})).queues : [];
+  const getsLetters = (group) => queues.some((queue) => queue.gets_dead_letters && queue.name === group.options.queue?.value);
+  const ofTopic = groups.map((group) => ({...group, stream_id: frame.stream.id, topic_id: frame.topic.id, gets_dead_letters: getsLetters(group)}));
   const policy = frame.topic.options.consumer_offset_durability?.value;
   const consumers = Object.values(Object.groupBy(positions, (p) => `${p.consumer_kind} ${p.consumer_id}`)).toSorted((a, b) => name(a[0]).localeCompare(name(b[0]), 'en', {numeric: true}));
   const content =
     consumers.length === 0
       ? groups.length === 0 && empty('No consumers yet', 'A consumer appears here once it stores its offset.')
       : [h('p', {class: 'hint'}, more && 'There are more consumers than can be listed. ', OFFSET_POLICIES[policy]?.text ?? ''), consumers.map((c) => consumer(frame, c, consumers.length <= OPEN_MAX, groups, again))];
-  return {title: `Consumers of ${frame.topic.name}`, node: topicFrame(frame, '/consumers', [groups.length > 0 && card('Groups', groupsTable(ofTopic)), content])};
+  return {title: `Consumers of ${frame.topic.name}`, node: topicFrame(frame, '/consumers', [groups.length > 0 && card('Groups', groupsTable('Groups', ofTopic)), content])};
 }
 
 /** The consumer's name, or its number. */

@@ -3,12 +3,12 @@
 import * as format from '../format.js';
 import {call, get, path, put} from '../api.js';
 import {deadLetterCard} from '../dead-letters.js';
-import {fill, h, refill, update} from '../dom.js';
+import {fill, h, update} from '../dom.js';
 import {valueText} from '../event.js';
 import {optionsCard} from '../group-options.js';
-import {balance, FIGURES, lag, state} from '../groups.js';
+import {balance, FIGURES, lag, nameOf, nounOf, state} from '../groups.js';
 import {jobBoard} from '../job-board.js';
-import {rateTiles} from '../job-rates.js';
+import {jobFigures} from '../job-figures.js';
 import {deadLetterLink, queueCard, readQueue} from '../queue.js';
 import {feedersCard} from '../sns.js';
 import {repeat} from '../repeat.js';
@@ -34,7 +34,7 @@ export async function groupPage({params, query, signal}) {
   const manages = frame.allows('manage_topics');
   const [actions, note] = [h('span', {class: 'actions'}), h('span', {})];
   const [stale, trouble, letters, sum, keys, partitions, feeders, queue, options] = Array.from({length: 9}, () => h('div', {}));
-  const tiles = h('div', {class: 'tiles'});
+  const figures = await jobFigures(`${at}/rates`, signal);
   const board = jobBoard({frame, at, group: first, query, signal, hasLetters}, refresh);
   let newest = 0;
   let shownQueue;
@@ -49,16 +49,16 @@ export async function groupPage({params, query, signal}) {
   async function show(group) {
     await showQueue(group.options.queue?.value);
     update(actions, manages && [pauseButton(group, at, refresh), button('Reset', () => reset(group, at, refresh), {kind: 'danger-quiet'})]);
-    update(note, state(group, hasLetters()), ' A group of ', h('a', {href: `#${frame.at}`}, `${frame.stream.name}/${frame.topic.name}`), queueReply && deadLetterLink(frame.stream.id, queueReply));
+    update(note, state(group, hasLetters()), whereItIs(frame, group), queueReply && deadLetterLink(frame.stream.id, queueReply));
     update(trouble, problemBox(problems(group)));
     const wait = group.ready_age_seconds > 0 ? format.span(group.ready_age_seconds) : '–';
     const waiting = hasLetters()
       ? [tile('Dead letters', lag(group), 'to send back or skip'), tile('Oldest letter', wait, 'in this queue')]
-      : [tile('Lag', lag(group), 'jobs due and not finished'), tile('Longest wait', wait, 'for a worker')];
-    refill(tiles, waiting, rateTiles(at, group));
+      : [tile('Lag', lag(group), 'due, not finished'), tile('Longest wait', wait, 'for a worker')];
+    update(figures.more, waiting);
     update(sum, balance(group));
     update(keys, group.blocking_keys.length > 0 && card('Keys that hold others back', table('Keys that hold others back', [...place(frame), ['Jobs waiting', (k) => format.count(k.waiting), {number: true}]], group.blocking_keys)));
-    update(partitions, card('Partitions', table('Partitions', [['Partition', (p) => String(p.partition_id)], ['Stored offset', (p) => String(p.stored_offset ?? '–'), {number: true}], ...FIGURES], group.partitions)));
+    update(partitions, card('Partitions', table('Partitions', [['Partition', (p) => String(p.partition_id)], ['Stored offset', (p) => String(p.stored_offset ?? '–'), {number: true}], ...FIGURES], group.partitions, {compact: true})));
     update(options, optionsCard(group, queueReply, at, manages, refreshWithQueue));
     await Promise.all([board.refresh(group), letterCard?.refresh(group), showFeeders()]);
   }
@@ -105,8 +105,17 @@ export async function groupPage({params, query, signal}) {
 
   await show(first);
   repeat(signal, REFRESH_EVERY_MILLIS, refresh);
-  const node = h('div', {}, heading(first.name, {crumbs: [['Groups', '#/groups']], actions, note}), stale, trouble, letters, tiles, sum, board.node, workersCard(frame, at, signal), keys, partitions, feeders, queue, options);
-  return {title: `Group ${first.name}`, node};
+  const title = `${nounOf(first) === 'queue' ? 'Queue' : 'Group'} ${nameOf(first)}`;
+  const node = h('div', {}, heading(title, {crumbs: [['Queues', '#/groups']], actions, note}), stale, trouble, letters, figures.node, sum, board.node, workersCard(frame, at, signal), keys, partitions, feeders, queue, options);
+  return {title, node};
+}
+
+function whereItIs({stream, topic, at}, group) {
+  const link = (href, text) => h('a', {href: `#${href}`}, text);
+  if (nounOf(group) === 'group') {
+    return [' A group of ', link(at, `${stream.name}/${topic.name}`)];
+  }
+  return [' In the stream ', stream.hidden ? stream.name : link(`/streams/${stream.id}`, stream.name)];
 }
 
 function problems(group) {
@@ -130,9 +139,10 @@ function place(frame) {
   ];
 }
 
-function pauseButton({paused}, at, again) {
+function pauseButton(group, at, again) {
+  const [paused, noun] = [group.paused, nounOf(group)];
   return button(paused ? 'Resume' : 'Pause', async () => {
-    await attempt(() => put(at, {options: {paused: !paused}}), paused ? 'The group was resumed.' : 'The group was paused. Open claims can still be finished.');
+    await attempt(() => put(at, {options: {paused: !paused}}), paused ? `The ${noun} was resumed.` : `The ${noun} was paused. Running jobs can still be finished.`);
     again();
   });
 }

@@ -9,6 +9,7 @@ import {asEvent, headersOf, valueText} from '../event.js';
 import {ICONS} from '../icons.js';
 import {messageDetails, messageJson} from '../message.js';
 import {MessageReader, max, offsetAt, offsets} from '../reader.js';
+import {preview} from '../envelope.js';
 import {get} from '../api.js';
 import {partitionOptions, readTopic, topicFrame} from '../topic-frame.js';
 import {button, card, empty, errorBox, field, form, input, notice, select} from '../ui.js';
@@ -389,7 +390,7 @@ function messageRows(frame, message) {
     cell('Partition', String(message.partition)),
     cell('Offset', String(message.offset)),
     h('td', {role: 'cell', class: 'key verbatim', data: {label: 'Key'}}, message.event.key !== undefined && valueText(message.event.key)),
-    h('td', {role: 'cell', class: 'preview verbatim', data: {label: 'Payload'}}, bytes.preview(content)),
+    h('td', {role: 'cell', class: 'preview verbatim', data: {label: 'Payload'}}, preview(content)),
     h('td', {role: 'cell', class: 'number', data: {label: 'Size'}}, format.bytes(content.length)),
   );
   row.addEventListener('click', () => {

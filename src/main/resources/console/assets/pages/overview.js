@@ -1,31 +1,71 @@
 // SPDX-License-Identifier: Apache-2.0
-// The server at a glance: what is wrong; throughput, latencies and data at risk in the last hour; contents, durability and the machine.
+// The server at a glance: what is wrong; its jobs; throughput, latencies and data at risk in the last hour; contents, durability and the machine.
 import * as format from '../format.js';
 import {get} from '../api.js';
 import {attention} from '../attention.js';
 import {fill, h, refill, update} from '../dom.js';
+import {boardOf, groupsTable, nameOf, PLACE} from '../groups.js';
 import {samples, watch} from '../history.js';
+import {jobFigures} from '../job-figures.js';
 import {library, plot} from '../plot.js';
 import {repeat} from '../repeat.js';
 import {card, empty, errorBox, facts, heading, pill, tile} from '../ui.js';
 import {DISK} from '../words.js';
 
 const COUNTS_EVERY_MILLIS = 5_000;
+const QUEUES_SHOWN_MAX = 5;
 const KIB = 1024;
 /** Distances between grid lines that are round in KiB, MiB and GiB. */
 const BYTE_STEPS = Array.from({length: 40}, (_, power) => 2 ** power);
 
 export async function overviewPage({signal}) {
-  const tiles = h('div', {class: 'tiles'});
+  const jobs = h('div', {});
+  const tiles = h('div', {class: 'tiles storage'});
   const state = h('div', {});
   const trouble = h('div', {});
   const faults = h('div', {});
   const plots = h('div', {class: 'plots'});
-  const node = h('div', {}, heading('Overview', {note: 'The last hour of this server, or the time since its start. Times are in UTC.'}), faults, tiles, trouble, plots, state);
+  const node = h('div', {}, heading('Overview', {note: 'The last hour, or since the server started.'}), faults, jobs, h('h2', {class: 'section'}, 'Messages and storage'), tiles, trouble, plots, state);
+  showJobs(jobs, signal);
   showPlots(plots, trouble, tiles, signal);
   showState(state, faults, signal);
   repeat(signal, COUNTS_EVERY_MILLIS, () => showState(state, faults, signal));
   return {title: 'Overview', node};
+}
+
+/** The jobs of all groups that the user may read, and the queues with the most to do. */
+async function showJobs(place, signal) {
+  const figures = await jobFigures('/consumer-groups/rates', signal);
+  const busiest = h('div', {});
+  const refresh = async () => {
+    try {
+      const {groups, more} = await get('/consumer-groups', {signal});
+      // The letters of a dead letter queue wait for no worker.
+      const working = groups.filter((group) => !group.gets_dead_letters).toSorted((a, b) => b.ready_age_seconds - a.ready_age_seconds || b.lag_messages - a.lag_messages || b.done - a.done);
+      const link = working.length > QUEUES_SHOWN_MAX && h('p', {class: 'hint'}, 'These have the longest waits. ', h('a', {href: '#/groups'}, 'Show all queues'));
+      update(figures.more, waitingTiles(working, !more && working.every((group) => group.complete)));
+      update(busiest, working.length > 0 && card(null, groupsTable('Queues', working.slice(0, QUEUES_SHOWN_MAX), PLACE), link));
+    } catch (e) {
+      if (!signal.aborted) {
+        update(figures.more, ['Waiting', 'Longest wait'].map((name) => tile(name, '–', 'no current data')));
+        // The plots below already say that the server is away.
+        update(busiest, e.status !== 0 && errorBox(e));
+      }
+    }
+  };
+  fill(place, h('h2', {class: 'section'}, 'Jobs'), figures.node, busiest);
+  await refresh();
+  repeat(signal, COUNTS_EVERY_MILLIS, refresh);
+}
+
+/** @param groups the one with the longest wait comes first */
+function waitingTiles(groups, complete) {
+  const total = (member) => groups.reduce((sum, group) => sum + Number(group[member]), 0);
+  const [slowest] = groups;
+  return [
+    tile('Waiting', `${complete ? '' : '≥ '}${format.count(total('ready') + total('due_retries'))}`, 'jobs, for a worker'),
+    slowest?.ready_age_seconds > 0 ? tile('Longest wait', format.span(slowest.ready_age_seconds), ['in ', h('a', {href: boardOf(slowest)}, nameOf(slowest))]) : tile('Longest wait', '–', 'no job waits'),
+  ];
 }
 
 function showEmptyTiles(tiles, reason) {

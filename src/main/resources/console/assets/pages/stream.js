@@ -42,12 +42,21 @@ export async function streamPage({params, signal, again}) {
       }),
       (stream.warnings ?? []).map((w) => h('p', {class: 'reason'}, w.text ?? w.reason ?? w.description ?? spaced(w.code ?? w))),
       reports === null && h('p', {class: 'reason'}, 'Could not check the topics for damage.'),
-      topics,
       queues === null ? h('p', {class: 'reason'}, 'Could not list the queues.') : queuesCard(stream.id, queues),
       sns,
-      Object.keys(stream.options ?? {}).length > 0 && card('Quorums', facts(Object.entries(stream.options).map(([k, o]) => [STREAM_OPTIONS[k]?.label ?? k, o.value]))),
+      queues?.queues.length > 0 && h('h2', {class: 'section'}, 'Topics'),
+      topics,
+      optionCards(stream),
     ),
   };
+}
+
+function optionCards({options}) {
+  const {account_id: account, ...quorums} = options ?? {};
+  return [
+    account && card('SQS and SNS', facts([['Account ID', h('span', {class: 'verbatim'}, account.value)]])),
+    Object.keys(quorums).length > 0 && card('Quorums', facts(Object.entries(quorums).map(([k, o]) => [STREAM_OPTIONS[k]?.label ?? k, o.value]))),
+  ];
 }
 
 /** The counts of a damaged topic end where the damage begins, so they look fine without a mark. */
@@ -64,6 +73,8 @@ function topicList(stream, reports) {
       ['Retention', (t) => retention(t)],
     ],
     stream.topics,
+    (topic) => topic.name,
+    {compact: true},
   );
 }
 

@@ -209,7 +209,7 @@ class ConsoleAccessIT extends ConsoleFixture {
         String topic = topicWith("read-only", 1);
         logInWith("auditor", "{'global': {'read_streams': true, 'read_users': true}}");
         browser.find("h1", "Streams");
-        assertThat(texts("nav[aria-label=Main] a")).containsExactly("Streams", "Groups", "Users");
+        assertThat(texts("nav[aria-label=Main] a")).containsExactly("Streams", "Queues", "Users");
         for (String page : List.of(
                 "/streams",
                 topic.replaceAll("/topics.*", ""),

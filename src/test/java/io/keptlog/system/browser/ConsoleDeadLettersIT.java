@@ -27,7 +27,12 @@ class ConsoleDeadLettersIT extends ConsoleFixture {
         browser.page(STREAM);
         browser.awaitText("main table.data .pill.plain", "dead letter queue");
         browser.screenshot("wide-light-queues");
+        browser.page("/");
+        browser.awaitText(".findings", "Queue celery");
+        browser.page("/groups");
+        browser.awaitText("main table.data .pill.plain", "dead letter queue");
         browser.click("a[href^='#/groups/'].strong", "celery");
+        browser.find("h1", "Queue celery");
         browser.find(".tabs a[aria-current]", "Dead " + LETTERS);
         browser.screenshot("wide-light-source");
         browser.click("main p a", "celery-dead");
@@ -67,12 +72,14 @@ class ConsoleDeadLettersIT extends ConsoleFixture {
         browser.button("dialog", "Subscribe");
         browser.awaitText("td[data-label='Filter']", "<b>paid");
         browser.screenshot("wide-light-sns");
+        publishes(stream);
 
         browser.click("[data-name='sns'] a", "mails");
         browser.find("h2", "Fed by");
         SqsClient aws = SqsClient.of("http://127.0.0.1:" + server.port(), client, stream);
         new SnsClient(aws).publish("news", "a").expect(200);
         browser.awaitText("td[data-label='Filtered out']", "1");
+        browser.awaitTrue("return document.querySelector('td[data-label=Payload]')?.textContent === '<b>Order \"7\"'");
         browser.screenshot("wide-light-fed-by");
 
         client.delete(stream + "/queues/mails").expect(204);
@@ -84,6 +91,21 @@ class ConsoleDeadLettersIT extends ConsoleFixture {
         Await.until("the subscription ends", Duration.ofSeconds(30), () -> client.get(stream + "/sns-topics/news")
                 .at("/subscriptions")
                 .isEmpty());
+    }
+
+    private void publishes(String stream) {
+        browser.button("Publish");
+        browser.type("message", "<b>Order \"7\"");
+        browser.button("dialog", "Only show matches");
+        browser.awaitText(".publish-result", "filtered out");
+        browser.type("attributes", "kind=<b>paid");
+        browser.button("dialog", "Only show matches");
+        browser.awaitText(".publish-result .pill", "matches");
+        client.get(stream + "/sns-topics/news").has("/published", 0);
+        browser.button("dialog", "Publish");
+        browser.awaitText(".publish-result", "Published as");
+        browser.button("dialog", "Close");
+        browser.awaitText("td[data-label='Delivered']", "1");
     }
 
     @Test

@@ -23,7 +23,7 @@ class ConsoleGroupsIT extends ConsoleFixture {
         reject(group);
         client.post(group + "/claims", "").expect(204);
         logIn();
-        browser.click("nav[aria-label=Main] a", "Groups");
+        browser.click("nav[aria-label=Main] a", "Queues");
         awaitRow(MARKUP + " billing jobs/jobs blocked 3");
         var axe = new Axe(browser);
         axe.requireNoSeriousFault("groups");

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
-/** The job board on the morning after a bug in a shop's billing. It leaves {@code job-board.png}; {@code -Dboard.seconds=45} fills the bars of its rates. */
+/** The job board on the morning after a bug in a shop's billing. It leaves {@code job-board.png}; {@code -Dboard.seconds=45} fills the plot of its rates. */
 @Tag("long")
 class ConsoleJobsIT extends ConsoleFixture {
     private static final String NO_TAX_RATE =
@@ -55,7 +55,11 @@ class ConsoleJobsIT extends ConsoleFixture {
         browser.find(".consumer-lag", "stored offsets");
         assertThat(browser.find("main").getText()).doesNotContain("messages behind");
         browser.page("/");
-        browser.awaitTrue("return document.querySelectorAll('.plot canvas').length === 4");
+        browser.awaitTrue("return document.querySelectorAll('.plot canvas').length === 5");
+        browser.awaitTrue("return parseInt(document.querySelector('.tile-value').textContent.replace(',', '')) >= 340");
+        assertThat(browser.all(".job-figures .tile-name"))
+                .extracting(name -> name.getText())
+                .containsExactly("Done", "Failed", "Waiting", "Longest wait");
         assertThat(client.get("/stats/history").at("/claimed_messages")).anyMatch(rate -> rate.asDouble() > 0);
     }
 
@@ -85,19 +89,17 @@ class ConsoleJobsIT extends ConsoleFixture {
             send("", 40 + random.nextInt(80), i -> i < failing ? "PL" : "DE");
             work();
             return System.nanoTime() > end
-                    && browser.run("return [...document.querySelectorAll('.tile-value:has(.bars)')]"
-                                    + ".filter((tile) => parseFloat(tile.textContent) > 0).length")
+                    && browser.run("return [...document.querySelectorAll('.job-plot .legend strong')]"
+                                    + ".filter((rate) => parseFloat(rate.textContent) > 0).length")
                             .equals(2L);
         });
         workUntilLagIs(DEAD + 7 + 4);
         send("&partition_id=0", 30, i -> "DE");
         client.post(group + "/claims?max_messages=8&wait=10s", "").expect(200);
         browser.find(".tabs a", "Running 8");
-        browser.window(1280, 800);
         browser.run("document.documentElement.style.overflow = 'hidden'");
         browser.screenshot("job-board");
         browser.run("document.documentElement.style.overflow = ''");
-        browser.window(1280, 900);
     }
 
     private void pagesAndKeepsASelection() {

@@ -52,7 +52,7 @@ class ConsoleLooksIT extends ConsoleFixture {
     @Test
     void aLoadIsSmallAsksNoOtherHostAndPaintsAtOnce() {
         logIn();
-        browser.awaitTrue("return document.querySelectorAll('.plot canvas').length === 4");
+        browser.awaitTrue("return document.querySelectorAll('.plot canvas').length === 5");
         assertThat((Long) browser.run("return performance.getEntriesByType('resource').concat(performance"
                         + ".getEntriesByType('navigation')).reduce((n, e) => n + e.transferSize, 0)"))
                 .isPositive()

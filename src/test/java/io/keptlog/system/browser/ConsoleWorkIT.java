@@ -127,30 +127,33 @@ class ConsoleWorkIT extends ConsoleFixture {
     void theOverviewShowsTheLastHourAndWhatIsAtRisk() {
         String topic = topicWith("measured", 0);
         logIn();
-        browser.awaitTrue("return document.querySelectorAll('.plot canvas').length === 4");
+        browser.awaitTrue("return document.querySelectorAll('.plot canvas').length === 5");
         Await.until("plots that show what is produced", Duration.ofSeconds(60), () -> {
             client.produce(topic, 0, "x");
             return !"–"
-                            .equals(browser.run(
-                                    "return document.querySelectorAll('.plot')[1].querySelector('strong').textContent"))
+                            .equals(
+                                    browser.run(
+                                            "return document.querySelectorAll('.plots .plot')[1].querySelector('strong').textContent"))
                     && !"–"
-                            .equals(browser.run("return"
-                                    + " document.querySelectorAll('.plot')[2].querySelector('strong').textContent"));
+                            .equals(
+                                    browser.run(
+                                            "return"
+                                                    + " document.querySelectorAll('.plots .plot')[2].querySelector('strong').textContent"));
         });
         browser.awaitText("section", "File system");
         browser.reload();
-        browser.awaitTrue("return document.querySelectorAll('.plot canvas').length === 4");
-        browser.awaitTrue("return document.querySelector('.tile-value').textContent !== '–'");
+        browser.awaitTrue("return document.querySelectorAll('.plot canvas').length === 5");
+        browser.awaitTrue("return document.querySelector('.storage .tile-value').textContent !== '–'");
     }
 
     @Test
     void theOverviewShowsNoOldFiguresWhileTheServerIsUnreachable() {
         logIn();
-        browser.awaitText(".tiles", "/s");
+        browser.awaitText(".storage", "/s");
         browser.run("window.realFetch = window.fetch; window.fetch = () => Promise.reject(new TypeError())");
-        browser.awaitText(".tiles", "no current data");
+        browser.awaitText(".storage", "no current data");
         browser.run("window.fetch = window.realFetch");
-        browser.awaitText(".tiles", "/s");
+        browser.awaitText(".storage", "/s");
     }
 
     @Test
