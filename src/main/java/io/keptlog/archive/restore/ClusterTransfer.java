@@ -17,6 +17,8 @@ import io.keptlog.storage.ClusterWriter;
 import io.keptlog.storage.journal.ArchivedOffsets;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -30,6 +32,7 @@ import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Gatherers;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -293,7 +296,7 @@ final class ClusterTransfer implements Transfer, ObjectFetcher.Receiver {
     private void round(List<ClusterLogRestorer> due, long unsavedMaxBytes) throws IOException {
         Parallel.forEach(due, PARTITIONS_AT_ONCE, log -> log.open(catalog));
         Set<ClusterLogRestorer> open = new HashSet<>(due);
-        ReadAhead.forEach(store, mixedOf(due), threads, pieces -> {
+        forEachObject(mixedOf(due), threads, pieces -> {
             Map<ClusterLogRestorer, List<Piece>> byLog = new LinkedHashMap<>();
             for (Piece piece : pieces) {
                 ClusterLogRestorer log = copyOf(piece);
@@ -337,16 +340,57 @@ final class ClusterTransfer implements Transfer, ObjectFetcher.Receiver {
         List<FrameLocations.PackRange> ranges =
                 log.hasDiverged() ? List.of() : log.sources().takePacksBefore(limit);
         Iterator<FrameLocations.PackRange> range = ranges.iterator();
-        ReadAhead.forEach(
-                store, ranges.stream().map(FrameLocations.PackRange::pack).toList(), ahead, pieces -> {
-                    SegmentPosition until = range.next().until();
-                    for (Piece piece : pieces) {
-                        if (log.equals(copyOf(piece))
-                                && new SegmentPosition(piece.segment(), piece.position()).isBefore(until)) {
-                            advanced(log.take(piece));
+        forEachObject(ranges.stream().map(FrameLocations.PackRange::pack).toList(), ahead, pieces -> {
+            SegmentPosition until = range.next().until();
+            for (Piece piece : pieces) {
+                if (log.equals(copyOf(piece))
+                        && new SegmentPosition(piece.segment(), piece.position()).isBefore(until)) {
+                    advanced(log.take(piece));
+                }
+            }
+        });
+    }
+
+    /**
+     * Passes the pieces of each object to {@code each} in order, and downloads the next objects meanwhile. After a failure, the remaining downloads
+     * are interrupted, and this method waits until they have ended. The store has a deadline for each request.
+     *
+     * @param ahead how many objects may be in memory besides the one that is in use
+     */
+    private void forEachObject(List<DataObject> objects, int ahead, Parallel.Task<List<Piece>> each)
+            throws IOException {
+        try {
+            // The gatherer's limit includes the object that is in use.
+            objects.stream()
+                    .gather(Gatherers.mapConcurrent(ahead + 1, this::download))
+                    .forEachOrdered(pieces -> {
+                        try {
+                            each.run(pieces);
+                        } catch (IOException e) {
+                            throw new UncheckedIOException(e);
                         }
-                    }
-                });
+                    });
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
+        }
+    }
+
+    /** Copies the frames, because the reader of an object reuses its buffer. */
+    private List<Piece> download(DataObject object) {
+        var pieces = new ArrayList<Piece>();
+        try {
+            object.read(
+                    store,
+                    piece -> pieces.add(new Piece(
+                            piece.copy(),
+                            piece.incarnation(),
+                            piece.segment(),
+                            piece.position(),
+                            MemorySegment.ofArray(piece.frames().toArray(ValueLayout.JAVA_BYTE)))));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return pieces;
     }
 
     private synchronized void advanced(long bytes) {
