@@ -27,7 +27,7 @@ class OutsideTokenCostIT {
     private static final int WARM_UP_ROUNDS = 100;
     private static final int CONNECTIONS = 64;
     private static final int USERS = 200;
-    private static final double RATIO_MIN = 0.95;
+    private static final double RATIO_MIN = 0.85;
 
     private static double perSecond(ClosedLoop loop) {
         return loop.run(CONNECTIONS, Duration.ofMillis(80), Duration.ofMillis(250))

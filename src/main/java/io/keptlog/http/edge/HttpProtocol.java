@@ -145,7 +145,6 @@ public final class HttpProtocol extends Http11NioProtocol {
         OwnProcessor() {
             super(HttpProtocol.this, HttpProtocol.this.getAdapter());
             buffers = new RequestBuffers(Objects.requireNonNull(connector), request, response);
-            BearerHeaderParser.install(request);
         }
 
         /** Docker Compose makes host names with underscores. RFC 3986 allows them, so Tomcat gets to check the name with letters in their place. */

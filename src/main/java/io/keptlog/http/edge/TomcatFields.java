@@ -3,22 +3,18 @@ package io.keptlog.http.edge;
 
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
-import java.lang.reflect.Field;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
-import java.util.List;
 import org.apache.catalina.connector.InputBuffer;
 import org.apache.catalina.connector.OutputBuffer;
 import org.apache.coyote.http11.Http11InputBuffer;
 import org.apache.coyote.http11.InputFilter;
 import org.apache.tomcat.util.http.MimeHeaders;
-import org.apache.tomcat.util.http.parser.HttpHeaderParser;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /** All private fields of Tomcat that Keptlog uses. Any release of Tomcat may change them, so the server must also work without them. */
-record TomcatFields(
-        VarHandle bodyChars, VarHandle replyBytes, VarHandle inputFilters, VarHandle headers, Field headerParser) {
+record TomcatFields(VarHandle bodyChars, VarHandle replyBytes, VarHandle inputFilters, VarHandle headers) {
     /** Null if one of them has changed; a warning has then been logged. */
     static final @Nullable TomcatFields FOUND = findAll();
 
@@ -28,8 +24,7 @@ record TomcatFields(
                     find(InputBuffer.class, "cb", CharBuffer.class),
                     find(OutputBuffer.class, "bb", ByteBuffer.class),
                     find(Http11InputBuffer.class, "filterLibrary", InputFilter[].class),
-                    find(MimeHeaders.class, "headers", Object[].class),
-                    findFinal(Http11InputBuffer.class, "httpHeaderParser", HttpHeaderParser.class));
+                    find(MimeHeaders.class, "headers", Object[].class));
         } catch (NoSuchFieldException e) {
             LoggerFactory.getLogger(TomcatFields.class)
                     .warn(
@@ -49,25 +44,6 @@ record TomcatFields(
             if (type.isAssignableFrom(field.varType())
                     && !field.coordinateTypes().isEmpty()
                     && field.isAccessModeSupported(VarHandle.AccessMode.SET)) {
-                return field;
-            }
-        } catch (ReflectiveOperationException e) {
-            changed.initCause(e);
-        }
-        throw changed;
-    }
-
-    /** As {@link #find}, for a final field, which a VarHandle cannot write. */
-    private static Field findFinal(Class<?> owner, String name, Class<?> type) throws NoSuchFieldException {
-        var changed = new NoSuchFieldException(owner.getSimpleName() + "." + name);
-        try {
-            Field field = owner.getDeclaredField(name);
-            if (field.trySetAccessible()
-                    && MethodHandles.lookup()
-                            .unreflectSetter(field)
-                            .type()
-                            .parameterList()
-                            .equals(List.of(owner, type))) {
                 return field;
             }
         } catch (ReflectiveOperationException e) {
