@@ -2111,6 +2111,71 @@ paths:
       summary: Delete a stream with all its topics
       tags:
       - Streams
+  /streams/{stream_id}/jobs:
+    get:
+      description: "Needs any permission on the stream, and searches the topics that\
+        \ you may poll. The reply has one job for each group that was given the message,\
+        \ including dead letters and the copies of SNS. An id that the server has\
+        \ made is found at once. For any other id, the server reads the messages in\
+        \ pages of about two seconds, beginning with the most recent ones."
+      operationId: findJobs
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - description: "The id of a message, of a task of Celery or Laravel, or the\
+          \ one that Publish has returned."
+        example: 01a3f2c4-9b10-4003-8d5e-2f6a7c1e90b4
+        in: query
+        name: id
+        required: true
+        schema:
+          type: string
+          maxLength: 255
+          minLength: 1
+      - description: That of the previous page.
+        in: query
+        name: cursor
+        schema:
+          type: string
+      - description: base64 gives the exact bytes of every payload.
+        in: query
+        name: payload
+        schema:
+          type: string
+          enum:
+          - base64
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/JobSearch"
+          description: The jobs that this page has found. It can be empty and still
+            have a cursor.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: Find the jobs that have an id
+      tags:
+      - Claims
   /streams/{stream_id}/purge:
     delete:
       description: Needs manage_stream. Deletes all messages and stored offsets; offsets
@@ -3972,8 +4037,9 @@ paths:
       - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs:
     get:
-      description: "Needs poll_messages. They come by partition and offset. Ready\
-        \ jobs are listed only with state=ready, id or task."
+      description: "Needs poll_messages. Unfinished jobs come by partition and offset.\
+        \ Ready jobs are listed only with state=ready, id or task. Finished jobs are\
+        \ listed only with their state, such as done, and begin with the newest message."
       operationId: listJobs
       parameters:
       - example: orders
@@ -3994,12 +4060,12 @@ paths:
         required: true
         schema:
           type: string
-      - description: Default all but ready.
+      - description: By default all unfinished jobs except the ready ones.
         example: dead
         in: query
         name: state
         schema:
-          $ref: "#/components/schemas/JobState"
+          $ref: "#/components/schemas/AnyJobState"
       - description: Only jobs with this key.
         in: query
         name: key
@@ -4071,7 +4137,7 @@ paths:
           $ref: "#/components/responses/Refused503"
         "504":
           $ref: "#/components/responses/Refused504"
-      summary: List the jobs that a group has not finished
+      summary: List a group's jobs
       tags:
       - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/clear-lost:
@@ -4271,6 +4337,86 @@ paths:
         "507":
           $ref: "#/components/responses/Refused507"
       summary: Finish jobs without running them
+      tags:
+      - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/{partition_id}/{offset}:
+    get:
+      description: "Needs poll_messages. The job can be finished or not. If the message\
+        \ is not a job of this group, or no longer exists, the reply is a 404 with\
+        \ the reason."
+      operationId: getJob
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      - example: 0
+        in: path
+        name: partition_id
+        required: true
+        schema:
+          type: string
+      - example: 0
+        in: path
+        name: offset
+        required: true
+        schema:
+          type: integer
+          format: int64
+          minimum: 0
+      - description: "Waits up to this long, and at most 60s, until the job has ended\
+          \ or has become a dead letter. If the time runs out, the reply shows the\
+          \ job as it is."
+        in: query
+        name: wait
+        schema:
+          type: string
+      - description: base64 gives the exact bytes of the payload.
+        in: query
+        name: payload
+        schema:
+          type: string
+          enum:
+          - base64
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Job"
+          description: The job.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: Show what has become of one job
       tags:
       - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/{partition_id}/{offset}/failures:
@@ -7836,6 +7982,10 @@ components:
         more:
           type: boolean
           description: "Whether there are more than these 1,000."
+    AnyJobState:
+      oneOf:
+      - $ref: "#/components/schemas/JobState"
+      - $ref: "#/components/schemas/JobEnd"
     ApplyDefinitions:
       type: object
       example:
@@ -10037,10 +10187,32 @@ components:
       - $ref: "#/components/schemas/Event"
       - type: object
         properties:
+          address:
+            type: string
+            description: "That of the worker that has acknowledged the job. Only for\
+              \ its own user, and with read_servers."
           due:
             type: string
             format: date-time
             description: When a scheduled or retrying job comes.
+          ended:
+            type: string
+            format: date-time
+            description: "When a finished job ended. This member, and delivery_count,\
+              \ user, user_agent and address of a finished job, are absent once the\
+              \ server no longer has these details."
+          failures:
+            type: array
+            description: "The releases that had a detail, newest first. Only for a\
+              \ single job and in a search."
+            items:
+              $ref: "#/components/schemas/JobFailure"
+          group:
+            type: string
+            description: The name of the job's group.
+          group_id:
+            type: integer
+            format: int32
           message_id:
             type: string
             description: "The id in the form of a UUID, which is the MessageId of\
@@ -10049,6 +10221,9 @@ components:
             type: boolean
             description: "Only if true: it is a dead letter that was copied to the\
               \ dead_letter_topic."
+          queue:
+            type: string
+            description: "The name of the queue, if the group is an SQS queue."
           reason:
             type: string
             description: Why it last failed.
@@ -10056,7 +10231,7 @@ components:
             type: string
             description: The queue that a letter in a dead letter queue comes from.
           state:
-            $ref: "#/components/schemas/JobState"
+            $ref: "#/components/schemas/AnyJobState"
           task:
             type: string
             description: "The name of the task, if Celery or Laravel has sent it."
@@ -10070,9 +10245,20 @@ components:
           task_kwargs:
             type: string
             description: The same for its keyword arguments.
+          topic:
+            type: string
+            description: The name of the job's topic. This member and the next four
+              are only in a search.
+          topic_id:
+            type: integer
+            format: int32
           user:
             type: string
-            description: Who has claimed a running job.
+            description: "Who has claimed a running job, or has acknowledged a job\
+              \ that is done."
+          user_agent:
+            type: string
+            description: That of the worker that has acknowledged the job.
         required:
         - state
       description: "An event with these members too. If its message was deleted, it\
@@ -10110,6 +10296,16 @@ components:
           description: "A part of the reason, in any case."
         state:
           $ref: "#/components/schemas/JobState"
+    JobEnd:
+      type: string
+      description: How a job has ended. finished means that the cause is not known.
+      enum:
+      - done
+      - skipped
+      - discarded
+      - handed_over
+      - lost
+      - finished
     JobFailure:
       type: object
       properties:
@@ -10145,6 +10341,45 @@ components:
           items:
             $ref: "#/components/schemas/Job"
       required:
+      - jobs
+    JobSearch:
+      type: object
+      properties:
+        complete:
+          type: boolean
+          description: "Whether this is the last page, and all partitions were searched.\
+            \ Only then do pages without jobs mean that no job has this id."
+        cursor:
+          type: string
+          description: Absent on the last page.
+        jobs:
+          type: array
+          items:
+            $ref: "#/components/schemas/Job"
+        searched_back_to:
+          type: string
+          format: date-time
+          description: "While there is a cursor: all messages since this time have\
+            \ been searched. Absent until the last ten minutes have been searched."
+        unsearched:
+          type: array
+          description: The partitions that this page could not read.
+          items:
+            type: object
+            properties:
+              partition_id:
+                type: integer
+                format: int32
+              reason:
+                type: string
+              topic:
+                type: string
+            required:
+            - partition_id
+            - reason
+            - topic
+      required:
+      - complete
       - jobs
     JobState:
       type: string

@@ -160,11 +160,12 @@ paths:
     get:
       operationId: listJobs
       tags: [Claims]
-      summary: List the jobs that a group has not finished
+      summary: List a group's jobs
       description: >-
-        Needs poll_messages. They come by partition and offset. Ready jobs are listed only with state=ready, id or task.
+        Needs poll_messages. Unfinished jobs come by partition and offset. Ready jobs are listed only with state=ready, id or task.
+        Finished jobs are listed only with their state, such as done, and begin with the newest message.
       parameters:
-        - {name: state, in: query, example: dead, description: Default all but ready., schema: {$ref: "#/components/schemas/JobState"}}
+        - {name: state, in: query, example: dead, description: By default all unfinished jobs except the ready ones., schema: {$ref: "#/components/schemas/AnyJobState"}}
         - {name: key, in: query, description: Only jobs with this key., schema: {type: string}}
         - {name: id, in: query, description: "Only jobs with this id, message_id or task_id. The search reads their messages, and a page ends at the first match.", schema: {type: string, pattern: "^([0-9]{1,39}|[0-9a-fA-F-]{32,36})$"}}
         - {name: task, in: query, description: "Only jobs whose task contains this, or whose task_id is this, in any case. The search reads their messages.", schema: {type: string}}
@@ -176,6 +177,38 @@ paths:
         "200":
           description: A page. It can be short, or empty, and still have a cursor.
           content: {application/json: {schema: {$ref: "#/components/schemas/JobPage"}}}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/{partition_id}/{offset}:
+    get:
+      operationId: getJob
+      tags: [Claims]
+      summary: Show what has become of one job
+      description: >-
+        Needs poll_messages. The job can be finished or not. If the message is not a job of this group, or no longer exists, the reply is a 404 with the reason.
+      parameters:
+        - {name: offset, in: path, required: true, example: 0, schema: {type: integer, format: int64, minimum: 0}}
+        - {name: wait, in: query, description: "Waits up to this long, and at most 60s, until the job has ended or has become a dead letter. If the time runs out, the reply shows the job as it is.", schema: {type: string}}
+        - {name: payload, in: query, description: base64 gives the exact bytes of the payload., schema: {type: string, enum: [base64]}}
+      responses:
+        "200":
+          description: The job.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Job"}}}
+  /streams/{stream_id}/jobs:
+    get:
+      operationId: findJobs
+      tags: [Claims]
+      summary: Find the jobs that have an id
+      description: >-
+        Needs any permission on the stream, and searches the topics that you may poll. The reply has one job for each group that was given the message,
+        including dead letters and the copies of SNS. An id that the server has made is found at once. For any other id, the server reads the messages
+        in pages of about two seconds, beginning with the most recent ones.
+      parameters:
+        - {name: id, in: query, required: true, example: 01a3f2c4-9b10-4003-8d5e-2f6a7c1e90b4, description: "The id of a message, of a task of Celery or Laravel, or the one that Publish has returned.", schema: {type: string, minLength: 1, maxLength: 255}}
+        - {name: cursor, in: query, description: That of the previous page., schema: {type: string}}
+        - {name: payload, in: query, description: base64 gives the exact bytes of every payload., schema: {type: string, enum: [base64]}}
+      responses:
+        "200":
+          description: The jobs that this page has found. It can be empty and still have a cursor.
+          content: {application/json: {schema: {$ref: "#/components/schemas/JobSearch"}}}
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/retry:
     post:
       operationId: retryJobs
@@ -773,6 +806,27 @@ components:
         events: {type: array, items: {$ref: "#/components/schemas/Event"}}
         gaps: {type: array, items: {$ref: "#/components/schemas/EventGap"}}
     JobState: {type: string, enum: [running, retrying, scheduled, held, dead, ready]}
+    JobEnd: {type: string, enum: [done, skipped, discarded, handed_over, lost, finished], description: "How a job has ended. finished means that the cause is not known."}
+    AnyJobState:
+      oneOf: [{$ref: "#/components/schemas/JobState"}, {$ref: "#/components/schemas/JobEnd"}]
+    JobSearch:
+      type: object
+      required: [jobs, complete]
+      properties:
+        jobs: {type: array, items: {$ref: "#/components/schemas/Job"}}
+        complete: {type: boolean, description: "Whether this is the last page, and all partitions were searched. Only then do pages without jobs mean that no job has this id."}
+        cursor: {type: string, description: Absent on the last page.}
+        searched_back_to: {type: string, format: date-time, description: "While there is a cursor: all messages since this time have been searched. Absent until the last ten minutes have been searched."}
+        unsearched:
+          type: array
+          description: The partitions that this page could not read.
+          items:
+            type: object
+            required: [topic, partition_id, reason]
+            properties:
+              topic: {type: string}
+              partition_id: {type: integer, format: int32}
+              reason: {type: string}
     JobPage:
       type: object
       required: [jobs]
@@ -786,7 +840,7 @@ components:
         - type: object
           required: [state]
           properties:
-            state: {$ref: "#/components/schemas/JobState"}
+            state: {$ref: "#/components/schemas/AnyJobState"}
             message_id: {type: string, description: "The id in the form of a UUID, which is the MessageId of SQS."}
             task: {type: string, description: "The name of the task, if Celery or Laravel has sent it."}
             task_id: {type: string, description: "The id that the framework has given the task."}
@@ -795,7 +849,16 @@ components:
             source_queue: {type: string, description: "The queue that a letter in a dead letter queue comes from."}
             due: {type: string, format: date-time, description: When a scheduled or retrying job comes.}
             reason: {type: string, description: Why it last failed.}
-            user: {type: string, description: Who has claimed a running job.}
+            user: {type: string, description: "Who has claimed a running job, or has acknowledged a job that is done."}
+            ended: {type: string, format: date-time, description: "When a finished job ended. This member, and delivery_count, user, user_agent and address of a finished job, are absent once the server no longer has these details."}
+            user_agent: {type: string, description: That of the worker that has acknowledged the job.}
+            address: {type: string, description: "That of the worker that has acknowledged the job. Only for its own user, and with read_servers."}
+            failures: {type: array, description: "The releases that had a detail, newest first. Only for a single job and in a search.", items: {$ref: "#/components/schemas/JobFailure"}}
+            topic: {type: string, description: "The name of the job's topic. This member and the next four are only in a search."}
+            topic_id: {type: integer, format: int32}
+            group: {type: string, description: "The name of the job's group."}
+            group_id: {type: integer, format: int32}
+            queue: {type: string, description: "The name of the queue, if the group is an SQS queue."}
             moved: {type: boolean, description: "Only if true: it is a dead letter that was copied to the dead_letter_topic."}
     JobChoice:
       type: object

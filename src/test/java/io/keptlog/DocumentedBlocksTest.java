@@ -39,6 +39,7 @@ class DocumentedBlocksTest {
             Map.entry("docs/definitions.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/events.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/failed-jobs.md", "system/DocumentedCommandsIT"),
+            Map.entry("docs/job-status.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/webhooks.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/work.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/later.md", "system/DocumentedCommandsIT"),

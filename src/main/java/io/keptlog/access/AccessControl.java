@@ -245,6 +245,10 @@ public class AccessControl {
         }
     }
 
+    public boolean mayPoll(int streamId, int topicId) {
+        return user(caller()).effectivePermissions().on(streamId, topicId).pollMessages();
+    }
+
     public boolean mayReadTopic(int streamId, int topicId) {
         return user(caller()).effectivePermissions().on(streamId, topicId).readTopic();
     }

@@ -182,4 +182,17 @@ sealed interface Change {
      * time.
      */
     record Returned(OffsetRanges offsets) implements SinceBalancesFormat {}
+
+    /**
+     * Replaces the group's whole {@link JobHistory}. This change and the next two exist only from
+     * {@link io.keptlog.storage.Format#JOB_HISTORY} on. If a crash loses the beginning of a history, no job has ended
+     * since, so the history simply begins again.
+     */
+    record History(long beganMillis, long exactFrom, List<JobHistory.Span> spans) implements Derived {}
+
+    /** Adds to the history how these jobs have ended. It is in the same record as their {@link Finished}. */
+    record Outcomes(List<JobHistory.Span> spans) implements SinceJobsFormat {}
+
+    /** The history has reached its limit, and no longer says how the jobs before this offset have ended. */
+    record Forgotten(long offset) implements SinceJobsFormat {}
 }

@@ -5,6 +5,7 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import io.keptlog.claims.Change.Claim.Status;
 import io.keptlog.domain.claims.DeadLetterCopy;
+import io.keptlog.domain.claims.JobEnd;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -47,6 +48,10 @@ import java.util.List;
  * 20 removals   whether they are done, their number, and for each a copy as in 19 and the offset of its job
  * 21 returned   offsets
  * 24 round      1 + the number of jobs that come before the failing ones, offset
+ * 25 history    the time at which it began, the offset from which it is exact, spans
+ * 26 outcomes   spans: their number, and for each its distance from the previous one, its length, and twice the
+ *               number of its {@link JobEnd}, plus 1 if the jobs were moved as dead letters
+ * 27 forgotten  offset
  * </pre>
  */
 final class ChangeCodec {
@@ -71,6 +76,9 @@ final class ChangeCodec {
     private static final int REMOVALS = 20;
     private static final int RETURNED = 21;
     private static final int ROUND = 24;
+    private static final int HISTORY = 25;
+    private static final int OUTCOMES = 26;
+    private static final int FORGOTTEN = 27;
     private static final int BUFFER_BYTES = 128;
     private static final List<Status> STATUSES = List.of(Status.ENDED, Status.OPEN, Status.PREFETCHED);
 
@@ -209,6 +217,20 @@ final class ChangeCodec {
                 out.writeUInt32NoTag(c.ahead() + 1);
                 out.writeUInt64NoTag(c.nextOffset());
             }
+            case Change.History c -> {
+                out.writeUInt32NoTag(HISTORY);
+                out.writeUInt64NoTag(c.beganMillis());
+                out.writeUInt64NoTag(c.exactFrom());
+                write(out, c.spans());
+            }
+            case Change.Outcomes c -> {
+                out.writeUInt32NoTag(OUTCOMES);
+                write(out, c.spans());
+            }
+            case Change.Forgotten c -> {
+                out.writeUInt32NoTag(FORGOTTEN);
+                out.writeUInt64NoTag(c.offset());
+            }
             case Change.Delivered c -> {
                 out.writeUInt32NoTag(DELIVERED);
                 out.writeUInt64NoTag(c.firstMillis());
@@ -230,6 +252,18 @@ final class ChangeCodec {
         out.writeFixed32NoTag(state.mark().stored());
         out.writeUInt64NoTag(state.delayMillis());
         out.writeStringNoTag(state.reason().text());
+    }
+
+    private static void write(CodedOutputStream out, List<JobHistory.Span> spans) throws IOException {
+        out.writeUInt32NoTag(spans.size());
+        long end = 0;
+        for (JobHistory.Span span : spans) {
+            out.writeUInt64NoTag(span.from() - end);
+            end = span.to();
+            out.writeUInt64NoTag(end - span.from());
+            out.writeUInt32NoTag(
+                    2 * span.outcome().end().stored() + (span.outcome().wasMoved() ? 1 : 0));
+        }
     }
 
     private static DeliveryState deliveryState(CodedInputStream in) throws IOException {
@@ -330,6 +364,9 @@ final class ChangeCodec {
             case RETURNED -> new Change.Returned(offsets(in));
             case START -> new Change.Start(in.readUInt64(), in.readUInt64(), in.readBool());
             case ROUND -> new Change.Round(in.readUInt32() - 1, in.readUInt64());
+            case HISTORY -> new Change.History(in.readUInt64(), in.readUInt64(), spans(in));
+            case OUTCOMES -> new Change.Outcomes(spans(in));
+            case FORGOTTEN -> new Change.Forgotten(in.readUInt64());
             case DELIVERED -> new Change.Delivered(in.readUInt64(), in.readUInt64(), in.readUInt64());
             case FIRST_JOB -> new Change.FirstJob(in.readUInt64());
             case TOTALS -> new Change.Totals(in.readUInt64(), in.readUInt64());
@@ -345,5 +382,18 @@ final class ChangeCodec {
             bounds[i] = at;
         }
         return new OffsetRanges(bounds);
+    }
+
+    private static List<JobHistory.Span> spans(CodedInputStream in) throws IOException {
+        var spans = new ArrayList<JobHistory.Span>();
+        long end = 0;
+        for (int left = in.readUInt32(); left > 0; left--) {
+            long from = end + in.readUInt64();
+            end = from + in.readUInt64();
+            int outcome = in.readUInt32();
+            spans.add(new JobHistory.Span(
+                    from, end, new JobHistory.Outcome(JobEnd.ofStored(outcome / 2), outcome % 2 == 1)));
+        }
+        return spans;
     }
 }

@@ -6,6 +6,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PeriodicTask;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Ending;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
@@ -31,16 +32,18 @@ public final class ClaimCoordinator implements AutoCloseable {
     private final ClaimEnvironment environment;
     private final ClaimMemory memory;
     private final JobTimer timer;
+    private final Ending.Listener endings;
     private final Map<Key, PartitionClaims> groups = new ConcurrentHashMap<>();
     private final Set<PartitionClaims> ticking = ConcurrentHashMap.newKeySet();
     private final PeriodicTask ticks = new PeriodicTask("claims", TICK, this::tickInBackground);
     private volatile boolean closed;
 
     public ClaimCoordinator(ClaimEnvironment environment) {
-        this(environment, JobTimer.Listener.NONE);
+        this(environment, JobTimer.Listener.NONE, Ending.Listener.NONE);
     }
 
-    public ClaimCoordinator(ClaimEnvironment environment, JobTimer.Listener durations) {
+    public ClaimCoordinator(ClaimEnvironment environment, JobTimer.Listener durations, Ending.Listener endings) {
+        this.endings = endings;
         this.timer = new JobTimer(environment::nowMillis, durations);
         this.environment = environment;
         this.memory = new ClaimMemory(environment.memoryBytes());
@@ -62,8 +65,11 @@ public final class ClaimCoordinator implements AutoCloseable {
         while (true) {
             PartitionClaims claims = groups.get(key);
             if (claims == null || !claims.serves(log, records)) {
-                claims =
-                        replace(key, claims, new PartitionClaims(log, records, groupId, environment, memory), deadline);
+                claims = replace(
+                        key,
+                        claims,
+                        new PartitionClaims(log, records, groupId, environment, memory, endings),
+                        deadline);
             }
             if (closed) {
                 throw KeptlogException.retryable(ErrorCode.SHUTTING_DOWN, "The server is shutting down.", 1);

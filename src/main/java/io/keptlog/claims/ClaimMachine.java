@@ -142,6 +142,7 @@ final class ClaimMachine {
         changes.advance(time);
         ageDeliveries(setByMillis);
         window.setFair(current.fair());
+        ends.history.setMemoryShort(shortOfMemory);
         intake.advance(time, current, shortOfMemory, setByMillis < -CLOCK_SET_MILLIS);
         if (window.nextDueMillis() <= now.wallMillis()) {
             changes.make(new Change.Due(now.wallMillis()));
@@ -381,9 +382,8 @@ final class ClaimMachine {
         }
         if (!unfinished.isEmpty()) {
             decisions.removeCopiesOf(unfinished);
-            ends.end(
-                    unfinished.size() == offsets.length ? named : OffsetRanges.of(unfinished.stream()),
-                    JobEnds.Cause.DONE);
+            ends.done(
+                    unfinished.size() == offsets.length ? named : OffsetRanges.of(unfinished.stream()), call.worker());
             transitions.resetConsecutiveDead();
             transitions.endIfEmpty(claim);
         }

@@ -37,6 +37,7 @@ final class ClaimState {
 
     final Window window;
     final ClaimTable claims = new ClaimTable();
+    final JobHistory history = new JobHistory();
     /**
      * The recent deliveries in this partition, dated in Unix time. A new {@link GroupLimiter} learns from them how much
      * of the rate limit was used under the previous limiter.
@@ -101,10 +102,13 @@ final class ClaimState {
             if (record.end() < window.endOffset()) {
                 state.countCut(record.end(), options);
                 window.cutAt(record.end());
+                state.history.cutAt(record.end());
                 state.mayHaveJobsFrom(record.end());
                 state.claims.cutAt(record.end(), now.millis());
             }
             if (window.startOffset() <= record.offset()) {
+                // No change has ended these jobs, so the records that said how they ended are missing.
+                state.history.forgetBefore(record.offset() + 1);
                 window.finish(0, record.offset() + 1, JobCategory.IN_PARTITION);
             }
             window.extendTo(record.end());
@@ -268,6 +272,9 @@ final class ClaimState {
                 window.unread(c.fromOffset());
                 delayMillis = c.delayMillis();
             }
+            case Change.History c -> history.replace(c);
+            case Change.Outcomes c -> history.add(c.spans());
+            case Change.Forgotten c -> history.forgetBefore(c.offset());
             case Change.Moved c -> move(c);
             case Change.Ends c -> ends = c;
             case Change.Removals c -> {
@@ -376,6 +383,10 @@ final class ClaimState {
                 .forEach(some -> changes.add(new Change.Removals(ImmutableMap.copyOf(some), false)));
         changes.addAll(delivered.slices());
         claims.all().forEach(changes::add);
+        // The history must come last. After a rewind or a purge, it holds only if the whole snapshot is stored.
+        if (history.hasBegun()) {
+            changes.add(history.snapshot());
+        }
         return changes;
     }
 
@@ -430,6 +441,10 @@ final class ClaimState {
     }
 
     long heapBytes() {
-        return window.heapBytes() + claims.heapBytes() + delivered.heapBytes() + (long) REMOVAL_BYTES * removals.size();
+        return window.heapBytes()
+                + claims.heapBytes()
+                + history.heapBytes()
+                + delivered.heapBytes()
+                + (long) REMOVAL_BYTES * removals.size();
     }
 }

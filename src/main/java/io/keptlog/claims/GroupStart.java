@@ -13,6 +13,8 @@ import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.carry.CarryLog;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,13 +47,28 @@ public final class GroupStart {
      * Returns the offset before which no message is a job of the group, including messages that are deleted by now.
      * Returns 0 if that offset is unknown.
      */
-    static long passed(GroupEntry group, PartitionLog log) {
+    public static long passed(GroupEntry group, PartitionLog log) {
         StartOffset stored = group.startIn(log.spec());
         if (stored != null) {
             return stored.takesEarlierEvents() ? 0 : afterCuts(stored, log).offset();
         }
         long start = first(group, log);
         return start > log.status().firstOffset() ? start : 0;
+    }
+
+    /**
+     * Returns a test for the messages that lie before the group's start. A message that is scheduled for after the
+     * start does not count as before it, if the group takes such messages.
+     */
+    public static Predicate<RecordReader> before(GroupEntry group, PartitionLog log) {
+        StartOffset stored = group.startIn(log.spec());
+        long start =
+                stored == null ? passed(group, log) : afterCuts(stored, log).offset();
+        boolean takesScheduled = group.options().keepScheduled() || (stored != null && stored.takesEarlierEvents());
+        return message -> message.offset() < start
+                && !(takesScheduled
+                        && TimeUnit.MILLISECONDS.toMicros(message.deliverAtMillis())
+                                > group.options().startMicros());
     }
 
     /**
@@ -185,9 +202,12 @@ public final class GroupStart {
          * start.
          */
         boolean takesInPlace(RecordReader message) {
+            return takesInPlace(message.offset(), message.timestampMicros(), message.deliverAtMillis());
+        }
+
+        boolean takesInPlace(long offset, long appendMicros, long deliverAtMillis) {
             boolean byTime = stored == null || stored.offset() != start.offset();
-            return start.takes(message.offset(), message.timestampMicros(), message.deliverAtMillis())
-                    || (byTime && message.timestampMicros() >= start.micros());
+            return start.takes(offset, appendMicros, deliverAtMillis) || (byTime && appendMicros >= start.micros());
         }
     }
 

@@ -2,6 +2,9 @@
 package io.keptlog.claims;
 
 import io.keptlog.domain.claims.Balance;
+import io.keptlog.domain.claims.JobEnd;
+import io.keptlog.domain.claims.Worker;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Ends jobs, stores and counts the cause of each end, and keeps the group's {@link Balance}. The only jobs that end
@@ -10,16 +13,27 @@ import io.keptlog.domain.claims.Balance;
 final class JobEnds {
     /** Why a job has ended. {@link Balance} explains the causes. */
     enum Cause {
-        DONE,
-        SKIPPED,
-        DISCARDED,
-        HANDED_OVER,
-        LOST,
+        DONE(JobEnd.DONE),
+        SKIPPED(JobEnd.SKIPPED),
+        DISCARDED(JobEnd.DISCARDED),
+        HANDED_OVER(JobEnd.HANDED_OVER),
+        LOST(JobEnd.LOST),
         /**
-         * The message was never a job of the group: it lies before the group's start, or is addressed to another group.
+         * The message lies before the group's start, so it is not a job. It may have been one before a reset moved that
+         * start.
          */
-        PASSED
+        PASSED(JobEnd.FINISHED),
+        /** The message is addressed to another group. It says so itself, so the history needs no range for it. */
+        FOR_ANOTHER_GROUP(null);
+
+        private final @Nullable JobEnd inHistory;
+
+        Cause(@Nullable JobEnd inHistory) {
+            this.inHistory = inHistory;
+        }
     }
+
+    final HistoryWriter history;
 
     private final ClaimState state;
     private final Window window;
@@ -35,6 +49,7 @@ final class JobEnds {
         this.state = state;
         this.window = state.window;
         this.changes = changes;
+        this.history = new HistoryWriter(state, changes);
         openBalance();
     }
 
@@ -46,8 +61,20 @@ final class JobEnds {
      * Ends the unfinished messages at these offsets, even those that the group has not read. Returns how many it ended.
      */
     long end(OffsetRanges offsets, Cause cause) {
+        return end(offsets, cause, null);
+    }
+
+    /** Ends the jobs at these offsets as done, because this worker has acknowledged them. */
+    void done(OffsetRanges offsets, @Nullable Worker worker) {
+        end(offsets, Cause.DONE, worker);
+    }
+
+    private long end(OffsetRanges offsets, Cause cause, @Nullable Worker worker) {
         if (offsets.isEmpty()) {
             return 0;
+        }
+        if (cause.inHistory != null) {
+            history.record(offsets, cause.inHistory, worker);
         }
         long before = window.endOffset() - window.count(JobCategory.ALL);
         changes.make(new Change.Finished(offsets));
@@ -62,7 +89,7 @@ final class JobEnds {
         Change.Ends ends = state.ends();
         Change.Counts counts = state.counts();
         switch (cause) {
-            case PASSED -> notGiven += jobs;
+            case PASSED, FOR_ANOTHER_GROUP -> notGiven += jobs;
             case DONE ->
                 changes.make(new Change.Totals(
                         state.totals().done() + jobs, state.totals().failed()));
@@ -107,6 +134,7 @@ final class JobEnds {
         changes.make(new Change.Counts(0, 0, 0));
         changes.make(new Change.Totals(0, 0));
         changes.make(Change.Ends.NONE);
+        history.startOver();
         openBalance();
     }
 

@@ -219,7 +219,9 @@ final class JobFetcher {
             damagedOffset = from;
             throw e;
         }
-        machine.intake.pass(found.passed.build().toArray());
+        machine.intake.pass(
+                found.beforeStart.build().toArray(),
+                found.forOtherGroups.build().toArray());
         machine.intake.add(found.jobs);
         if (lost > 0 && !searchesCarryLog(machine, first)) {
             machine.ends.countUnlisted(lost, JobEnds.Cause.LOST);
@@ -261,7 +263,8 @@ final class JobFetcher {
         private final ClaimMachine machine;
         private final GroupStart.Filter filter;
         private final List<Job> jobs = new ArrayList<>();
-        private final LongStream.Builder passed = LongStream.builder();
+        private final LongStream.Builder beforeStart = LongStream.builder();
+        private final LongStream.Builder forOtherGroups = LongStream.builder();
         private long next;
 
         Found(ClaimMachine machine, long fromOffset) {
@@ -305,9 +308,12 @@ final class JobFetcher {
         private void add(RecordReader message, boolean takenAtStart) {
             long deliverAtMillis = message.deliverAtMillis();
             // The start filter applies only to new offsets. A job that is read for a second time stays a job.
-            if ((!takenAtStart && message.offset() >= machine.state().window.endOffset())
-                    || !message.isFor(partition.groupId())) {
-                passed.add(message.offset());
+            if (!takenAtStart && message.offset() >= machine.state().window.endOffset()) {
+                beforeStart.add(message.offset());
+                return;
+            }
+            if (!message.isFor(partition.groupId())) {
+                forOtherGroups.add(message.offset());
                 return;
             }
             Job job = machine.intake.describe(

@@ -237,11 +237,16 @@ final class JobIntake {
      * job.
      */
     boolean isForLater(long appendMillis, long deliverAtMillis) {
+        return dueMillis(appendMillis, deliverAtMillis) > now.wallMillis();
+    }
+
+    /** Returns the Unix time at which a message with these times would be due, if it were read now. */
+    long dueMillis(long appendMillis, long deliverAtMillis) {
         if (hasWrongDate(appendMillis)) {
-            return deliverAtMillis > now.wallMillis() || delayWithoutDate(deliverAtMillis) > 0;
+            return Math.max(deliverAtMillis, now.wallMillis() + delayWithoutDate(deliverAtMillis));
         }
         long ownMillis = deliverAtMillis == 0 ? queueDelay.dueMillis(appendMillis, now.wallMillis()) : deliverAtMillis;
-        return Math.max(ownMillis, appendMillis + options.delayMillis()) > now.wallMillis();
+        return Math.max(ownMillis, appendMillis + options.delayMillis());
     }
 
     /** @param described results of {@link #describe}, in ascending order of their offsets */
@@ -251,9 +256,11 @@ final class JobIntake {
         }
     }
 
-    /** Passes over messages that were never jobs of this group. See {@link JobEnds.Cause#PASSED}. */
-    void pass(long[] offsets) {
-        ends.end(OffsetRanges.of(offsets), JobEnds.Cause.PASSED);
+    /** Passes over messages that are not jobs of this group, because of its start or their recipient. */
+    void pass(long[] beforeStart, long[] forOtherGroups) {
+        // Ending an offset adds the unread offsets before it to the window, so each call still finds its own.
+        ends.end(OffsetRanges.of(beforeStart), JobEnds.Cause.PASSED);
+        ends.end(OffsetRanges.of(forOtherGroups), JobEnds.Cause.FOR_ANOTHER_GROUP);
     }
 
     // --- losses ---

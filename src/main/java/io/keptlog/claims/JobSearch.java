@@ -121,7 +121,7 @@ final class JobSearch {
         return claim == null ? null : Integer.valueOf(claim.userId());
     }
 
-    private JobPage.Listed listed(Job job, long wallMillis) {
+    JobPage.Listed listed(Job job, long wallMillis) {
         JobState jobState = Objects.requireNonNull(JobStates.of(job, state.window));
         boolean comes = jobState == JobState.SCHEDULED || jobState == JobState.RETRYING;
         return new JobPage.Listed(

@@ -105,7 +105,7 @@ final class OperatorCalls {
      * Returns whether the group is still reading offsets that only the carry log has. The number of carried messages
      * cannot be computed from their offsets, so all of them must be read.
      */
-    private boolean readsCarried(ClaimMachine machine) {
+    boolean readsCarried(ClaimMachine machine) {
         return machine.state().window.endOffset() < partition.log().status().firstOffset();
     }
 
@@ -250,7 +250,7 @@ final class OperatorCalls {
      *
      * @return whether the time ran out before all wanted messages were read
      */
-    private boolean refresh(Caller caller, Deadline deadline, Predicate<ClaimMachine> wanted) {
+    boolean refresh(Caller caller, Deadline deadline, Predicate<ClaimMachine> wanted) {
         var reading = Deadline.inNanos(Math.min(READ_AHEAD_MAX_NANOS, deadline.remainingNanos() / 4));
         boolean more;
         do {

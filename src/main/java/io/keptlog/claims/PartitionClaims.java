@@ -5,6 +5,7 @@ import io.keptlog.claims.GroupPartition.Group;
 import io.keptlog.claims.StepExecutor.Caller;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Ending;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
@@ -29,6 +30,7 @@ final class PartitionClaims {
     private final WorkerCalls workers;
     private final QueueCalls queue;
     private final OperatorCalls operators;
+    private final HistoryCalls history;
     private final RedriveCalls redrives;
     /**
      * Enforces the limits of the whole group. Every partition has a limiter, but only the first partition's is used.
@@ -37,14 +39,20 @@ final class PartitionClaims {
 
     private volatile long usedAtMillis;
 
-    PartitionClaims(PartitionLog log, ClaimLog records, int groupId, ClaimEnvironment environment, ClaimMemory memory) {
+    PartitionClaims(
+            PartitionLog log,
+            ClaimLog records,
+            int groupId,
+            ClaimEnvironment environment,
+            ClaimMemory memory,
+            Ending.Listener endings) {
         this.partition = new GroupPartition(log, groupId, environment.catalog());
         this.records = records;
         this.environment = environment;
         var fetcher = new JobFetcher(partition, environment.actions());
         var picker = new JobPicker(
                 partition, fetcher, new Lookahead(partition, fetcher, memory, environment.writeTimeout()));
-        this.executor = new StepExecutor(partition, records, environment, memory);
+        this.executor = new StepExecutor(partition, records, environment, memory, endings);
         this.polls = new LongPolls(log, executor, picker, environment);
         this.copies = new DeadLetterCopies(partition, executor, environment);
         this.deadLetters = new DeadLetterMover(partition, executor, polls, copies, environment);
@@ -52,6 +60,7 @@ final class PartitionClaims {
         this.workers = new WorkerCalls(executor, fetcher, picker, polls, deadLetters, copies);
         this.queue = new QueueCalls(executor, picker, polls, deadLetters);
         this.operators = new OperatorCalls(partition, executor, fetcher, polls, deadLetters, copies, limiter);
+        this.history = new HistoryCalls(partition, executor, operators);
         this.redrives = new RedriveCalls(partition, executor, fetcher, polls, copies, deadLetters);
         this.limits = new GroupLimiter(partition, environment);
         this.usedAtMillis = environment.nowMillis();
@@ -103,6 +112,9 @@ final class PartitionClaims {
                     case ClaimCall.Inspect c -> operators.inspect(deadline);
                     case ClaimCall.CountMessages c -> operators.countMessages(deadline);
                     case ClaimCall.ListJobs c -> operators.list(c, deadline);
+                    case ClaimCall.FindJob c -> history.find(c, deadline);
+                    case ClaimCall.AwaitEnd c -> history.awaitEnd(c, deadline);
+                    case ClaimCall.ListEnded c -> history.list(c, deadline);
                     case ClaimCall.ListUnfinished c -> operators.listUnfinished(c, deadline);
                     case ClaimCall.Rewind c ->
                         environment

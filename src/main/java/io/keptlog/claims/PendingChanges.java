@@ -50,6 +50,10 @@ final class PendingChanges {
                 : jobsFormat || !(change instanceof Change.SinceJobsFormat);
     }
 
+    Now now() {
+        return now;
+    }
+
     /** Sets the time at which the following changes are made. */
     void advance(Now time) {
         now = time;

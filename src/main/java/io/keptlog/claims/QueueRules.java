@@ -141,7 +141,7 @@ final class QueueRules {
                 .distinct()
                 .toArray();
         if (offsets.length > 0) {
-            ends.end(OffsetRanges.of(offsets), JobEnds.Cause.DONE);
+            ends.done(OffsetRanges.of(offsets), call.worker());
             transitions.resetConsecutiveDead();
         }
         return outcomes;

@@ -8,9 +8,11 @@ import io.keptlog.domain.Durability;
 import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.claims.Ending;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.Format;
+import io.keptlog.storage.carry.CarryLog;
 import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
@@ -57,11 +59,14 @@ final class StepExecutor {
         }
     }
 
+    final EndWatch endWatch = new EndWatch();
+
     private final GroupPartition partition;
     private final ClaimLog records;
     private final ClaimEnvironment environment;
     private final ClaimMemory memory;
     private final ClaimMemory.Owner owner;
+    private final Ending.Listener endings;
 
     // The lock guards the fields loaded and chargedBytes.
     private final ReentrantLock lock = new ReentrantLock();
@@ -77,11 +82,17 @@ final class StepExecutor {
     private volatile GroupStatus status = GroupStatus.NOT_LOADED;
     private volatile boolean unloaded;
 
-    StepExecutor(GroupPartition partition, ClaimLog records, ClaimEnvironment environment, ClaimMemory memory) {
+    StepExecutor(
+            GroupPartition partition,
+            ClaimLog records,
+            ClaimEnvironment environment,
+            ClaimMemory memory,
+            Ending.Listener endings) {
         this.partition = partition;
         this.records = records;
         this.environment = environment;
         this.memory = memory;
+        this.endings = endings;
         this.owner = partition.memoryOwner();
     }
 
@@ -111,11 +122,15 @@ final class StepExecutor {
                 Group group = partition.require();
                 Now now = environment.clock().get();
                 PersistentMachine current = load(caller, group, now);
+                long deadLetters = current.machine.state().counts().deadLetters();
                 T result;
                 try {
                     current.machine.changes.useBalancesFormat(
                             environment.catalog().uses(Format.BALANCES));
                     current.machine.advance(now, group.options(), memory.isShortFor(owner));
+                    if (environment.catalog().uses(Format.JOB_HISTORY)) {
+                        current.machine.ends.history.beginIfNew();
+                    }
                     if (caller == Caller.CLAIMER || caller == Caller.WORKER) {
                         current.machine.beginReplayedLeases();
                     }
@@ -131,6 +146,9 @@ final class StepExecutor {
                     throw e;
                 }
                 if (store(current, caller == Caller.CLAIMER, now, deadline)) {
+                    if (current.machine.state().counts().deadLetters() != deadLetters) {
+                        endWatch.wake(0, Long.MAX_VALUE);
+                    }
                     return new Step<>(result, current.written(), group);
                 }
             } while (!deadline.passed());
@@ -205,7 +223,9 @@ final class StepExecutor {
             return false;
         }
         loaded = current;
+        announceEndings(current);
         if (current.needsSnapshot(now, memory.isShortFor(owner))) {
+            dropDeletedHistory(current.machine.state().history);
             var writing = Deadline.in(environment.writeTimeout());
             try {
                 loaded = null;
@@ -218,6 +238,32 @@ final class StepExecutor {
             }
         }
         return true;
+    }
+
+    private void announceEndings(PersistentMachine current) {
+        for (Ending ending : current.machine.ends.history.takeEndings()) {
+            endWatch.wake(
+                    ending.runs().getFirst().fromOffset(),
+                    ending.runs().getLast().toOffset());
+            if (!current.readOnly) {
+                endings.ended(partition.log().spec(), partition.groupId(), ending);
+            }
+        }
+    }
+
+    /** No change describes what this drops. Until a snapshot is stored, a replay merely knows more than it needs to. */
+    private void dropDeletedHistory(JobHistory history) {
+        try {
+            long firstInPlace = partition.log().status().firstOffset();
+            if (history.hasRangesBefore(firstInPlace)) {
+                CarryLog carry = partition.hasCarryLog(partition.catalog().state())
+                        ? environment.actions().get().carryLog(partition.log().spec())
+                        : null;
+                history.dropDeleted(carry == null ? firstInPlace : Math.min(firstInPlace, carry.firstOffset()));
+            }
+        } catch (KeptlogException e) {
+            LOG.debug("The history of deleted messages stays until the next snapshot: {}: {}", partition, e.reason());
+        }
     }
 
     private void publish() {
@@ -291,6 +337,7 @@ final class StepExecutor {
                 Now now = environment.clock().get();
                 last.machine.advance(now, group.options(), false);
                 last.machine.guard.clear(now);
+                dropDeletedHistory(last.machine.state().history);
                 if (last.store(false, now, deadline)) {
                     last.compact(now, deadline);
                 }

@@ -107,6 +107,13 @@ final class Window {
         return job.isUntried() && job.before != Job.NONE && first(job).blocksItsKey();
     }
 
+    /** Returns whether a new job with this key would be held, because the first job of its chain is dead or retrying. */
+    boolean wouldHold(long key) {
+        long chain = chainOfKey(key);
+        long first = chain == Job.NO_KEY ? Job.NONE : firstOf(chain);
+        return first != Job.NONE && require(first).blocksItsKey();
+    }
+
     /** Returns the Unix time at which the next timer of a job ends, or {@link Long#MAX_VALUE} if no job has a timer. */
     long nextDueMillis() {
         return pages.nextDueMillis();
@@ -527,11 +534,12 @@ final class Window {
      * belongs in no chain.
      */
     private long chain(Job job) {
-        if (!job.read || !job.phase.isOrderedByKey()) {
-            return Job.NO_KEY;
-        }
+        return job.read && job.phase.isOrderedByKey() ? chainOfKey(job.key) : Job.NO_KEY;
+    }
+
+    private long chainOfKey(long key) {
         return switch (order) {
-            case KEY -> job.key;
+            case KEY -> key;
             case PARTITION -> KEY_OF_PARTITION;
             case NONE -> Job.NO_KEY;
         };

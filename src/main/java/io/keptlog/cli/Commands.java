@@ -6,6 +6,7 @@ import io.keptlog.cli.admin.ApplyCommand;
 import io.keptlog.cli.admin.ClusterCommand;
 import io.keptlog.cli.admin.ExplainCommand;
 import io.keptlog.cli.admin.ExportCommand;
+import io.keptlog.cli.admin.FindJobCommand;
 import io.keptlog.cli.admin.GroupCommand;
 import io.keptlog.cli.admin.HealthCommand;
 import io.keptlog.cli.admin.InboxCommand;
@@ -94,6 +95,7 @@ public final class Commands {
         COMMANDS.put("tail", TailCommand.class);
         COMMANDS.put("consume", ConsumeCommand.class);
         COMMANDS.put("work", WorkCommand.class);
+        COMMANDS.put("job", FindJobCommand.class);
         COMMANDS.put("group", GroupCommand.class);
         COMMANDS.put("queue", QueueCommand.class);
         COMMANDS.put("sns", SnsCommand.class);

@@ -8,13 +8,17 @@ import io.keptlog.claims.GroupActions;
 import io.keptlog.claims.JobTimer;
 import io.keptlog.claims.Now;
 import io.keptlog.domain.HeapBudget;
+import io.keptlog.domain.claims.Ending;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
 import io.keptlog.lifecycle.BackgroundWork;
 import io.keptlog.lifecycle.Stage;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService;
+import io.keptlog.service.groups.EndedJobs;
 import io.keptlog.service.groups.GroupStarts;
+import io.keptlog.service.groups.JobIdSearch;
+import io.keptlog.service.groups.JobLookup;
 import io.keptlog.service.groups.QueueService;
 import io.keptlog.settings.KeptlogProperties;
 import io.keptlog.storage.Catalog;
@@ -26,9 +30,11 @@ import java.util.concurrent.ThreadLocalRandom;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
 
 /** Groups that share work. Each store adds its own {@link io.keptlog.claims.ClaimRouter}. */
 @Configuration(proxyBeanMethods = false)
+@Import({JobLookup.class, EndedJobs.class, JobIdSearch.class})
 class ClaimsConfiguration {
     @Bean
     ClaimService claimService(
@@ -64,6 +70,7 @@ class ClaimsConfiguration {
             Optional<DataDirectory> data,
             BootId boot,
             JobTimer.Listener durations,
+            Ending.Listener endings,
             InstantSource clock,
             KeptlogProperties properties) {
         return new ClaimCoordinator(
@@ -76,6 +83,7 @@ class ClaimsConfiguration {
                         data.isPresent() ? boot.value() : null,
                         properties.heap().bytes(HeapBudget.Share.CLAIMS),
                         properties.writeTimeout()),
-                durations);
+                durations,
+                endings);
     }
 }

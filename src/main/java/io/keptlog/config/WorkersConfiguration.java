@@ -3,9 +3,12 @@ package io.keptlog.config;
 
 import com.github.benmanes.caffeine.cache.Ticker;
 import io.keptlog.lifecycle.BackgroundWork;
+import io.keptlog.lifecycle.Stage;
 import io.keptlog.service.groups.JobService;
-import io.keptlog.service.workers.FailureLog;
+import io.keptlog.service.workers.DetailFiles;
+import io.keptlog.service.workers.EndingLog;
 import io.keptlog.service.workers.FailureService;
+import io.keptlog.service.workers.JobDetails;
 import io.keptlog.service.workers.WorkerRegistry;
 import io.keptlog.service.workers.WorkerService;
 import io.keptlog.storage.AllBrokers;
@@ -18,12 +21,14 @@ import java.time.InstantSource;
 import java.util.Optional;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
 
-/** The list of workers, and the details of their failures. */
+/** The list of workers, and the details of failures and of finished jobs. */
 @Configuration(proxyBeanMethods = false)
+@Import(JobDetails.class)
 class WorkersConfiguration {
-    private static final long FAILURES_ON_DISK_MAX_BYTES = 64 << 20;
-    private static final long FAILURES_IN_MEMORY_MAX_BYTES = 8 << 20;
+    private static final long DETAILS_ON_DISK_MAX_BYTES = 64 << 20;
+    private static final long DETAILS_IN_MEMORY_MAX_BYTES = 8 << 20;
     private static final Duration CLEAN_UP_EVERY = Duration.ofMinutes(1);
 
     @Bean
@@ -40,15 +45,30 @@ class WorkersConfiguration {
     @Bean
     FailureService failureService(
             Catalog catalog, Optional<DataDirectory> data, Optional<AllBrokers> brokers, InstantSource clock) {
-        FailureLog log = data.map(directory -> new FailureLog(
-                        new ScratchDirectory(directory.files(), directory.resolve("failures")),
-                        FAILURES_ON_DISK_MAX_BYTES))
-                .orElseGet(() -> new FailureLog(ScratchFiles.inMemory(), FAILURES_IN_MEMORY_MAX_BYTES));
-        return new FailureService(catalog, log, brokers.orElse(AllBrokers.ONLY_THIS), clock);
+        return new FailureService(catalog, detailFiles(data, "failures"), brokers.orElse(AllBrokers.ONLY_THIS), clock);
     }
 
     @Bean
-    BackgroundWork failuresCleanUp(FailureService failures) {
-        return BackgroundWork.every("failures-clean-up", CLEAN_UP_EVERY, failures::cleanUp);
+    EndingLog endingLog(Catalog catalog, Optional<DataDirectory> data, InstantSource clock) {
+        return new EndingLog(catalog, detailFiles(data, "endings"), clock);
+    }
+
+    private static DetailFiles detailFiles(Optional<DataDirectory> data, String name) {
+        return data.map(directory -> new DetailFiles(
+                        new ScratchDirectory(directory.files(), directory.resolve(name)), DETAILS_ON_DISK_MAX_BYTES))
+                .orElseGet(() -> new DetailFiles(ScratchFiles.inMemory(), DETAILS_IN_MEMORY_MAX_BYTES));
+    }
+
+    @Bean
+    BackgroundWork endingsWriter(EndingLog endings) {
+        return new BackgroundWork("job-endings", Stage.CLAIMS, endings::start, endings::stop);
+    }
+
+    @Bean
+    BackgroundWork detailsCleanUp(FailureService failures, EndingLog endings) {
+        return BackgroundWork.every("details-clean-up", CLEAN_UP_EVERY, () -> {
+            failures.cleanUp();
+            endings.cleanUp();
+        });
     }
 }

@@ -18,6 +18,7 @@ import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Decide.Action;
+import io.keptlog.domain.claims.Ending;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.QueueEntry;
@@ -207,7 +208,7 @@ class DisturbedJobsTest {
         rejectAll();
         var memory = new ClaimMemory(node.memoryBytes);
         memory.charge(new ClaimMemory.Owner(0, 7, 0), 0, node.memoryBytes);
-        var small = new PartitionClaims(node.log, records(), 0, node.environment(), memory);
+        var small = new PartitionClaims(node.log, records(), 0, node.environment(), memory, Ending.Listener.NONE);
         var deadline = Deadline.inMillis(60_000);
         var claim = new ClaimCall.Claim(USER, 1_000, Long.MAX_VALUE, LEASE);
         small.call(claim, deadline);

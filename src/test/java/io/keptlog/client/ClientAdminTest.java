@@ -70,6 +70,32 @@ class ClientAdminTest extends ClientFixture {
     }
 
     @Test
+    void saysWhatHasBecomeOfAJob() {
+        Admin admin = client.admin();
+        admin.createGroup(stream, TOPIC, "mail", Map.of());
+        store(List.of(Message.text("first"), Message.text("second")));
+        JobReport waiting = admin.awaitJob(stream, TOPIC, "mail", 0, 0, Duration.ofMillis(20));
+        assertThat(waiting).extracting(JobReport::state, JobReport::ending).containsExactly(Job.State.READY, null);
+        admin.skipJobs(stream, TOPIC, "mail", JobFilter.at(0, 1));
+
+        client.newWorker(stream, TOPIC, "mail").startBatch(events -> {});
+        JobReport done = admin.awaitJob(stream, TOPIC, "mail", 0, 0, Duration.ofMinutes(5));
+
+        assertThat(done).extracting(JobReport::state, JobReport::ending).containsExactly(null, JobEnding.DONE);
+        assertThat(done.deliveries()).hasValue(1);
+        assertThat(done.ended()).isNotNull();
+        assertThat(admin.findJobs(stream, done.event().id()))
+                .singleElement()
+                .extracting(JobReport::topic, JobReport::group, JobReport::ending)
+                .containsExactly(TOPIC, "mail", JobEnding.DONE);
+        assertThat(admin.findJobs(stream, "no such id")).isEmpty();
+        assertThat(admin.finishedJobs(stream, TOPIC, "mail", JobEnding.SKIPPED))
+                .map(job -> job.event().text())
+                .containsExactly("second");
+        assertThatThrownBy(() -> admin.job(stream, TOPIC, "mail", 0, 2)).hasMessageContaining("does not exist yet");
+    }
+
+    @Test
     void aRetryOfJobsThatKeepDyingEnds() {
         FaultyProxy.Fault endless = (exchange, body) -> {
             byte[] reply = (new String(body, UTF_8).contains("dry_run")

@@ -117,6 +117,11 @@ class DocumentedCommandsIT {
     }
 
     @Test
+    void aFinishedJobIsFoundByItsIdAndASenderWaitsForAnother() throws Exception {
+        assertThat(seen("docs/job-status.md")).contains("acknowledged it at");
+    }
+
+    @Test
     void oneScheduledJobIsCancelledAndAnotherRunsEarly() throws Exception {
         assertThat(seen("docs/later.md")).doesNotContain("order-7");
     }

@@ -184,7 +184,7 @@ final class GroupText {
         return safe(one.path("partition_id")) + "/" + safe(one.path("offset"));
     }
 
-    private static String key(JsonNode one) {
+    static String key(JsonNode one) {
         JsonNode key = one.path("key");
         String text = key.isObject() ? "base64:" + safe(key.path("base64")) : safe(key);
         return text.codePointCount(0, text.length()) <= KEY_SHOWN_CHARS

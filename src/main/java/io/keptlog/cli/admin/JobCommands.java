@@ -7,6 +7,7 @@ import io.keptlog.cli.terminal.Output;
 import io.keptlog.client.internal.JobCalls;
 import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
+import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobState;
 import java.io.IOException;
 import java.math.BigInteger;
@@ -17,6 +18,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
@@ -27,12 +29,14 @@ import picocli.CommandLine.TypeConversionException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 
-/** The subcommands of {@code group} that list, retry and skip what a group has not finished. */
+/** The subcommands of {@code group} that list, retry and skip a group's jobs. */
 final class JobCommands {
     /** The most jobs in a page, and in a request that names them. */
     private static final int REQUEST_JOBS_MAX = 1_000;
 
     private static final Duration RETRY_FOR = Duration.ofSeconds(30);
+
+    private static final String STATE_HELP = "The jobs in this state: ${COMPLETION-CANDIDATES}.";
 
     private JobCommands() {}
 
@@ -50,24 +54,34 @@ final class JobCommands {
         }
     }
 
-    static final class Filter {
-        @Option(
-                names = "--state",
-                paramLabel = "STATE",
-                converter = States.class,
-                completionCandidates = States.class,
-                description = "The jobs in this state: ${COMPLETION-CANDIDATES}.")
-        private @Nullable JobState state;
+    /** The values of {@code --state} for a list, which can also show finished jobs. */
+    static final class ListedStates implements Iterable<String>, ITypeConverter<String> {
+        @Override
+        public Iterator<String> iterator() {
+            return Stream.concat(JobState.WIRE_NAMES.stream(), JobEnd.WIRE_NAMES.stream())
+                    .iterator();
+        }
 
+        @Override
+        public String convert(String text) {
+            return JobEnd.parse(text)
+                    .map(JobEnd::wireName)
+                    .or(() -> JobState.parse(text).map(JobState::wireName))
+                    .orElseThrow(() -> new TypeConversionException("it must be " + JobState.choices()
+                            + ". For finished jobs, it can be " + String.join(", ", JobEnd.WIRE_NAMES) + "."));
+        }
+    }
+
+    static final class Filter {
         @Option(names = "--key", paramLabel = "KEY", description = "Only those with this key.")
         private @Nullable String key;
 
         @Option(names = "--reason", paramLabel = "TEXT", description = "Only those whose reason contains this text.")
         private @Nullable String reason;
 
-        Map<String, Object> members() throws Misuse {
+        Map<String, Object> members(@Nullable String state) throws Misuse {
             Map<String, Object> members = new HashMap<>();
-            put(members, "state", state == null ? null : state.wireName());
+            put(members, "state", state);
             put(members, "key", key);
             put(members, "reason", reason);
             return members;
@@ -91,9 +105,17 @@ final class JobCommands {
     @Command(
             name = "jobs",
             description =
-                    "Lists the jobs that run, wait or are dead letters. Ready jobs need --state ready, --id or --task. With -o json, also their payloads.",
+                    "Lists the jobs that run, wait or are dead letters. Ready jobs need --state ready, --id or --task. Finished jobs need their --state, such as done. With -o json, also their payloads.",
             footer = "Example: keptlog group jobs shop orders billing --state dead --reason timeout")
     static final class Jobs extends GroupCommand.Subcommand {
+        @Option(
+                names = "--state",
+                paramLabel = "STATE",
+                converter = ListedStates.class,
+                completionCandidates = ListedStates.class,
+                description = STATE_HELP)
+        private @Nullable String state;
+
         @Mixin
         private final Filter filter = new Filter();
 
@@ -124,7 +146,7 @@ final class JobCommands {
             if (limit < 1) {
                 throw new Misuse("--limit must be at least 1.");
             }
-            Map<String, Object> query = filter.members();
+            Map<String, Object> query = filter.members(state);
             Filter.put(query, "id", id);
             Filter.put(query, "task", task);
             ArrayNode jobs = Output.JSON.createArrayNode();
@@ -145,7 +167,9 @@ final class JobCommands {
                     job.asObject().set("failures", failures(client, job));
                 }
             }
-            if (jobs.valueStream().anyMatch(job -> job.has("source_queue"))) {
+            if (state != null && JobEnd.WIRE_NAMES.contains(state)) {
+                output.print(jobs, JobText.FINISHED, JobText::finished);
+            } else if (jobs.valueStream().anyMatch(job -> job.has("source_queue"))) {
                 output.print(jobs, GroupText.LETTERS, GroupText::letter);
             } else {
                 output.print(jobs, GroupText.JOBS, GroupText::job);
@@ -161,11 +185,7 @@ final class JobCommands {
             }
             if (more) {
                 Output.warn("there may be more jobs. Raise --limit to see them.");
-            } else if (filter.state == null
-                    && filter.reason == null
-                    && id == null
-                    && task == null
-                    && !output.isJson()) {
+            } else if (state == null && filter.reason == null && id == null && task == null && !output.isJson()) {
                 mentionReadyJobs(client);
             }
         }
@@ -212,6 +232,15 @@ final class JobCommands {
         @Parameters(index = "3..*", paramLabel = "MESSAGE", description = "PARTITION/OFFSET, as 'group jobs' lists it.")
         List<String> messages = List.of();
 
+        @Option(
+                names = "--state",
+                paramLabel = "STATE",
+                converter = States.class,
+                completionCandidates = States.class,
+                description = STATE_HELP)
+        @Nullable
+        JobState state;
+
         @Mixin
         final Filter filter = new Filter();
 
@@ -255,7 +284,7 @@ final class JobCommands {
         }
 
         private Map<String, Object> choice() throws Misuse {
-            Map<String, Object> members = filter.members();
+            Map<String, Object> members = filter.members(state == null ? null : state.wireName());
             if (messages.isEmpty() ? !members.containsKey("state") : !members.isEmpty()) {
                 throw new Misuse("Either name messages as PARTITION/OFFSET, or choose jobs with --state and, if you"
                         + " like, --key and --reason.");

@@ -43,8 +43,16 @@ public sealed interface ClaimCall<R> {
         }
     }
 
-    /** @param offsets null for all messages of the claim that its worker has not released */
-    record Acknowledge(int userId, long token, @Nullable List<Long> offsets) implements Settling {}
+    /**
+     * @param offsets null for all messages of the claim that its worker has not released
+     * @param worker is shown in the details of the finished jobs; null from a broker before 0.7.0
+     */
+    record Acknowledge(int userId, long token, @Nullable List<Long> offsets, @Nullable Worker worker)
+            implements Settling {
+        public Acknowledge(int userId, long token, @Nullable List<Long> offsets) {
+            this(userId, token, offsets, null);
+        }
+    }
 
     /** @param leaseMillis counted from now; null for the claim's own lease once more */
     record Extend(int userId, long token, @Nullable Long leaseMillis) implements Settling {}
@@ -86,8 +94,16 @@ public sealed interface ClaimCall<R> {
         }
     }
 
-    /** Finishes received messages. */
-    record Delete(List<ReceiptHandle> handles) implements ClaimCall<HandleResults> {
+    /**
+     * Finishes received messages.
+     *
+     * @param worker as in {@link Acknowledge}
+     */
+    record Delete(List<ReceiptHandle> handles, @Nullable Worker worker) implements ClaimCall<HandleResults> {
+        public Delete(List<ReceiptHandle> handles) {
+            this(handles, null);
+        }
+
         @Override
         public Class<HandleResults> replyType() {
             return HandleResults.class;
@@ -127,6 +143,41 @@ public sealed interface ClaimCall<R> {
         @Override
         public Class<JobPage> replyType() {
             return JobPage.class;
+        }
+    }
+
+    /**
+     * Asks what has become of one message. It changes no job.
+     *
+     * @param message lets the group answer without reading its backlog up to that offset; null if the message is gone
+     */
+    record FindJob(long offset, @Nullable Message message) implements ClaimCall<JobStatus> {
+        /** @param deliverAtMillis the Unix time for which the message is scheduled, or 0 */
+        public record Message(byte @Nullable [] key, int payloadBytes, long appendMicros, long deliverAtMillis) {}
+
+        @Override
+        public Class<JobStatus> replyType() {
+            return JobStatus.class;
+        }
+    }
+
+    /** Returns true as soon as the job has ended or is a dead letter, and false after {@code waitMillis}. */
+    record AwaitEnd(long offset, long waitMillis) implements ClaimCall<Boolean> {
+        @Override
+        public Class<Boolean> replyType() {
+            return Boolean.class;
+        }
+    }
+
+    /**
+     * Lists the newest jobs that have ended in this way. The reply may be short or empty even if more jobs follow.
+     *
+     * @param toOffset exclusive
+     */
+    record ListEnded(JobEnd end, long fromOffset, long toOffset, int max) implements ClaimCall<EndedOffsets> {
+        @Override
+        public Class<EndedOffsets> replyType() {
+            return EndedOffsets.class;
         }
     }
 

@@ -5,14 +5,11 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import com.google.common.collect.Iterables;
 import io.keptlog.domain.claims.Grant;
-import io.keptlog.domain.claims.JobPage.Listed;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.service.groups.ClaimService.Claimed;
-import io.keptlog.service.groups.FrameworkTask;
-import io.keptlog.service.groups.JobService;
 import io.keptlog.service.read.EventPage;
 import io.keptlog.service.read.EventPage.PartitionGap;
 import java.io.IOException;
@@ -20,8 +17,6 @@ import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.StringJoiner;
-import java.util.UUID;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Writes a page of events ({@link EventJson}) as one object, as lines or as server-sent events. Thread-safe. All methods leave the page and the
@@ -91,68 +86,6 @@ public final class EventWriter {
         var member = new StringJoiner(",", "\"gaps\":[", "]");
         gaps.forEach(gap -> member.add(EventJson.text(gap)));
         return member.toString();
-    }
-
-    /** A page of jobs. One whose message is gone has only its position and the members of a job. */
-    public void writeJobs(List<JobService.Part> parts, @Nullable String cursor, boolean exactBytes, OutputStream out)
-            throws IOException {
-        try (var buffer = new ReplyBuffer(pool, out)) {
-            var json = new EventJson(buffer, pool, exactBytes);
-            buffer.put("{\"jobs\":[");
-            for (int i = 0; i < parts.size(); i++) {
-                buffer.put(i == 0 ? "" : ",");
-                jobs(parts.get(i), json, buffer);
-            }
-            buffer.put(cursor == null ? "]}" : "],\"cursor\":\"" + cursor + "\"}");
-            buffer.finish();
-        }
-    }
-
-    private static void jobs(JobService.Part part, EventJson json, ReplyBuffer buffer) throws IOException {
-        int[] next = {0};
-        List<Gap> unused = part.messages().forEach((index, message, attributes) -> {
-            goneJobs(part, next[0], index, json, buffer);
-            json.open(part.partitionId(), part.jobs().get(index).offset(), message, attributes);
-            json.text("message_id", new UUID(message.idHigh(), message.idLow()).toString());
-            optional("source_queue", part.sourceQueue().apply(attributes), json);
-            FrameworkTask task = FrameworkTask.of(message);
-            if (task != null) {
-                json.text("task", task.name());
-                optional("task_id", task.id(), json);
-                optional("task_args", task.args(), json);
-                optional("task_kwargs", task.kwargs(), json);
-            }
-            endJob(part, index, json, buffer);
-            next[0] = index + 1;
-        });
-        goneJobs(part, next[0], part.jobs().size(), json, buffer);
-    }
-
-    private static void optional(String member, @Nullable String text, EventJson json) throws IOException {
-        if (text != null) {
-            json.text(member, text);
-        }
-    }
-
-    private static void goneJobs(JobService.Part part, int from, int to, EventJson json, ReplyBuffer buffer)
-            throws IOException {
-        for (int index = from; index < to; index++) {
-            json.position(part.partitionId(), part.jobs().get(index).offset());
-            endJob(part, index, json, buffer);
-        }
-    }
-
-    private static void endJob(JobService.Part part, int index, EventJson json, ReplyBuffer buffer) throws IOException {
-        Listed job = part.jobs().get(index);
-        json.text("state", job.state().wireName());
-        buffer.put(",\"delivery_count\":" + job.deliveries());
-        if (job.dueMillis() != null) {
-            json.time("due", job.dueMillis());
-        }
-        optional("reason", job.reason(), json);
-        optional("user", job.userId() == null ? null : part.users().get(job.userId()), json);
-        buffer.put(job.moved() ? ",\"moved\":true" : "");
-        buffer.put(index + 1 < part.jobs().size() ? "}," : "}");
     }
 
     /** A line for each gap, as {@code {"gap": …}}, then one for each event. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.codec;
 
+import io.keptlog.domain.message.TimedIds;
 import java.nio.charset.StandardCharsets;
 import java.security.SecureRandom;
 import java.util.UUID;
@@ -119,9 +120,8 @@ public final class MessageIds {
     }
 
     /**
-     * Generates 128-bit ids for messages without one: a shared counter, mixed with 128 random bits of this process. The ids of one process always
-     * differ, because the low half is a bijection of the counter; those of different processes collide as rarely as random numbers. They are
-     * unique, but can be guessed. Thread-safe; never blocks.
+     * Generates {@link TimedIds} for messages without an id. The 74 bits beside the time are a shared counter, mixed with 128 random bits of this process.
+     * So ids collide as rarely as random numbers do, but they can be guessed. Thread-safe; never blocks.
      */
     public static final class RandomIds {
         private static final long STEP_LOW = 0x9E37_79B9_7F4A_7C15L;
@@ -143,10 +143,10 @@ public final class MessageIds {
 
         /** Sets the next id, which is never 0. */
         public void next(MessageIds into) {
-            do {
-                long n = counter.getAndIncrement();
-                into.set(mix(keyHigh + n * STEP_HIGH), mix(keyLow + n * STEP_LOW));
-            } while (into.isZero());
+            long n = counter.getAndIncrement();
+            into.set(
+                    TimedIds.high(System.currentTimeMillis(), mix(keyHigh + n * STEP_HIGH)),
+                    TimedIds.low(mix(keyLow + n * STEP_LOW)));
         }
 
         /** Stafford's variant 13 of the MurmurHash3 finalizer; a bijection. */

@@ -8,6 +8,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.Worker;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
@@ -98,7 +99,9 @@ class ClaimController {
         List<Long> offsets = offsets(body(request, Ack.class, OFFSETS).offsets());
         int userId = access.caller().userId();
         String claimId = variable(request, "claim_id");
-        Receipt receipt = claims.settle(group, claimId, token -> new ClaimCall.Acknowledge(userId, token, offsets));
+        Worker worker = ClaimHandler.worker(userId, request);
+        Receipt receipt =
+                claims.settle(group, claimId, token -> new ClaimCall.Acknowledge(userId, token, offsets, worker));
         workers.finished(claimId, receipt.settled().messages());
         reply(response, receipt);
     }

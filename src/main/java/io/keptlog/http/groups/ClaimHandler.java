@@ -12,6 +12,7 @@ import io.keptlog.domain.Quantities;
 import io.keptlog.domain.ServiceObserver;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.Worker;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
@@ -139,11 +140,9 @@ class ClaimHandler {
         boolean exactBytes = ReadEventsHandler.exactBytes(request.getParameter("payload"));
         ClaimRequest wanted = claimRequest(group, raw, request);
         boolean waitOnly = WireValues.flag(request.getParameter(WAIT_ONLY), WAIT_ONLY);
-        acknowledge(wanted, request.getParameter("ack"), response);
-        var worker = new WorkerRegistry.Worker(
-                wanted.userId(),
-                request.getRemoteAddr(),
-                Objects.requireNonNullElse(request.getHeader(HttpHeaders.USER_AGENT), ""));
+
+        Worker worker = worker(wanted.userId(), request);
+        acknowledge(wanted, worker, request.getParameter("ack"), response);
         Claimed claimed = workers.claiming(group, worker, () -> await(wanted, waitOnly, request, response));
         if (claimed == null) {
             response.setStatus(HttpServletResponse.SC_NO_CONTENT);
@@ -190,10 +189,11 @@ class ClaimHandler {
      *
      * @param claimId empty in the first round of a worker's loop
      */
-    private void acknowledge(ClaimRequest wanted, @Nullable String claimId, HttpServletResponse response) {
+    private void acknowledge(
+            ClaimRequest wanted, Worker worker, @Nullable String claimId, HttpServletResponse response) {
         if (claimId != null && !claimId.isEmpty()) {
             Receipt receipt = claims.settle(
-                    wanted.name(), claimId, token -> new ClaimCall.Acknowledge(wanted.userId(), token, null));
+                    wanted.name(), claimId, token -> new ClaimCall.Acknowledge(wanted.userId(), token, null, worker));
             registry.finished(claimId, Integer.MAX_VALUE);
             ReplyHeader.ACK.set(response, ReceiptReply.of(receipt).header());
         }
@@ -233,15 +233,7 @@ class ClaimHandler {
                             : "'max_messages' must be at least 1.",
                     "max_messages");
         }
-        String wait = request.getParameter("wait");
-        long waitMillis = wait == null
-                ? 0
-                : GroupOption.millis(
-                        wait,
-                        "wait",
-                        0,
-                        TimeUnit.SECONDS.toMillis(PollHandler.POLL_WAIT_MAX_SECONDS),
-                        ErrorCode.INVALID_FORMAT);
+        Duration waitFor = waitFor(request.getParameter("wait"));
         String partition = request.getParameter("partition_id");
         String preferred = request.getParameter(PREFER);
         return new ClaimRequest(
@@ -250,10 +242,28 @@ class ClaimHandler {
                 (int) Math.min(maxMessages, ClaimCall.MESSAGES_MAX),
                 prefetch(request.getParameter("prefetch"), raw, maxMessages),
                 maxBytes(request.getParameter("max_bytes")),
-                Duration.ofMillis(waitMillis),
+                waitFor,
                 leaseMillis(request.getParameter("lease")),
                 partition == null ? null : Long.valueOf(WireValues.u32(partition, "partition_id")),
                 preferred == null ? null : Long.valueOf(WireValues.u32(preferred, PREFER)));
+    }
+
+    static Worker worker(int userId, HttpServletRequest request) {
+        return new Worker(
+                userId,
+                request.getRemoteAddr(),
+                Objects.requireNonNullElse(request.getHeader(HttpHeaders.USER_AGENT), ""));
+    }
+
+    static Duration waitFor(@Nullable String text) {
+        return text == null
+                ? Duration.ZERO
+                : Duration.ofMillis(GroupOption.millis(
+                        text,
+                        "wait",
+                        0,
+                        TimeUnit.SECONDS.toMillis(PollHandler.POLL_WAIT_MAX_SECONDS),
+                        ErrorCode.INVALID_FORMAT));
     }
 
     private static @Nullable Integer prefetch(@Nullable String text, boolean raw, long maxMessages) {

@@ -8,26 +8,19 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall.Decide.Action;
-import io.keptlog.domain.claims.JobChoice;
 import io.keptlog.domain.claims.JobState;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
-import io.keptlog.http.WireValues;
-import io.keptlog.http.codec.EventWriter;
-import io.keptlog.http.codec.MessageIds;
 import io.keptlog.http.edge.ApiPaths;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.StrictBody;
 import io.keptlog.http.headers.Warning;
-import io.keptlog.http.read.ReadEventsHandler;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.groups.JobService;
-import io.keptlog.service.groups.JobService.Listing;
 import io.keptlog.service.groups.JobService.Outcome;
 import io.keptlog.service.groups.JobService.Position;
 import io.keptlog.service.groups.JobService.Selection;
-import io.keptlog.service.groups.MessageSearch;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.media.Schema;
 import jakarta.servlet.http.HttpServletRequest;
@@ -36,12 +29,7 @@ import java.io.IOException;
 import java.util.Base64;
 import java.util.List;
 import java.util.Set;
-import java.util.UUID;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
-import org.springframework.http.MediaType;
-import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestMapping;
@@ -49,7 +37,7 @@ import org.springframework.web.bind.annotation.RestController;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** What a group has not finished, and an operator's decisions about it. {@code openapi-base.yaml} describes the routes. */
+/** An operator's decisions about the jobs that a group has not finished. {@code openapi-base.yaml} describes the routes. */
 @RestController
 @ChecksExtras
 @RequestMapping(ApiPaths.GROUP + "/jobs")
@@ -61,90 +49,18 @@ public class JobController {
     private static final String STATE = "state";
     private static final String KEY = "key";
     private static final String REASON = "reason";
-    private static final String ID = "id";
-    private static final String TASK = "task";
-    private static final String CURSOR = "cursor";
-    private static final Extras.Known OF_A_LIST =
-            new Extras.Known(Set.of(STATE, KEY, REASON, ID, TASK, "limit", CURSOR, "payload"), List.of());
     private static final Extras.Known NO_PARAMETERS = new Extras.Known(Set.of(), List.of());
-    private static final Pattern CURSOR_FORM = Pattern.compile("j(\\d{1,9})-(\\d{1,18})");
-    private static final int DEFAULT_LIMIT = 100;
 
     private final JobService jobs;
     private final ResourceAccess resources;
-    private final EventWriter writer;
+
     private final JsonMapper mapper;
 
-    JobController(JobService jobs, ResourceAccess resources, EventWriter writer, JsonMapper mapper) {
+    JobController(JobService jobs, ResourceAccess resources, JsonMapper mapper) {
         this.jobs = jobs;
         this.resources = resources;
-        this.writer = writer;
+
         this.mapper = mapper;
-    }
-
-    @Operation(hidden = true)
-    @GetMapping
-    void listJobs(HttpServletRequest request, HttpServletResponse response, @PathVariable("group_id") String group)
-            throws IOException {
-        GroupName name = name(request, group, AccessControl::pollMessages);
-        Extras.refuseAll(request, OF_A_LIST);
-        String key = parameter(request, KEY);
-        var choice = new JobChoice(
-                null,
-                state(parameter(request, STATE)),
-                key == null ? null : key.getBytes(UTF_8),
-                parameter(request, REASON));
-        long limit = WireValues.u32(parameter(request, "limit"), "limit", DEFAULT_LIMIT);
-        if (limit == 0) {
-            throw invalid("limit", "'limit' must be at least 1.");
-        }
-        boolean exactBytes = ReadEventsHandler.exactBytes(request.getParameter("payload"));
-        Position from = position(parameter(request, CURSOR));
-        String id = parameter(request, ID);
-        String task = parameter(request, TASK);
-        int max = (int) Math.min(limit, JobService.JOBS_MAX);
-        var search = new MessageSearch(
-                id == null ? null : messageId(id), id == null ? null : id.strip(), task == null ? null : task.strip());
-        Listing listing = id == null && task == null
-                ? jobs.list(name, choice, from, max)
-                : jobs.find(name, choice, search, from, max);
-        Position next = listing.next();
-        response.setContentType(MediaType.APPLICATION_JSON_VALUE);
-        writer.writeJobs(
-                listing.parts(),
-                next == null ? null : "j" + next.partitionId() + "-" + next.offset(),
-                exactBytes,
-                response.getOutputStream());
-    }
-
-    /** An empty one, as a form sends it, is absent. */
-    private static @Nullable String parameter(HttpServletRequest request, String name) {
-        String[] values = request.getParameterValues(name);
-        if (values != null && values.length > 1) {
-            throw invalid(name, "'" + name + "' appears more than once.");
-        }
-        return values == null || values[0].isEmpty() ? null : values[0];
-    }
-
-    private static UUID messageId(String text) {
-        UUID id = MessageIds.parse(text.strip());
-        if (id == null) {
-            throw invalid(
-                    ID,
-                    "'id' must be a whole message id: a UUID such as the MessageId of SQS, 32 hex digits or a decimal number. For a task's name, or a task id of another form, use 'task'.");
-        }
-        return id;
-    }
-
-    private static Position position(@Nullable String cursor) {
-        if (cursor == null) {
-            return Position.START;
-        }
-        Matcher parts = CURSOR_FORM.matcher(cursor);
-        if (!parts.matches()) {
-            throw invalid(CURSOR, "'cursor' must be that of the previous page of jobs, as it is.");
-        }
-        return new Position(Long.parseLong(parts.group(1)), Long.parseLong(parts.group(2)));
     }
 
     record Decision(

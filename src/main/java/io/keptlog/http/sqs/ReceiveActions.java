@@ -4,6 +4,7 @@ package io.keptlog.http.sqs;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.ServiceObserver;
+import io.keptlog.domain.claims.Worker;
 import io.keptlog.http.aws.Parameters;
 import io.keptlog.http.edge.ClosedByClient;
 import io.keptlog.http.edge.MessageBody;
@@ -20,7 +21,6 @@ import io.keptlog.service.sqs.QueueAdmin;
 import io.keptlog.service.sqs.QueueAttribute;
 import io.keptlog.service.sqs.SqsException;
 import io.keptlog.service.workers.WorkerRegistry;
-import io.keptlog.service.workers.WorkerRegistry.Worker;
 import io.keptlog.service.workers.WorkerService;
 import java.io.IOException;
 import java.time.Duration;
@@ -135,7 +135,7 @@ class ReceiveActions {
     }
 
     private Results delete(SqsCall call, Queue queue, List<String> handles) {
-        Results results = queues.delete(queue, handles);
+        Results results = queues.delete(queue, handles, worker(call));
         handles.forEach(handle -> registry.finished(handle, 1));
         results.receipts()
                 .forEach(receipt -> ReplyHeader.ACK.add(

@@ -6,6 +6,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Decide.Action;
@@ -40,9 +41,9 @@ public final class JobService {
     /** Jobs on a page, and jobs that a decision names one by one. */
     public static final int JOBS_MAX = 1_000;
     /** A page ends with the job whose payload reaches this. */
-    private static final long PAGE_MAX_BYTES = 16 << 20;
+    static final long PAGE_MAX_BYTES = 16 << 20;
 
-    private static final int LISTING_MAX_MILLIS = 3_000;
+    static final int LISTING_MAX_MILLIS = 3_000;
     private static final int DECIDING_MAX_MILLIS = 10_000;
     private static final String FEATURE = "Lists of jobs and decisions about them";
 
@@ -192,17 +193,16 @@ public final class JobService {
                 jobs,
                 new JobMessages(catalog, openLogs, log, offsets, copies),
                 users,
-                attributes -> sourceQueue(group, attributes));
+                attributes -> sourceQueue(catalog.state(), group, attributes));
     }
 
     /** Any sender can write the headers of an origin, so only the server's own record counts. */
-    private @Nullable String sourceQueue(Group group, EventAttributes attributes) {
+    static @Nullable String sourceQueue(CatalogState state, Group group, EventAttributes attributes) {
         QueueEntry listed = group.entry().options().queue();
         if (listed == null) {
             return null;
         }
-        LetterSource source =
-                LetterSource.find(catalog.state(), new Queue(group.topic(), group.entry(), listed), attributes);
+        LetterSource source = LetterSource.find(state, new Queue(group.topic(), group.entry(), listed), attributes);
         QueueEntry queue =
                 source != null && source.proven() ? source.group().options().queue() : null;
         return queue == null ? null : queue.name();

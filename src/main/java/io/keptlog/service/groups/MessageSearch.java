@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
+import io.keptlog.domain.message.PublishedId;
 import io.keptlog.domain.message.RecordReader;
 import java.util.Locale;
 import java.util.UUID;
@@ -9,18 +10,29 @@ import org.jspecify.annotations.Nullable;
 /**
  * The filters of a list of jobs that need the jobs' messages. A job must pass each one that is not null.
  *
- * @param id that of the message, or that of its task, because people cannot tell the two apart
+ * @param id that of the message, of its task or of its SNS message, because people cannot tell them apart. It is null if {@code idText} is no UUID
  * @param idText the same id as it was written, because a sender can choose a task id of any form
  * @param task a part of the task's name, or its whole id, in any case
  */
 public record MessageSearch(@Nullable UUID id, @Nullable String idText, @Nullable String task) {
+    public static final MessageSearch ANY = new MessageSearch(null, null, null);
+
     boolean matches(RecordReader message) {
+        boolean hasId = idText == null || isIdOf(message) || (id != null && PublishedId.isIn(message, id));
+        if (hasId && task == null) {
+            return true;
+        }
         FrameworkTask found = FrameworkTask.of(message);
-        return (id == null
-                        || id.equals(new UUID(message.idHigh(), message.idLow()))
-                        || hasId(found, id.toString())
-                        || hasId(found, idText))
+        return found != null
+                && (hasId || hasId(found, idText) || (id != null && hasId(found, id.toString())))
                 && (task == null || hasId(found, task) || hasInName(found, task));
+    }
+
+    /** Returns whether the id is that of the message itself. */
+    boolean isIdOf(RecordReader message) {
+        return id != null
+                && id.getMostSignificantBits() == message.idHigh()
+                && id.getLeastSignificantBits() == message.idLow();
     }
 
     private static boolean hasId(@Nullable FrameworkTask found, @Nullable String id) {

@@ -15,6 +15,7 @@ import io.keptlog.domain.claims.HandleResults;
 import io.keptlog.domain.claims.HandleResults.Outcome;
 import io.keptlog.domain.claims.QueueCounts;
 import io.keptlog.domain.claims.ReceiptHandle;
+import io.keptlog.domain.claims.Worker;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
@@ -182,11 +183,11 @@ public final class QueueService {
     public record Results(List<@Nullable KeptlogException> errors, List<Receipt> receipts) {}
 
     /** Deleting a message again succeeds. So does a handle of an earlier receive, which deletes nothing, except in a FIFO queue. */
-    public Results delete(Queue queue, List<String> handles) {
+    public Results delete(Queue queue, List<String> handles, @Nullable Worker worker) {
         return callPartitions(
                 queue,
                 handles,
-                entries -> new ClaimCall.Delete(List.copyOf(entries.values())),
+                entries -> new ClaimCall.Delete(List.copyOf(entries.values()), worker),
                 outcome -> outcome != Outcome.STALE || !queue.entry().fifo(),
                 "");
     }

@@ -13,8 +13,10 @@ import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.PublishedId;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.Routing;
+import io.keptlog.domain.message.TimedIds;
 import io.keptlog.service.Micros;
 import io.keptlog.service.groups.Queue;
 import io.keptlog.service.send.ParallelTasks;
@@ -261,13 +263,13 @@ public final class CopyWriter {
             // Address the copy to the queue's group, and put the group in the idempotency key. Other groups of the same
             // topic must neither get this copy nor have their own copy dropped as its duplicate.
             int groupId = queue.group().id();
-            EventAttributes event =
-                    copy.target.copy().eventAt(now, queue, true).withRouting(new Routing.Recipient(groupId));
+            EventAttributes event = PublishedId.added(copy.target.copy().eventAt(now, queue, true), copy.messageId)
+                    .withRouting(new Routing.Recipient(groupId));
             var key = IdempotencyKey.of(
                     ("\0\0sns " + groupId + " " + copy.messageId).getBytes(UTF_8),
                     0,
                     IdempotencyWindow.seconds(queue.topic().options()));
-            UUID id = UUID.randomUUID();
+            UUID id = TimedIds.next(now, queue.topic().id());
             try (var batch = new BatchBuilder(pool, RecordLayout.HEADER_BYTES + body.length + event.storedLength())) {
                 batch.attributes(event);
                 batch.begin();

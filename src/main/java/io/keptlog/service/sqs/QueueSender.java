@@ -15,6 +15,7 @@ import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
+import io.keptlog.domain.message.TimedIds;
 import io.keptlog.service.FormatGate;
 import io.keptlog.service.Micros;
 import io.keptlog.service.OpenLogs;
@@ -146,7 +147,7 @@ public final class QueueSender {
         try (var batch = new BatchBuilder(pool, expectedBytes)) {
             for (int index : indexes) {
                 SqsMessage message = messages.get(index);
-                UUID id = UUID.randomUUID();
+                UUID id = TimedIds.next(now, queue.topic().id());
                 ids.add(id);
                 batch.attributes(message.eventAt(now, queue, gate.isOpen(Format.MOVE_TASKS)));
                 batch.begin();

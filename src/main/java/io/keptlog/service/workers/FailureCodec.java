@@ -9,14 +9,11 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.zip.CRC32C;
 import java.util.zip.DeflaterOutputStream;
 import java.util.zip.InflaterInputStream;
 
-/** The records of a file of failures (docs/formats.md). A reader stops at the first one that is torn or damaged. */
+/** The records of failures in {@link DetailFiles} (docs/formats.md). */
 final class FailureCodec {
-    /** Length and checksum. */
-    private static final int FRAME_BYTES = 2 * Integer.BYTES;
     /** Partition, incarnation, time, and the numbers of offsets and of the reason's bytes. */
     private static final int FIXED_BYTES = Integer.BYTES + 2 * Long.BYTES + 2 * Short.BYTES;
 
@@ -29,8 +26,7 @@ final class FailureCodec {
         }
         byte[] reason = failure.reason().getBytes(UTF_8);
         int length = FIXED_BYTES + offsets.length * Long.BYTES + reason.length + deflated.size();
-        ByteBuffer record = ByteBuffer.allocate(FRAME_BYTES + length)
-                .position(FRAME_BYTES)
+        ByteBuffer record = ByteBuffer.allocate(length)
                 .putInt(partitionId)
                 .putLong(incarnation)
                 .putLong(failure.timeMillis())
@@ -38,27 +34,18 @@ final class FailureCodec {
         for (long offset : offsets) {
             record.putLong(offset);
         }
-        record.putShort((short) reason.length).put(reason).put(deflated.toByteArray());
-        return record.putInt(0, length)
-                .putInt(Integer.BYTES, checksum(record.slice(FRAME_BYTES, length)))
+        return record.putShort((short) reason.length)
+                .put(reason)
+                .put(deflated.toByteArray())
                 .array();
     }
 
-    /** The failures of one job, oldest first. */
-    static List<Failure> find(byte[] file, int partitionId, long incarnation, long offset) throws IOException {
+    /** Returns the newest failures of one job, beginning with the newest. */
+    static List<Failure> find(
+            DetailFiles files, String groupName, int partitionId, long incarnation, long offset, int limit)
+            throws IOException {
         List<Failure> found = new ArrayList<>();
-        ByteBuffer records = ByteBuffer.wrap(file);
-        while (records.remaining() >= FRAME_BYTES) {
-            int length = records.getInt();
-            int checksum = records.getInt();
-            if (length < FIXED_BYTES || length > records.remaining()) {
-                break;
-            }
-            ByteBuffer record = records.slice(records.position(), length);
-            records.position(records.position() + length);
-            if (checksum(record.duplicate()) != checksum) {
-                break;
-            }
+        files.search(groupName, record -> {
             if (record.getInt() == partitionId && record.getLong() == incarnation) {
                 long timeMillis = record.getLong();
                 boolean isAboutTheJob = false;
@@ -69,7 +56,8 @@ final class FailureCodec {
                     found.add(texts(timeMillis, record));
                 }
             }
-        }
+            return found.size() < limit;
+        });
         return found;
     }
 
@@ -83,11 +71,5 @@ final class FailureCodec {
                     new String(reason, UTF_8),
                     new String(detail.readNBytes(Failure.DETAIL_MAX_BYTES), UTF_8));
         }
-    }
-
-    private static int checksum(ByteBuffer bytes) {
-        var crc = new CRC32C();
-        crc.update(bytes);
-        return (int) crc.getValue();
     }
 }

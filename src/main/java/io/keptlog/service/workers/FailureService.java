@@ -4,14 +4,13 @@ package io.keptlog.service.workers;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.claims.ClaimId;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.AllBrokers;
 import io.keptlog.storage.Catalog;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.time.InstantSource;
 import java.util.Comparator;
 import java.util.List;
@@ -24,7 +23,7 @@ public final class FailureService {
     private static final int ASKING_MAX_MILLIS = 3_000;
 
     private final Catalog catalog;
-    private final FailureLog log;
+    private final DetailFiles log;
     private final InstantSource clock;
     private final AllBrokers.Query<Job, Found> query;
 
@@ -36,7 +35,7 @@ public final class FailureService {
      */
     public record Found(List<Failure> failures, boolean complete) {}
 
-    public FailureService(Catalog catalog, FailureLog log, AllBrokers brokers, InstantSource clock) {
+    public FailureService(Catalog catalog, DetailFiles log, AllBrokers brokers, InstantSource clock) {
         this.catalog = catalog;
         this.log = log;
         this.clock = clock;
@@ -51,20 +50,26 @@ public final class FailureService {
     public void add(GroupName name, String claimId, long[] offsets, String reason, String detail) throws IOException {
         NamedGroup group = NamedGroup.find(catalog.state(), name);
         ClaimId claim = ClaimId.parse(claimId, group.id());
+        var failure = new Failure(clock.millis(), reason, detail);
         log.add(
-                logName(group),
-                claim.partitionId(),
-                claim.incarnation(),
-                offsets,
-                new Failure(clock.millis(), reason, detail));
+                group.fileName(),
+                failure.timeMillis(),
+                FailureCodec.encode(claim.partitionId(), claim.incarnation(), offsets, failure));
     }
 
     /** @param partitionId unsigned 32-bit number */
     public Found find(GroupName name, long partitionId, long offset) {
         NamedGroup group = NamedGroup.find(catalog.state(), name);
-        long incarnation = CatalogLookup.partition(group.topic(), partitionId).incarnation();
+        return find(
+                group,
+                CatalogLookup.partition(group.topic(), partitionId),
+                offset,
+                Deadline.inMillis(ASKING_MAX_MILLIS));
+    }
+
+    Found find(NamedGroup group, PartitionSpec partition, long offset, Deadline deadline) {
         AllBrokers.Replies<Found> all = query.ask(
-                new Job(logName(group), (int) partitionId, incarnation, offset), Deadline.inMillis(ASKING_MAX_MILLIS));
+                new Job(group.fileName(), partition.ref().partitionId(), partition.incarnation(), offset), deadline);
         return new Found(
                 all.replies().stream()
                         .flatMap(found -> found.failures().stream())
@@ -74,10 +79,11 @@ public final class FailureService {
                 all.complete());
     }
 
-    private static Found findHere(FailureLog log, Job job) {
+    private static Found findHere(DetailFiles log, Job job) {
         try {
             return new Found(
-                    log.find(job.group(), job.partitionId(), job.incarnation(), job.offset(), LISTED_MAX), true);
+                    FailureCodec.find(log, job.group(), job.partitionId(), job.incarnation(), job.offset(), LISTED_MAX),
+                    true);
         } catch (IOException e) {
             throw KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY, "The details of failures cannot be read: " + e.getMessage() + ".", 1);
@@ -86,33 +92,6 @@ public final class FailureService {
 
     /** Deletes the details of deleted groups and purged topics, and old ones. */
     public void cleanUp() {
-        if (catalog.damage() != null) {
-            return;
-        }
-        try {
-            log.cleanUp(name -> !isPresent(name), clock.millis());
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
-    }
-
-    private boolean isPresent(String logName) {
-        String[] ids = logName.split("-");
-        TopicEntry topic = logName.matches("\\d{1,9}-\\d{1,9}-.*")
-                ? catalog.state().findTopic(Integer.parseInt(ids[0]), Integer.parseInt(ids[1]))
-                : null;
-        return topic != null
-                && topic.groups().values().stream()
-                        .anyMatch(group -> logName(new NamedGroup(topic, group)).equals(logName));
-    }
-
-    /** A purge gives the first partition a new incarnation, and so the group a new name. */
-    private static String logName(NamedGroup group) {
-        ClaimId.Group id = group.id();
-        long incarnation = group.topic().partitions().isEmpty()
-                ? 0
-                : CatalogLookup.partition(group.topic(), 0).incarnation();
-        return id.streamId() + "-" + id.topicId() + "-" + id.groupId() + "-" + id.createdAtMicros() + "-"
-                + Long.toUnsignedString(incarnation);
+        NamedGroup.cleanUp(log, catalog, clock.millis());
     }
 }

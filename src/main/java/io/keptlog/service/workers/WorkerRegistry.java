@@ -7,6 +7,7 @@ import com.github.benmanes.caffeine.cache.Expiry;
 import com.github.benmanes.caffeine.cache.Ticker;
 import com.google.common.hash.Hashing;
 import io.keptlog.domain.claims.ClaimId;
+import io.keptlog.domain.claims.Worker;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
@@ -34,15 +35,6 @@ public final class WorkerRegistry {
     private final Cache<Member, Activity> workers;
     private final Cache<String, Held> claims;
     private final InstantSource clock;
-
-    /** HTTP has no sessions, so processes that agree in all three are one worker. */
-    public record Worker(int userId, String address, String userAgent) {
-        private static final int AGENT_MAX_CHARS = 160;
-
-        public Worker {
-            userAgent = userAgent.substring(0, Math.min(userAgent.length(), AGENT_MAX_CHARS));
-        }
-    }
 
     private record Member(ClaimId.Group group, Worker worker) {}
 
@@ -148,7 +140,7 @@ public final class WorkerRegistry {
 
     private static long fingerprint(Worker worker) {
         return Hashing.farmHashFingerprint64()
-                .hashUnencodedChars(worker.userId + " " + worker.address + " " + worker.userAgent)
+                .hashUnencodedChars(worker.userId() + " " + worker.address() + " " + worker.userAgent())
                 .asLong();
     }
 

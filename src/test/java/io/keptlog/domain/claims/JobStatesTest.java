@@ -4,6 +4,7 @@ package io.keptlog.domain.claims;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.client.Job;
+import io.keptlog.client.JobEnding;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,6 +13,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.yaml.snakeyaml.Yaml;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -31,6 +33,8 @@ class JobStatesTest {
         JsonNode schemas = schemas();
         assertThat(schemas.at("/JobState/enum").valueStream().map(JsonNode::asString))
                 .containsExactlyElementsOf(JobState.WIRE_NAMES);
+        assertThat(schemas.at("/JobEnd/enum").valueStream().map(JsonNode::asString))
+                .containsExactlyElementsOf(JobEnd.WIRE_NAMES);
         for (String reply : List.of("GroupReply", "GroupDetailsReply", "GroupPartition")) {
             assertThat(schemas.path(reply).path("properties").propertyNames())
                     .as("the members of %s; see GroupReplies.ClaimCounts", reply)
@@ -42,6 +46,9 @@ class JobStatesTest {
 
     @Test
     void theJavaClientHasTheSameStates() {
+        assertThat(Stream.of(JobEnding.values()).map(Enum::name))
+                .containsExactlyElementsOf(
+                        Stream.of(JobEnd.values()).map(Enum::name).toList());
         assertThat(Stream.of(Job.State.values()).map(Enum::name))
                 .containsExactlyElementsOf(
                         Stream.of(JobState.values()).map(Enum::name).toList());
@@ -59,8 +66,8 @@ class JobStatesTest {
     }
 
     @ParameterizedTest
-    @EnumSource
-    void aTableOfTheManualExplainsEveryState(JobState state) throws IOException {
+    @MethodSource("allStates")
+    void aTableOfTheManualExplainsEveryState(String state) throws IOException {
         var manual = new StringBuilder();
         try (Stream<Path> files = Files.walk(Path.of("docs"))) {
             for (Path page :
@@ -68,8 +75,12 @@ class JobStatesTest {
                 manual.append(Files.readString(page));
             }
         }
-        assertThat(manual.indexOf("\n| `" + state.wireName() + "` |"))
-                .as("a row for %s", state.wireName())
+        assertThat(manual.indexOf("\n| `" + state + "` |"))
+                .as("a row for %s", state)
                 .isNotNegative();
+    }
+
+    static Stream<String> allStates() {
+        return Stream.concat(JobState.WIRE_NAMES.stream(), JobEnd.WIRE_NAMES.stream());
     }
 }

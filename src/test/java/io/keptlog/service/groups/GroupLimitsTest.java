@@ -134,7 +134,7 @@ class GroupLimitsTest implements ClaimRouter {
     }
 
     private void delete(List<Delivery> deliveries) {
-        queues.delete(queue(), deliveries.stream().map(Delivery::handle).toList());
+        queues.delete(queue(), deliveries.stream().map(Delivery::handle).toList(), null);
     }
 
     @ParameterizedTest

@@ -217,7 +217,7 @@ class QueueServiceTest {
         assertThat(queues.counts(queue)).isEqualTo(new QueueCounts(1, 5, 0));
 
         brokenPartition = 1;
-        Results results = queues.delete(queue, handles(five));
+        Results results = queues.delete(queue, handles(five), null);
         assertThat(codes(results)).containsExactly(null, null, ErrorCode.NOT_PRIMARY, ErrorCode.NOT_PRIMARY, null);
         assertThat(results.receipts())
                 .extracting(receipt -> receipt.settled().messages())
@@ -236,16 +236,17 @@ class QueueServiceTest {
             String second = receive(queue, 1).getFirst().handle();
             String damaged = (second.charAt(20) == 'A' ? "B" : "A")
                     .transform(other -> second.substring(0, 20) + other + second.substring(21));
-            assertThat(codes(queues.delete(queue.entry().fifo() ? standard : fifo, List.of(second))))
+            assertThat(codes(queues.delete(queue.entry().fifo() ? standard : fifo, List.of(second), null)))
                     .containsExactly(ErrorCode.CLAIM_NOT_FOUND);
-            assertThat(codes(queues.delete(queue, List.of("garbage", "", damaged))))
+            assertThat(codes(queues.delete(queue, List.of("garbage", "", damaged), null)))
                     .containsOnly(ErrorCode.CLAIM_NOT_FOUND);
-            assertThat(codes(queues.delete(queue, List.of(first))))
+            assertThat(codes(queues.delete(queue, List.of(first), null)))
                     .containsExactly(queue.entry().fifo() ? ErrorCode.CLAIM_EXPIRED : null);
             assertThat(codes(show(queue, first))).containsExactly(ErrorCode.CLAIM_EXPIRED);
             assertThat(queues.counts(queue).inFlight()).isEqualTo(1);
-            assertThat(codes(queues.delete(queue, List.of(second, second)))).containsOnlyNulls();
-            assertThat(codes(queues.delete(queue, List.of(second)))).containsOnlyNulls();
+            assertThat(codes(queues.delete(queue, List.of(second, second), null)))
+                    .containsOnlyNulls();
+            assertThat(codes(queues.delete(queue, List.of(second), null))).containsOnlyNulls();
             assertThat(codes(show(queue, second))).containsExactly(ErrorCode.CLAIM_EXPIRED);
         }
     }

@@ -19,7 +19,9 @@ import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Ending;
 import io.keptlog.domain.claims.QueueEntry;
+import io.keptlog.domain.claims.Worker;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService;
@@ -82,7 +84,8 @@ class GroupAttentionTest {
         var router = new LocalClaims(
                 server.openLogs,
                 server.offsetStore::claims,
-                new ClaimCoordinator(environment, (partition, group, millis) -> durations.add(millis)));
+                new ClaimCoordinator(
+                        environment, (partition, group, millis) -> durations.add(millis), Ending.Listener.NONE));
         when(actions.callGroup(any(), anyInt(), any(), any()))
                 .then(call -> router.call(
                         call.getArgument(0), call.getArgument(1), call.getArgument(2), call.getArgument(3)));
@@ -121,10 +124,7 @@ class GroupAttentionTest {
 
     private String claim() {
         var request = new ClaimRequest(GROUP, 0, 1, null, 1 << 20, Duration.ZERO, null, null, null);
-        return workers.claiming(
-                        GROUP,
-                        new WorkerRegistry.Worker(0, "127.0.0.1", "test"),
-                        () -> claims.claim(request, Runnable::run))
+        return workers.claiming(GROUP, new Worker(0, "127.0.0.1", "test"), () -> claims.claim(request, Runnable::run))
                 .claimId();
     }
 

@@ -7,6 +7,7 @@ import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.net.HttpURLConnection;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -27,6 +28,9 @@ import tools.jackson.databind.JsonNode;
  * <p>Options have the server's names and units, such as {@code Map.of("durability", "persisted", "message_expiry", "30 days")}.
  */
 public final class Admin {
+    /** The longest wait of one request, which is below the idle timeouts of common proxies. */
+    private static final Duration WAIT_MAX = Duration.ofSeconds(25);
+
     private final ClientContext context;
     private final Supplier<Retry.Policy> retries;
 
@@ -144,9 +148,78 @@ public final class Admin {
     /** The jobs that a filter from {@link JobFilter#in} chooses. The stream fetches them page by page, as it is read. */
     public Stream<Job> jobs(String stream, String topic, String group, JobFilter filter) {
         Job.State state = filter.state("listed");
-        String path = ClientContext.groupPath(stream, topic, group);
+        return listed(ClientContext.groupPath(stream, topic, group), filter.members())
+                .map(job -> new Job(job, state));
+    }
+
+    /** The jobs that have ended in this way, beginning with the newest message. The stream fetches them page by page, as it is read. */
+    public Stream<JobReport> finishedJobs(String stream, String topic, String group, JobEnding ending) {
+        return listed(ClientContext.groupPath(stream, topic, group), Map.of("state", ending.wireName()))
+                .map(job -> new JobReport(job, topic, group));
+    }
+
+    /**
+     * What has become of the message at this place in a group. A {@link Receipt} and an {@link Event} have these numbers.
+     *
+     * @throws KeptlogException with the status 404 and the reason, if the message is not a job of the group or no longer exists
+     */
+    public JobReport job(String stream, String topic, String group, int partition, long offset) {
+        return awaitJob(stream, topic, group, partition, offset, Duration.ZERO);
+    }
+
+    /**
+     * Works like {@link #job}, but first waits until the job has ended or has become a dead letter. If the time runs out, it
+     * returns the job as it is then.
+     */
+    public JobReport awaitJob(String stream, String topic, String group, int partition, long offset, Duration timeout) {
+        Require.that(partition >= 0 && offset >= 0, "A partition and an offset must not be negative.");
+        Require.that(!timeout.isNegative(), "The timeout must not be negative.");
+        String path = ClientContext.groupPath(stream, topic, group) + "/jobs/" + partition + "/" + offset
+                + "?payload=base64&wait=";
+        long beganNanos = System.nanoTime();
+        Supplier<Duration> left = () -> timeout.minusNanos(System.nanoTime() - beganNanos);
+        while (true) {
+            JsonNode reply = call(isRetry -> {
+                Duration wait = Collections.max(List.of(Duration.ZERO, Collections.min(List.of(left.get(), WAIT_MAX))));
+                return context.send(Request.of(
+                                "GET",
+                                path + wait.toMillis() + "ms",
+                                context.requestTimeout().plus(wait)))
+                        .json();
+            });
+            var job = new JobReport(reply, topic, group);
+            if (job.isEndedOrDead() || left.get().compareTo(Duration.ofMillis(1)) < 0) {
+                return job;
+            }
+        }
+    }
+
+    /**
+     * Finds the jobs of a message in all groups of a stream that you may poll, including its dead letters and the copies that SNS has made.
+     * An id that the server has made is found at once. For any other id, the server must read the stream's messages.
+     *
+     * @param id that of a message, that of a task of Celery or Laravel, or the one that Publish has returned
+     * @return an empty list only if the search was complete
+     * @throws KeptlogException if nothing was found and a partition could not be searched
+     */
+    public List<JobReport> findJobs(String stream, String id) {
+        JobCalls.Found found = withoutRetries().call(isRetry -> {
+            JobCalls.Found all =
+                    JobCalls.find(ClientContext.streamPath(stream), id, Map.of("payload", "base64"), this::get);
+            if (all.jobs().isEmpty() && !all.unsearched().isEmpty()) {
+                throw new IOException("The search is incomplete: " + String.join(" ", all.unsearched()));
+            }
+            return all;
+        });
+        return found.jobs().stream()
+                .map(job -> new JobReport(
+                        job, job.path("topic").asString(), job.path("group").asString()))
+                .toList();
+    }
+
+    private Stream<JsonNode> listed(String path, Map<String, Object> filter) {
         var pages = new Spliterators.AbstractSpliterator<JsonNode>(Long.MAX_VALUE, Spliterator.ORDERED) {
-            private final Map<String, Object> query = new HashMap<>(filter.members());
+            private final Map<String, Object> query = new HashMap<>(filter);
             private boolean more = true;
 
             @Override
@@ -162,7 +235,7 @@ public final class Admin {
                 return true;
             }
         };
-        return StreamSupport.stream(pages, false).flatMap(JsonNode::valueStream).map(job -> new Job(job, state));
+        return StreamSupport.stream(pages, false).flatMap(JsonNode::valueStream);
     }
 
     /**

@@ -2,13 +2,17 @@
 package io.keptlog.client.internal;
 
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.LongConsumer;
 import java.util.stream.Collectors;
 import tools.jackson.databind.JsonNode;
 
-/** The requests with which the library and the command line list, retry and skip the jobs of a group. */
+/** The requests with which the library and the command line find, list, retry and skip jobs. */
 public final class JobCalls {
     private JobCalls() {}
 
@@ -16,11 +20,36 @@ public final class JobCalls {
         JsonNode send(Map<String, Object> body) throws IOException, InterruptedException;
     }
 
-    /** The path of a page of jobs. */
-    public static String page(String groupPath, Map<String, ?> parameters) {
+    public interface Get {
+        JsonNode send(String path) throws IOException;
+    }
+
+    /** @param unsearched a sentence for each partition that could not be searched; empty if the search was complete */
+    public record Found(List<JsonNode> jobs, Set<String> unsearched) {}
+
+    /** Searches a stream for an id, through all pages. */
+    public static Found find(String streamPath, String id, Map<String, String> parameters, Get get) throws IOException {
+        var found = new Found(new ArrayList<>(), new LinkedHashSet<>());
+        var query = new HashMap<>(parameters);
+        query.put("id", id);
+        for (boolean more = true; more; ) {
+            JsonNode page = get.send(page(streamPath, query));
+            page.path("jobs").forEach(found.jobs::add);
+            for (JsonNode one : page.path("unsearched")) {
+                found.unsearched.add("Partition " + one.path("partition_id") + " of the topic " + one.path("topic")
+                        + " could not be searched. " + one.path("reason").asString());
+            }
+            more = page.hasNonNull("cursor");
+            query.put("cursor", page.path("cursor").asString(""));
+        }
+        return found;
+    }
+
+    /** The path of a page of the jobs of a group or a stream. */
+    public static String page(String parentPath, Map<String, ?> parameters) {
         return parameters.entrySet().stream()
                 .map(one -> one.getKey() + "=" + Request.encoded(String.valueOf(one.getValue())))
-                .collect(Collectors.joining("&", groupPath + "/jobs?", ""));
+                .collect(Collectors.joining("&", parentPath + "/jobs?", ""));
     }
 
     /** How many jobs a retry or skip would change. */

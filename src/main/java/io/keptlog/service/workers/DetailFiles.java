@@ -4,6 +4,7 @@ package io.keptlog.service.workers;
 import io.keptlog.domain.Deadline;
 import io.keptlog.storage.ScratchFiles;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -16,14 +17,19 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.zip.CRC32C;
 
 /**
- * The newest failures of each group, in a fixed amount of space. When that is full, the group with the most loses its oldest file. There is no
- * index, so a failure takes no heap: a search reads the group's files, newest first. Thread-safe.
+ * The newest records of each group, in a fixed amount of space. When that is full, the group with the most loses its oldest file. There is no
+ * index, so a record takes no heap: a search reads the group's files, newest first. Each record has its length and a checksum, and a reader stops
+ * at the first one in a file that is torn or damaged. Thread-safe.
  */
-public final class FailureLog {
+public final class DetailFiles {
     /** Bounds the work of a search. */
     private static final long GROUP_MAX_BYTES = 16 << 20;
+
+    /** The length and the checksum before each record. */
+    private static final int FRAME_BYTES = 2 * Integer.BYTES;
 
     private static final int FILE_MAX_BYTES = 64 << 10;
     /** A file takes at least a block, so this also limits their number. */
@@ -59,19 +65,23 @@ public final class FailureLog {
         }
     }
 
-    public FailureLog(ScratchFiles files, long maxBytes) {
+    public DetailFiles(ScratchFiles files, long maxBytes) {
         this.files = files;
         this.maxBytes = maxBytes;
     }
 
     /** @param groupName a part of a file's name */
-    void add(String groupName, int partitionId, long incarnation, long[] offsets, Failure failure) throws IOException {
-        byte[] record = FailureCodec.encode(partitionId, incarnation, offsets, failure);
+    void add(String groupName, long timeMillis, byte[] body) throws IOException {
+        byte[] record = ByteBuffer.allocate(FRAME_BYTES + body.length)
+                .putInt(body.length)
+                .putInt(checksum(ByteBuffer.wrap(body)))
+                .put(body)
+                .array();
         lockAndLoad();
         try {
             Group group = groups.computeIfAbsent(groupName, Group::new);
             Map.Entry<Long, Long> last = group.sizes.lastEntry();
-            long number = last == null ? failure.timeMillis() : Math.max(failure.timeMillis(), last.getKey() + 1);
+            long number = last == null ? timeMillis : Math.max(timeMillis, last.getKey() + 1);
             boolean continues = last != null
                     && group.mayAppend
                     && last.getValue() + record.length <= FILE_MAX_BYTES
@@ -124,8 +134,13 @@ public final class FailureLog {
         }
     }
 
-    /** Newest first. */
-    List<Failure> find(String groupName, int partitionId, long incarnation, long offset, int limit) throws IOException {
+    interface Visitor {
+        /** Returns whether the search goes on with older records. */
+        boolean visit(ByteBuffer record) throws IOException;
+    }
+
+    /** Visits the group's records, beginning with the newest. */
+    void search(String groupName, Visitor visitor) throws IOException {
         List<String> names;
         lockAndLoad();
         try {
@@ -136,12 +151,34 @@ public final class FailureLog {
         } finally {
             lock.unlock();
         }
-        List<Failure> found = new ArrayList<>();
-        for (int i = 0; i < names.size() && found.size() < limit; i++) {
-            found.addAll(FailureCodec.find(files.read(names.get(i)), partitionId, incarnation, offset)
-                    .reversed());
+        for (String name : names) {
+            for (ByteBuffer record : records(files.read(name)).reversed()) {
+                if (!visitor.visit(record)) {
+                    return;
+                }
+            }
         }
-        return List.copyOf(found.subList(0, Math.min(limit, found.size())));
+    }
+
+    private static List<ByteBuffer> records(byte[] file) {
+        var records = new ArrayList<ByteBuffer>();
+        ByteBuffer rest = ByteBuffer.wrap(file);
+        while (rest.remaining() >= FRAME_BYTES) {
+            int length = rest.getInt();
+            int checksum = rest.getInt();
+            if (length <= 0 || length > rest.remaining() || checksum(rest.slice(rest.position(), length)) != checksum) {
+                break;
+            }
+            records.add(rest.slice(rest.position(), length));
+            rest.position(rest.position() + length);
+        }
+        return records;
+    }
+
+    private static int checksum(ByteBuffer bytes) {
+        var crc = new CRC32C();
+        crc.update(bytes);
+        return (int) crc.getValue();
     }
 
     /** Deletes old files, and those of groups that are gone. A detail can contain parts of a message. */

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class FailureLogTest {
+class DetailFilesTest {
     private static final long MAX_BYTES = 512 << 10;
     private static final long NOW = 1_800_000_000_000L;
 
@@ -31,19 +31,21 @@ class FailureLogTest {
         return new ScratchDirectory(FileLayer.system(), directory.resolve("failures"));
     }
 
-    private static void add(FailureLog log, String group, long offset, long time, String detail) throws IOException {
-        log.add(group, 0, 1, new long[] {offset}, new Failure(time, "why", detail));
+    private static void add(DetailFiles log, String group, long offset, long time, String detail) throws IOException {
+        log.add(group, time, FailureCodec.encode(0, 1, new long[] {offset}, new Failure(time, "why", detail)));
     }
 
-    private static List<String> details(FailureLog log, String group, long offset) throws IOException {
-        return log.find(group, 0, 1, offset, 10).stream().map(Failure::detail).toList();
+    private static List<String> details(DetailFiles log, String group, long offset) throws IOException {
+        return FailureCodec.find(log, group, 0, 1, offset, 10).stream()
+                .map(Failure::detail)
+                .toList();
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void aGroupThatFailsAllTheTimePushesOutOnlyItsOwnOldestDetails(boolean hasDisk) throws IOException {
         ScratchFiles files = hasDisk ? onDisk() : ScratchFiles.inMemory();
-        var log = new FailureLog(files, MAX_BYTES);
+        var log = new DetailFiles(files, MAX_BYTES);
         add(log, "quiet", 0, NOW, "kept");
         var random = new Random(1);
         byte[] noise = new byte[3_000];
@@ -62,32 +64,33 @@ class FailureLogTest {
 
     @Test
     void aRestartKeepsWhatIsIntactWhereverTheFileWasTornOrDamaged() throws IOException {
-        var before = new FailureLog(onDisk(), MAX_BYTES);
+        var before = new DetailFiles(onDisk(), MAX_BYTES);
         add(before, "g", 5, NOW, "first");
         Path file = directory.resolve("failures/g." + NOW);
         int firstEnd = (int) Files.size(file);
         add(before, "g", 5, NOW, "second");
         byte[] whole = Files.readAllBytes(file);
         Files.writeString(directory.resolve("failures/notes.txt"), "not ours");
-        assertThat(details(new FailureLog(onDisk(), MAX_BYTES), "g", 5)).containsExactly("second", "first");
+        assertThat(details(new DetailFiles(onDisk(), MAX_BYTES), "g", 5)).containsExactly("second", "first");
 
         for (int at = firstEnd; at < whole.length; at++) {
             byte[] damaged = whole.clone();
             damaged[at] ^= (byte) 0x81;
             for (byte[] content : List.of(damaged, Arrays.copyOf(whole, at))) {
                 Files.write(file, content);
-                assertThat(details(new FailureLog(onDisk(), MAX_BYTES), "g", 5)).containsExactly("first");
+                assertThat(details(new DetailFiles(onDisk(), MAX_BYTES), "g", 5))
+                        .containsExactly("first");
             }
         }
 
-        var after = new FailureLog(onDisk(), MAX_BYTES);
+        var after = new DetailFiles(onDisk(), MAX_BYTES);
         add(after, "g", 5, NOW - 1_000, "with a clock that was set back");
         assertThat(details(after, "g", 5)).containsExactly("with a clock that was set back", "first");
     }
 
     @Test
     void aWriteThatFailsLeavesTheLogUsable() throws IOException {
-        var log = new FailureLog(onDisk(), MAX_BYTES);
+        var log = new DetailFiles(onDisk(), MAX_BYTES);
         Path inTheWay = Files.createFile(directory.resolve("failures"));
         assertThatIOException().isThrownBy(() -> add(log, "g", 0, NOW, "lost"));
 
@@ -99,7 +102,7 @@ class FailureLogTest {
     @Test
     void oldDetailsAndThoseOfGroupsThatAreGoneAreDeleted() throws IOException {
         ScratchFiles files = onDisk();
-        var log = new FailureLog(files, MAX_BYTES);
+        var log = new DetailFiles(files, MAX_BYTES);
         add(log, "g", 0, NOW - Duration.ofDays(31).toMillis(), "old");
         add(log, "g", 0, NOW, "new");
         add(log, "deleted", 0, NOW, "gone");

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import java.time.Instant;
+import java.util.List;
+import java.util.OptionalInt;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+
+/** What has become of a job, at the time of the request. Exactly one of {@link #state} and {@link #ending} is not null. */
+public final class JobReport {
+
+    /**
+     * A failed delivery, as its worker has described it.
+     *
+     * @param time when the worker released the job
+     * @param reason null if the worker gave none
+     * @param detail such as a stack trace
+     */
+    public record Failure(Instant time, @Nullable String reason, String detail) {}
+
+    private final JsonNode json;
+    private final String topic;
+    private final String group;
+    private final @Nullable Event event;
+
+    JobReport(JsonNode json, String topic, String group) {
+        this.topic = topic;
+        this.group = group;
+        this.event = json.has("time") ? new Event(json) : null;
+        this.json = json.asObject().without("base64");
+    }
+
+    /** The topic that has the job's message. */
+    public String topic() {
+        return topic;
+    }
+
+    /** The group whose job it is. */
+    public String group() {
+        return group;
+    }
+
+    /** The partition of the job's message. */
+    public int partition() {
+        return json.path("partition_id").asInt();
+    }
+
+    /** The offset of the job's message. */
+    public long offset() {
+        return json.path("offset").asLong();
+    }
+
+    /** The job's message, or null if the message is gone. */
+    public @Nullable Event event() {
+        return event;
+    }
+
+    /** Why the job is not finished, or null if it is finished. */
+    public Job.@Nullable State state() {
+        return Stream.of(Job.State.values())
+                .filter(one -> one.wireName().equals(stateName()))
+                .findAny()
+                .orElse(null);
+    }
+
+    /** How the job has ended, or null if it is not finished. */
+    public @Nullable JobEnding ending() {
+        return state() != null
+                ? null
+                : Stream.of(JobEnding.values())
+                        .filter(one -> one.wireName().equals(stateName()))
+                        .findAny()
+                        .orElse(JobEnding.FINISHED);
+    }
+
+    private String stateName() {
+        return json.path("state").asString();
+    }
+
+    /** When the job ended. It is null for an unfinished job, and if the server no longer has this detail. */
+    public @Nullable Instant ended() {
+        return Event.time(json, "ended");
+    }
+
+    /** When a retrying or scheduled job comes. */
+    public @Nullable Instant due() {
+        return Event.time(json, "due");
+    }
+
+    /** How often the job was delivered. It is empty for a finished job if the server no longer has this detail. */
+    public OptionalInt deliveries() {
+        return json.has("delivery_count")
+                ? OptionalInt.of(json.path("delivery_count").asInt())
+                : OptionalInt.empty();
+    }
+
+    /** The user of the worker that has the job or has acknowledged it, or null if that is not known. */
+    public @Nullable String user() {
+        return json.path("user").stringValue(null);
+    }
+
+    /** Why the last delivery of an unfinished job failed. */
+    public @Nullable String reason() {
+        return json.path("reason").stringValue(null);
+    }
+
+    /** The failures whose details the server still has, beginning with the newest. A list of finished jobs leaves them out. */
+    public List<Failure> failures() {
+        return json.path("failures")
+                .valueStream()
+                .map(one -> new Failure(
+                        Instant.parse(one.path("time").asString()),
+                        one.path("reason").stringValue(null),
+                        one.path("detail").asString()))
+                .toList();
+    }
+
+    boolean isEndedOrDead() {
+        return state() == null || state() == Job.State.DEAD;
+    }
+
+    @Override
+    public String toString() {
+        return "JobReport[topic=" + topic + " group=" + group + " partition=" + partition() + " offset=" + offset()
+                + " state=" + stateName() + "]";
+    }
+}

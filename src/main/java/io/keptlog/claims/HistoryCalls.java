@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.claims.StepExecutor.Caller;
+import io.keptlog.claims.StepExecutor.Step;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.EndedOffsets;
+import io.keptlog.domain.claims.JobChoice;
+import io.keptlog.domain.claims.JobPage;
+import io.keptlog.domain.claims.JobState;
+import io.keptlog.domain.claims.JobStatus;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.LongStream;
+
+/**
+ * Answers what has become of single jobs of a group in one partition, and lists the finished ones. A call reports the
+ * end of a job only when that end is as durable as an acknowledgement must be. Thread-safe.
+ */
+final class HistoryCalls {
+    /** One list looks at this many offsets at most, so that workers can get the group's lock between two lists. */
+    private static final int LOOKED_AT_MAX = 50_000;
+
+    private final GroupPartition partition;
+    private final StepExecutor executor;
+    private final OperatorCalls operators;
+
+    HistoryCalls(GroupPartition partition, StepExecutor executor, OperatorCalls operators) {
+        this.partition = partition;
+        this.executor = executor;
+        this.operators = operators;
+    }
+
+    JobStatus find(ClaimCall.FindJob call, Deadline deadline) {
+        // If the message is gone, only reading up to its offset tells whether the group has lost a job there.
+        boolean unused = operators.refresh(
+                Caller.READ_ONLY,
+                deadline,
+                machine -> call.message() == null && machine.intake.nextOffset() <= call.offset());
+        Step<JobStatus> step = executor.step(Caller.READ_ONLY, deadline, machine -> status(machine, call));
+        if (step.result().end() != null) {
+            executor.await(step, deadline);
+        }
+        return step.result();
+    }
+
+    private JobStatus status(ClaimMachine machine, ClaimCall.FindJob call) {
+        ClaimState state = machine.state();
+        Job job = state.window.get(call.offset());
+        if (job == null && call.offset() < state.window.endOffset()) {
+            JobHistory.Outcome outcome = state.history.endingWith(call.offset()).outcome();
+            return new JobStatus(null, outcome.end(), outcome.wasMoved(), state.history.beganMillis());
+        }
+        if (job != null && JobStates.of(job, state.window) != null) {
+            var search = new JobSearch(state, new JobChoice(null, null, null, null));
+            return new JobStatus(search.listed(job, machine.now().wallMillis()), null, false, 0);
+        }
+        ClaimCall.FindJob.Message message = call.message();
+        return message != null && (job != null || takes(machine, call.offset(), message))
+                ? new JobStatus(unread(machine, call.offset(), message), null, false, 0)
+                : JobStatus.NO_JOB;
+    }
+
+    private boolean takes(ClaimMachine machine, long offset, ClaimCall.FindJob.Message message) {
+        var filter = GroupStart.Filter.of(machine, partition);
+        return offset < partition.log().status().firstOffset()
+                ? filter.takesCarried(offset, message.appendMicros(), message.deliverAtMillis())
+                : filter.takesInPlace(offset, message.appendMicros(), message.deliverAtMillis());
+    }
+
+    /** Describes a job that the group has not read yet, as it would be listed after reading it. */
+    private static JobPage.Listed unread(ClaimMachine machine, long offset, ClaimCall.FindJob.Message message) {
+        long dueMillis = machine.intake.dueMillis(
+                TimeUnit.MICROSECONDS.toMillis(message.appendMicros()), message.deliverAtMillis());
+        boolean later = dueMillis > machine.now().wallMillis();
+        JobState state = later
+                ? JobState.SCHEDULED
+                : machine.state().window.wouldHold(JobFetcher.hash(message.key())) ? JobState.HELD : JobState.READY;
+        return new JobPage.Listed(
+                offset,
+                state,
+                0,
+                message.payloadBytes(),
+                later ? Long.valueOf(dueMillis) : null,
+                null,
+                null,
+                false,
+                null);
+    }
+
+    boolean awaitEnd(ClaimCall.AwaitEnd call, Deadline deadline) {
+        return executor.endWatch.await(call.offset(), Deadline.inMillis(call.waitMillis()), () -> executor.step(
+                        Caller.READ_ONLY, deadline, machine -> isEndedOrDead(machine.state(), call.offset()))
+                .result());
+    }
+
+    private static boolean isEndedOrDead(ClaimState state, long offset) {
+        Job job = state.window.get(offset);
+        return state.isFinished(offset) || (job != null && job.phase == Phase.DEAD);
+    }
+
+    EndedOffsets list(ClaimCall.ListEnded call, Deadline deadline) {
+        // As for the counts, the group first finds its losses and what its dead letter queues have finished.
+        boolean unused = operators.refresh(Caller.READ_ONLY, deadline, operators::readsCarried);
+        Step<EndedOffsets> step = executor.step(Caller.READ_ONLY, deadline, machine -> list(machine.state(), call));
+        if (step.result().offsets().length > 0) {
+            executor.await(step, deadline);
+        }
+        return step.result();
+    }
+
+    private static EndedOffsets list(ClaimState state, ClaimCall.ListEnded call) {
+        var found = LongStream.builder();
+        int room = call.max();
+        int looked = 0;
+        long at = Math.min(call.toOffset(), state.window.endOffset());
+        while (at > call.fromOffset() && room > 0 && looked < LOOKED_AT_MAX) {
+            JobHistory.Span span = state.history.endingWith(at - 1);
+            long lowest = Math.max(span.from(), call.fromOffset());
+            if (span.outcome().end() != call.end()) {
+                at = lowest;
+            }
+            for (; at > lowest && room > 0 && looked < LOOKED_AT_MAX; at--, looked++) {
+                if (state.window.get(at - 1) == null) {
+                    found.add(at - 1);
+                    room--;
+                }
+            }
+        }
+        return new EndedOffsets(found.build().toArray(), at, state.history.beganMillis());
+    }
+}

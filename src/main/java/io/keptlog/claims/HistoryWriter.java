@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Ending;
+import io.keptlog.domain.claims.JobEnd;
+import io.keptlog.domain.claims.Worker;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Records in the {@link JobHistory} how jobs end, and collects the details of each {@link Ending} for whoever keeps
+ * them. This class is a part of {@link JobEnds}. Not thread-safe.
+ */
+final class HistoryWriter {
+    private final Window window;
+    private final JobHistory history;
+    private final PendingChanges changes;
+    private final List<Ending> endings = new ArrayList<>();
+    private int rangesMax = JobHistory.RANGES_MAX;
+
+    HistoryWriter(ClaimState state, PendingChanges changes) {
+        this.window = state.window;
+        this.history = state.history;
+        this.changes = changes;
+    }
+
+    /** Call this at the beginning of each step while {@link io.keptlog.storage.Format#JOB_HISTORY} is in use. */
+    void beginIfNew() {
+        if (!history.hasBegun()) {
+            begin();
+        }
+    }
+
+    /** Forgets how all earlier jobs have ended, because a new balance begins. */
+    void startOver() {
+        if (history.hasBegun()) {
+            begin();
+        }
+    }
+
+    private void begin() {
+        changes.make(new Change.History(changes.now().wallMillis(), window.endOffset(), List.of()));
+    }
+
+    void setMemoryShort(boolean shortOfMemory) {
+        rangesMax = shortOfMemory ? JobHistory.RANGES_MAX_SHORT : JobHistory.RANGES_MAX;
+    }
+
+    /** Records the end of the unfinished messages among these offsets. Call it before they leave the window. */
+    void record(OffsetRanges offsets, JobEnd end, @Nullable Worker worker) {
+        if (!history.hasBegun()) {
+            return;
+        }
+        var ended = new Ended(end);
+        for (int range = 0; range < offsets.ranges(); range++) {
+            long to = offsets.to(range);
+            for (Job job = window.next(JobCategory.ALL, offsets.from(range));
+                    job != null && job.offset < to;
+                    job = job.offset + 1 < to ? window.next(JobCategory.ALL, job.offset + 1) : null) {
+                ended.add(job.offset, job.offset + 1, job.deliveries, job.copy != null);
+            }
+            if (to > window.endOffset()) {
+                ended.add(Math.max(offsets.from(range), window.endOffset()), to, 0, false);
+            }
+        }
+        if (!ended.spans.isEmpty()) {
+            changes.make(new Change.Outcomes(List.copyOf(ended.spans)));
+            long forgotten = Math.max(ended.droppedEnd, history.excessEnd(rangesMax));
+            if (forgotten > 0) {
+                changes.make(new Change.Forgotten(forgotten));
+            }
+        }
+        if (!ended.runs.isEmpty() && end != JobEnd.FINISHED) {
+            endings.add(new Ending(changes.now().wallMillis(), end, List.copyOf(ended.runs), worker));
+        }
+    }
+
+    /** Returns the endings since the last call, and forgets them. */
+    List<Ending> takeEndings() {
+        List<Ending> taken = List.copyOf(endings);
+        endings.clear();
+        return taken;
+    }
+
+    /** Joins neighbouring jobs that end alike. A purge can end millions of scattered jobs, so only the newest are kept. */
+    private final class Ended {
+        private final JobEnd end;
+        private final ArrayDeque<JobHistory.Span> spans = new ArrayDeque<>(0);
+        private final ArrayDeque<Ending.Run> runs = new ArrayDeque<>(1);
+
+        /** The exclusive end of the spans for which there was no room. */
+        private long droppedEnd;
+
+        Ended(JobEnd end) {
+            this.end = end;
+        }
+
+        void add(long from, long to, int deliveries, boolean wasMoved) {
+            Ending.Run last = runs.peekLast();
+            boolean continues = last != null && last.toOffset() == from && last.deliveries() == deliveries;
+            runs.addLast(new Ending.Run(continues ? runs.removeLast().fromOffset() : from, to, deliveries));
+            if (runs.size() > ClaimCall.MESSAGES_MAX) {
+                runs.removeFirst();
+            }
+            if (end != JobEnd.DONE || wasMoved || from < history.exactFrom()) {
+                addSpan(from, to, new JobHistory.Outcome(end, wasMoved));
+            }
+        }
+
+        private void addSpan(long from, long to, JobHistory.Outcome outcome) {
+            JobHistory.Span last = spans.peekLast();
+            boolean continues =
+                    last != null && last.to() == from && last.outcome().equals(outcome);
+            spans.addLast(new JobHistory.Span(continues ? spans.removeLast().from() : from, to, outcome));
+            if (spans.size() > JobHistory.RANGES_MAX) {
+                droppedEnd = spans.removeFirst().to();
+            }
+        }
+    }
+}

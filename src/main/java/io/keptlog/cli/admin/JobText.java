@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli.admin;
+
+import static io.keptlog.cli.admin.GroupText.safe;
+
+import io.keptlog.cli.terminal.Table;
+import io.keptlog.domain.claims.JobEnd;
+import io.keptlog.domain.claims.JobState;
+import java.util.List;
+import java.util.StringJoiner;
+import tools.jackson.databind.JsonNode;
+
+/** What has become of jobs, in words. */
+final class JobText {
+    static final Table FINISHED = new Table("MESSAGE", "STATE", "KEY", "DELIVERIES", "ENDED", "USER", "TASK", "ID");
+
+    private JobText() {}
+
+    static List<String> finished(JsonNode job) {
+        return List.of(
+                GroupText.message(job),
+                safe(job.path("state")),
+                GroupText.key(job),
+                safe(job.path("delivery_count")),
+                safe(job.path("ended")),
+                safe(job.path("user")),
+                safe(job.path("task")),
+                safe(job.path("message_id")));
+    }
+
+    /** Tells the way of one job of a search, from its send to its present state. */
+    static String story(JsonNode job) {
+        String owner = job.has("queue")
+                ? "Queue " + safe(job.path("queue")) + " of " + safe(job.path("stream"))
+                : "Group " + safe(job.path("group")) + " of " + safe(job.path("stream")) + "/"
+                        + safe(job.path("topic"));
+        var lines = new StringJoiner("\n  ")
+                .add(owner + ", message " + GroupText.message(job) + ": "
+                        + safe(job.path("state")).replace('_', ' '));
+        if (job.has("task")) {
+            lines.add("It is the task " + safe(job.path("task")) + ".");
+        }
+        if (job.has("time")) {
+            JsonNode origin =
+                    job.has("source_queue") ? job.path("source_queue") : job.at("/headers/keptlog-origin-group");
+            lines.add((origin.isMissingNode()
+                            ? "It was sent at "
+                            : "It came as a dead letter from " + safe(origin) + " at ")
+                    + safe(job.path("time")) + ".");
+        }
+        for (JsonNode failure : job.path("failures").valueStream().toList().reversed()) {
+            lines.add("It failed at " + safe(failure.path("time"))
+                    + (failure.hasNonNull("reason") ? ": " + safe(failure.path("reason")) : "."));
+        }
+        lines.add(state(job));
+        if (job.has("reason")) {
+            lines.add("The reason of its last failure is: " + safe(job.path("reason")));
+        }
+        if (job.path("delivery_count").asLong(0) > 0) {
+            lines.add("It has had " + job.path("delivery_count")
+                    + (job.path("delivery_count").asLong() == 1 ? " delivery." : " deliveries."));
+        }
+        return lines.toString();
+    }
+
+    private static String state(JsonNode job) {
+        String name = job.path("state").asString();
+        String worker = job.has("user") ? "A worker of the user " + safe(job.path("user")) : "A worker";
+        String when = job.has("ended") ? " at " + safe(job.path("ended")) + "." : ".";
+        return JobState.parse(name)
+                .map(state -> switch (state) {
+                    case RUNNING -> worker + " is running it.";
+                    case RETRYING -> "It runs again at " + safe(job.path("due")) + ".";
+                    case SCHEDULED -> "It is due at " + safe(job.path("due")) + ".";
+                    case HELD -> "It waits behind an earlier job of its key, which is dead or retrying.";
+                    case DEAD -> "It is a dead letter, and waits until somebody retries or skips it.";
+                    case READY -> "It waits for a worker.";
+                })
+                .orElseGet(() -> switch (JobEnd.parse(name).orElse(JobEnd.FINISHED)) {
+                    case DONE -> worker + " acknowledged it" + when;
+                    case SKIPPED -> "It was skipped" + when;
+                    case DISCARDED -> "It was purged, or deleted in its dead letter queue" + when;
+                    case HANDED_OVER -> "It was handed over to another queue" + when;
+                    case LOST -> "Its message was deleted or damaged before the group had finished it.";
+                    case FINISHED -> "The group is finished with it, but has no record of the cause.";
+                });
+    }
+}

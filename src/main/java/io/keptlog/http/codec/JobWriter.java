@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.codec;
+
+import com.google.common.base.Strings;
+import io.keptlog.domain.claims.JobPage.Listed;
+import io.keptlog.domain.claims.QueueEntry;
+import io.keptlog.domain.claims.Worker;
+import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.service.groups.FoundJob;
+import io.keptlog.service.groups.FrameworkTask;
+import io.keptlog.service.groups.JobService;
+import io.keptlog.service.workers.EndingLog;
+import io.keptlog.service.workers.Failure;
+import io.keptlog.service.workers.JobDetails;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
+
+/**
+ * Writes jobs as events with further members. A job whose message is gone has only its position beside those members.
+ * Thread-safe. All methods leave the stream open, and fail as those of {@link PollWriter} do.
+ */
+public final class JobWriter {
+    private final BufferPool pool;
+
+    public JobWriter(BufferPool pool) {
+        this.pool = pool;
+    }
+
+    /**
+     * How a caller gets to see jobs.
+     *
+     * @param exactBytes whether every payload is written as base64
+     * @param withGroup whether each job names its topic and its group
+     * @param seesAddress says whose addresses the caller may see
+     */
+    public record View(boolean exactBytes, boolean withGroup, Predicate<Worker> seesAddress) {}
+
+    /** Writes a page of unfinished jobs. */
+    public void writeUnfinished(
+            List<JobService.Part> parts, @Nullable String cursor, boolean exactBytes, OutputStream out)
+            throws IOException {
+        try (var buffer = new ReplyBuffer(pool, out)) {
+            var json = new EventJson(buffer, pool, exactBytes);
+            buffer.put("{\"jobs\":[");
+            for (int i = 0; i < parts.size(); i++) {
+                buffer.put(i == 0 ? "" : ",");
+                jobs(parts.get(i), json, buffer);
+            }
+            buffer.put(cursor == null ? "]}" : "],\"cursor\":\"" + cursor + "\"}");
+            buffer.finish();
+        }
+    }
+
+    private static void jobs(JobService.Part part, EventJson json, ReplyBuffer buffer) throws IOException {
+        int[] next = {0};
+        List<Gap> unused = part.messages().forEach((index, message, attributes) -> {
+            goneJobs(part, next[0], index, json, buffer);
+            json.open(part.partitionId(), part.jobs().get(index).offset(), message, attributes);
+            describeMessage(message, part.sourceQueue().apply(attributes), json);
+            endJob(part, index, json, buffer);
+            next[0] = index + 1;
+        });
+        goneJobs(part, next[0], part.jobs().size(), json, buffer);
+    }
+
+    private static void goneJobs(JobService.Part part, int from, int to, EventJson json, ReplyBuffer buffer)
+            throws IOException {
+        for (int index = from; index < to; index++) {
+            json.position(part.partitionId(), part.jobs().get(index).offset());
+            endJob(part, index, json, buffer);
+        }
+    }
+
+    private static void endJob(JobService.Part part, int index, EventJson json, ReplyBuffer buffer) throws IOException {
+        Listed job = part.jobs().get(index);
+        describeUnfinished(job, job.userId() == null ? null : part.users().get(job.userId()), json, buffer);
+        buffer.put(index + 1 < part.jobs().size() ? "}," : "}");
+    }
+
+    public void writeOne(JobDetails.Report job, View view, OutputStream out) throws IOException {
+        try (var buffer = new ReplyBuffer(pool, out)) {
+            job(job, view, new EventJson(buffer, pool, view.exactBytes), buffer);
+            buffer.finish();
+        }
+    }
+
+    /** @param members the members of the page beside {@code jobs} */
+    public void writePage(List<JobDetails.Report> jobs, ObjectNode members, View view, OutputStream out)
+            throws IOException {
+        try (var buffer = new ReplyBuffer(pool, out)) {
+            var json = new EventJson(buffer, pool, view.exactBytes);
+            buffer.put("{\"jobs\":[");
+            for (int i = 0; i < jobs.size(); i++) {
+                buffer.put(i == 0 ? "" : ",");
+                job(jobs.get(i), view, json, buffer);
+            }
+            buffer.put(']');
+            for (Map.Entry<String, JsonNode> member : members.properties()) {
+                buffer.put(",\"" + member.getKey() + "\":");
+                buffer.put(JsonMapper.shared().writeValueAsBytes(member.getValue()));
+            }
+            buffer.put('}');
+            buffer.finish();
+        }
+    }
+
+    private static void job(JobDetails.Report report, View view, EventJson json, ReplyBuffer buffer)
+            throws IOException {
+        FoundJob job = report.job();
+        List<Gap> gone = job.messages().forEach((index, message, attributes) -> {
+            json.open(job.partitionId(), job.offset(), message, attributes);
+            describeMessage(message, job.sourceQueue().apply(attributes), json);
+        });
+        if (!gone.isEmpty()) {
+            json.position(job.partitionId(), job.offset());
+        }
+        if (view.withGroup) {
+            QueueEntry queue = job.group().options().queue();
+            json.text("topic", job.topic().name());
+            json.text("group", job.group().name());
+            buffer.put(",\"topic_id\":" + job.topic().id() + ",\"group_id\":"
+                    + job.group().id());
+            optional("queue", queue == null ? null : queue.name(), json);
+        }
+        Listed open = job.status().open();
+        if (open != null) {
+            describeUnfinished(open, report.user(), json, buffer);
+        } else {
+            describeFinished(report, view, json, buffer);
+        }
+        List<Failure> failures = report.failures();
+        if (failures != null) {
+            failures(failures, json, buffer);
+        }
+        buffer.put('}');
+    }
+
+    private static void describeMessage(RecordReader message, @Nullable String sourceQueue, EventJson json)
+            throws IOException {
+        json.text("message_id", new UUID(message.idHigh(), message.idLow()).toString());
+        optional("source_queue", sourceQueue, json);
+        FrameworkTask task = FrameworkTask.of(message);
+        if (task != null) {
+            json.text("task", task.name());
+            optional("task_id", task.id(), json);
+            optional("task_args", task.args(), json);
+            optional("task_kwargs", task.kwargs(), json);
+        }
+    }
+
+    private static void describeUnfinished(Listed job, @Nullable String user, EventJson json, ReplyBuffer buffer)
+            throws IOException {
+        json.text("state", job.state().wireName());
+        buffer.put(",\"delivery_count\":" + job.deliveries());
+        if (job.dueMillis() != null) {
+            json.time("due", job.dueMillis());
+        }
+        optional("reason", job.reason(), json);
+        optional("user", user, json);
+        buffer.put(job.moved() ? ",\"moved\":true" : "");
+    }
+
+    private static void describeFinished(JobDetails.Report report, View view, EventJson json, ReplyBuffer buffer)
+            throws IOException {
+        json.text("state", report.job().stateName());
+        EndingLog.Detail ending = report.ending();
+        if (ending == null) {
+            return;
+        }
+        json.time("ended", ending.timeMillis());
+        buffer.put(",\"delivery_count\":" + ending.deliveries());
+        optional("user", report.user(), json);
+        Worker worker = ending.worker();
+        if (worker != null) {
+            optional("user_agent", Strings.emptyToNull(worker.userAgent()), json);
+            optional("address", view.seesAddress.test(worker) ? Strings.emptyToNull(worker.address()) : null, json);
+        }
+    }
+
+    private static void failures(List<Failure> failures, EventJson json, ReplyBuffer buffer) throws IOException {
+        buffer.put(",\"failures\":[");
+        for (int i = 0; i < failures.size(); i++) {
+            Failure failure = failures.get(i);
+            buffer.put(i == 0 ? "{\"detail\":" : ",{\"detail\":");
+            buffer.put(JsonMapper.shared().writeValueAsBytes(failure.detail()));
+            json.time("time", failure.timeMillis());
+            if (failure.reason().isEmpty()) {
+                buffer.put(",\"reason\":null");
+            } else {
+                json.text("reason", failure.reason());
+            }
+            buffer.put('}');
+        }
+        buffer.put(']');
+    }
+
+    private static void optional(String member, @Nullable String text, EventJson json) throws IOException {
+        if (text != null) {
+            json.text(member, text);
+        }
+    }
+}

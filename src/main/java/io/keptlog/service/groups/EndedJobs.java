@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import io.keptlog.claims.GroupStart;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.EndedOffsets;
+import io.keptlog.domain.claims.JobEnd;
+import io.keptlog.domain.claims.JobStatus;
+import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.service.groups.ClaimService.Group;
+import io.keptlog.service.groups.ClaimService.GroupName;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.PartitionLog;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lists the finished jobs of a group, beginning with the newest message of all its partitions. The list has the
+ * messages that are still in the log, and the lost jobs. Thread-safe.
+ */
+public final class EndedJobs {
+    /** The time of a place that comes before all others. Lost jobs have it too, because their messages are gone. */
+    private static final long NO_TIME = Long.MAX_VALUE;
+
+    private static final int FIRST_READ_MIN = 2;
+
+    private final Catalog catalog;
+    private final JobLookup lookup;
+
+    public EndedJobs(Catalog catalog, JobLookup lookup) {
+        this.catalog = catalog;
+        this.lookup = lookup;
+    }
+
+    /** The place of a message in the list, which is in descending order of these three numbers. */
+    public record Place(long appendMicros, int partitionId, long offset) {
+        public static final Place START = new Place(NO_TIME, Integer.MAX_VALUE, 0);
+
+        private static final Comparator<Place> ORDER = Comparator.comparingLong(Place::appendMicros)
+                .thenComparingInt(Place::partitionId)
+                .thenComparingLong(Place::offset)
+                .reversed();
+    }
+
+    /** @param key null for any key */
+    public record Filter(JobEnd end, byte @Nullable [] key, MessageSearch search) {}
+
+    /** @param next the last place that this page has looked at; null if no job follows */
+    public record Page(List<FoundJob> jobs, @Nullable Place next) {}
+
+    /** Lists the jobs that follow a place. A search that takes long returns a short page. */
+    public Page list(GroupName name, Filter filter, Place after, int limit) {
+        Group group = Group.find(catalog.state(), name);
+        lookup.requireUpgraded();
+        var sources = new PriorityQueue<Source>(Comparator.comparing(source -> source.first().place, Place.ORDER));
+        int firstRead = Math.max(
+                FIRST_READ_MIN, limit / Math.max(1, group.topic().partitions().size()) + 1);
+        for (PartitionSpec partition : group.topic().specs()) {
+            var source = new Source(group, lookup.open(partition), filter, after, firstRead);
+            if (source.hasMore()) {
+                sources.add(source);
+            }
+        }
+        var enough = Deadline.inMillis(JobService.LISTING_MAX_MILLIS);
+        var jobs = new ArrayList<FoundJob>();
+        long bytes = 0;
+        Place last = after;
+        while (!sources.isEmpty()) {
+            Source source = sources.remove();
+            Candidate next = source.candidates.removeFirst();
+            if (next.matches) {
+                if (jobs.size() == limit || bytes >= JobService.PAGE_MAX_BYTES) {
+                    return new Page(jobs, last);
+                }
+                jobs.add(source.job(next.place.offset));
+                bytes += next.payloadBytes;
+            }
+            last = next.place;
+            if (source.hasMore()) {
+                sources.add(source);
+            }
+            if (enough.passed() && !sources.isEmpty()) {
+                return new Page(jobs, last);
+            }
+        }
+        return new Page(jobs, null);
+    }
+
+    /** An offset that the list has looked at. One that does not match still moves the cursor on. */
+    private record Candidate(Place place, boolean matches, int payloadBytes) {}
+
+    /** Reads the candidates of one partition from the newest to the oldest, in batches that grow. */
+    private final class Source {
+        private final Group group;
+        private final PartitionLog log;
+        private final Filter filter;
+        private final boolean isLost;
+        private final Predicate<RecordReader> beforeStart;
+        private final ArrayDeque<Candidate> candidates = new ArrayDeque<>();
+        private final long fromOffset;
+        private long toOffset;
+        private int batch;
+        private long historyMillis;
+
+        /** The time of the last candidate, which also stands in for the time of a message that is gone. */
+        private long micros;
+
+        Source(Group group, PartitionLog log, Filter filter, Place after, int firstRead) {
+            this.group = group;
+            this.log = log;
+            this.filter = filter;
+            this.batch = firstRead;
+            isLost = filter.end == JobEnd.LOST;
+            boolean isUnknown = filter.end == JobEnd.FINISHED;
+            beforeStart = isUnknown ? GroupStart.before(group.entry(), log) : message -> false;
+            fromOffset = isLost
+                    ? 0
+                    : Math.max(log.status().firstOffset(), isUnknown ? GroupStart.passed(group.entry(), log) : 0);
+            int partitionId = log.spec().ref().partitionId();
+            // The partitions after the cursor's have already listed their messages of the cursor's time.
+            micros = partitionId > after.partitionId ? after.appendMicros - 1 : after.appendMicros;
+            if (partitionId == after.partitionId) {
+                toOffset = after.offset;
+            } else if (isLost) {
+                toOffset = partitionId > after.partitionId ? 0 : Long.MAX_VALUE;
+            } else {
+                toOffset = micros >= NO_TIME - 1 ? Long.MAX_VALUE : log.offsetAt(micros + 1, Visibility.TOPIC);
+            }
+        }
+
+        Candidate first() {
+            return candidates.getFirst();
+        }
+
+        boolean hasMore() {
+            if (candidates.isEmpty() && toOffset > fromOffset) {
+                read();
+            }
+            return !candidates.isEmpty();
+        }
+
+        private void read() {
+            EndedOffsets found = lookup.call(
+                    log.spec(), group.entry(), new ClaimCall.ListEnded(filter.end, fromOffset, toOffset, batch));
+            batch = Math.min(JobService.JOBS_MAX, 2 * batch);
+            historyMillis = found.historyMillis();
+            toOffset = found.searchedFrom();
+            boolean isEmpty = found.offsets().length == 0;
+            if (isEmpty && toOffset <= fromOffset) {
+                return;
+            }
+            long[] offsets = isEmpty
+                    ? new long[] {toOffset}
+                    : Arrays.stream(found.offsets()).sorted().toArray();
+            var read = new HashMap<Long, Candidate>();
+            List<Gap> unused = lookup.messages(log, offsets, Map.of())
+                    .forEach((index, message, attributes) -> read.put(
+                            offsets[index],
+                            new Candidate(
+                                    place(message.timestampMicros(), offsets[index]),
+                                    matches(message),
+                                    message.payloadLength())));
+            boolean matchesWithoutMessage = isLost && filter.key == null && filter.search.equals(MessageSearch.ANY);
+            for (int i = offsets.length - 1; i >= 0; i--) {
+                Candidate one = read.getOrDefault(
+                        offsets[i], new Candidate(place(micros, offsets[i]), matchesWithoutMessage, 0));
+                micros = one.place.appendMicros;
+                candidates.addLast(isEmpty ? new Candidate(one.place, false, 0) : one);
+            }
+        }
+
+        private Place place(long appendMicros, long offset) {
+            return new Place(isLost ? NO_TIME : appendMicros, log.spec().ref().partitionId(), offset);
+        }
+
+        private boolean matches(RecordReader message) {
+            return message.isFor(group.entry().id())
+                    && !beforeStart.test(message)
+                    && (filter.key == null || Arrays.equals(filter.key, message.key()))
+                    && filter.search.matches(message);
+        }
+
+        FoundJob job(long offset) {
+            return lookup.job(group, log, offset, new JobStatus(null, filter.end, false, historyMillis));
+        }
+    }
+}

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.claims.JobPage;
+import io.keptlog.domain.claims.JobStatus;
+import io.keptlog.domain.message.EventAttributes;
+import java.util.Objects;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One job of one group, whether it is finished or not.
+ *
+ * @param messages reads the job's message, which may be gone
+ * @param sourceQueue gives the name of the queue that a dead letter comes from
+ */
+public record FoundJob(
+        TopicEntry topic,
+        GroupEntry group,
+        PartitionSpec partition,
+        long offset,
+        JobStatus status,
+        JobMessages messages,
+        Function<EventAttributes, @Nullable String> sourceQueue) {
+
+    /** Returns the job's state, as replies name it. */
+    public String stateName() {
+        JobPage.Listed open = status.open();
+        return open != null
+                ? open.state().wireName()
+                : Objects.requireNonNull(status.end()).wireName();
+    }
+
+    public int partitionId() {
+        return partition.ref().partitionId();
+    }
+}

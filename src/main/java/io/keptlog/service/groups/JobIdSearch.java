@@ -1,0 +1,319 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.claims.DeadLetterCopy;
+import io.keptlog.domain.claims.JobEnd;
+import io.keptlog.domain.claims.JobPage;
+import io.keptlog.domain.claims.JobStatus;
+import io.keptlog.domain.message.TimedIds;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.Micros;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.storage.Catalog;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the jobs of all messages in a stream that have an id. An id that the server has made says when its message was
+ * sent, so a few reads find it. Messages have no index, so any other id needs a scan. A scan begins with the most
+ * recent period in all partitions, goes on with ever older ones, and returns a page whenever its time is over.
+ * Thread-safe.
+ */
+public final class JobIdSearch {
+    private static final int PAGE_MAX_MILLIS = 2_000;
+    private static final int PAGE_MAX_JOBS = 100;
+
+    /** How far back each period of a scan reaches. One more period has all older messages. */
+    private static final List<Duration> PERIODS =
+            List.of(Duration.ofMinutes(10), Duration.ofHours(3), Duration.ofDays(2), Duration.ofDays(14));
+
+    /** The most by which the clocks of two brokers are assumed to differ, and a send to be delayed. */
+    private static final Duration SKEW_MAX = Duration.ofMinutes(1);
+
+    /** How far from the time in its id a message is looked for, in one attempt after another. */
+    private static final List<Duration> HINT_DISTANCES =
+            List.of(Duration.ofMillis(50), Duration.ofSeconds(2), SKEW_MAX);
+
+    private final Catalog catalog;
+    private final OpenLogs openLogs;
+    private final JobLookup lookup;
+    private final InstantSource clock;
+
+    public JobIdSearch(Catalog catalog, OpenLogs openLogs, JobLookup lookup, InstantSource clock) {
+        this.catalog = catalog;
+        this.openLogs = openLogs;
+        this.lookup = lookup;
+        this.clock = clock;
+    }
+
+    /** A partition that could not be read, so that it may have further jobs. */
+    public record Unsearched(String topic, int partitionId, String reason) {}
+
+    /**
+     * @param jobs only those that this page has found
+     * @param next null on the last page
+     * @param complete whether this is the last page, and no page has left out a partition
+     * @param searchedBackTo if further pages follow, all messages since this time have been searched. It is null while
+     *     the first period is not finished
+     */
+    public record Page(
+            List<FoundJob> jobs,
+            @Nullable SearchCursor next,
+            boolean complete,
+            @Nullable Instant searchedBackTo,
+            List<Unsearched> unsearched) {}
+
+    /**
+     * @param mayPoll the search leaves out all other topics
+     * @param cursor null for the first page
+     */
+    public Page find(
+            Identifier stream, MessageSearch id, Predicate<TopicEntry> mayPoll, @Nullable SearchCursor cursor) {
+        List<Place> places =
+                CatalogLookup.stream(catalog.state(), stream, CatalogLookup.Missing.SPECIFIC).topics().values().stream()
+                        .filter(topic -> !topic.groups().isEmpty() && mayPoll.test(topic))
+                        .sorted(Comparator.comparingInt(TopicEntry::id))
+                        .flatMap(topic -> topic.specs().stream().map(partition -> new Place(topic, partition)))
+                        .toList();
+        lookup.requireUpgraded();
+        var search = new Search(id, places);
+        return cursor != null ? search.scan(cursor) : search.begin();
+    }
+
+    private record Place(TopicEntry topic, PartitionSpec partition) {
+        int partitionId() {
+            return partition.ref().partitionId();
+        }
+    }
+
+    private record Hit(Place place, long offset, long appendMicros) {}
+
+    /** The work for one page. */
+    private final class Search {
+        private final MessageSearch id;
+        private final List<Place> places;
+        private final List<FoundJob> jobs = new ArrayList<>();
+        private final Map<PartitionSpec, Unsearched> unsearched = new LinkedHashMap<>();
+
+        Search(MessageSearch id, List<Place> places) {
+            this.id = id;
+            this.places = places;
+        }
+
+        Page begin() {
+            long nowMicros = Micros.now(clock);
+            Hit hit = byHint(nowMicros);
+            if (hit == null) {
+                return scan(SearchCursor.first(nowMicros));
+            }
+            List<FoundJob> originals = lookup.ofMessage(hit.place.topic, hit.place.partition, hit.offset);
+            List<FoundJob> all = withDeadLetters(originals);
+            if (all != null) {
+                return new Page(all, null, true, null, List.of());
+            }
+            jobs.addAll(originals);
+            return scan(SearchCursor.forCopies(
+                    nowMicros, hit.appendMicros - micros(SKEW_MAX), hit.place.partition.incarnation(), hit.offset));
+        }
+
+        /** Looks around the time in the id, and first in the topic to which the id points. */
+        private @Nullable Hit byHint(long nowMicros) {
+            UUID wanted = id.id();
+            long madeMicros = wanted == null ? Long.MAX_VALUE : TimeUnit.MILLISECONDS.toMicros(TimedIds.millis(wanted));
+            if (wanted == null || madeMicros > nowMicros + micros(SKEW_MAX)) {
+                return null;
+            }
+            List<Place> likeliestFirst = places.stream()
+                    .sorted(Comparator.comparing(place -> !TimedIds.pointsToTopic(wanted, place.topic.id())))
+                    .toList();
+            var enough = Deadline.inMillis(PAGE_MAX_MILLIS);
+            for (Duration distance : HINT_DISTANCES) {
+                // With one clock, a message is appended after its id was made. So the first attempt looks only forward.
+                long fromMicros =
+                        distance.equals(HINT_DISTANCES.getFirst()) ? madeMicros : madeMicros - micros(distance);
+                for (Place place : likeliestFirst) {
+                    Hit hit =
+                            enough.passed() ? null : between(place, fromMicros, madeMicros + micros(distance), enough);
+                    if (hit != null) {
+                        return hit;
+                    }
+                }
+            }
+            return null;
+        }
+
+        private @Nullable Hit between(Place place, long fromMicros, long toMicros, Deadline enough) {
+            var hits = new ArrayList<Hit>();
+            search(place, scan -> {
+                long end = scan.offsetAt(toMicros, false);
+                for (long at = scan.offsetAt(fromMicros, false); at < end && hits.isEmpty() && !enough.passed(); ) {
+                    at = scan.visitSome(at, end, message -> {
+                        if (id.isIdOf(message)) {
+                            hits.add(new Hit(place, message.offset(), message.timestampMicros()));
+                        }
+                    });
+                }
+                return null;
+            });
+            return hits.isEmpty() ? null : hits.getFirst();
+        }
+
+        /**
+         * Returns these jobs together with those of their copies in dead letter topics. Returns null if a job may have
+         * a copy whose place its group no longer knows, so that only a scan can find it.
+         */
+        private @Nullable List<FoundJob> withDeadLetters(List<FoundJob> originals) {
+            var all = new ArrayList<>(originals);
+            var followed = new HashSet<DeadLetterCopy>();
+            for (int i = 0; i < all.size(); i++) {
+                JobStatus status = all.get(i).status();
+                if (status.wasMoved()
+                        || status.end() == JobEnd.HANDED_OVER
+                        || (status.end() == JobEnd.FINISHED
+                                && all.get(i).group().claimed())) {
+                    return null;
+                }
+                JobPage.Listed open = status.open();
+                DeadLetterCopy copy = open == null ? null : open.copy();
+                if (copy != null && followed.add(copy)) {
+                    all.addAll(jobsOf(copy));
+                }
+            }
+            return unsearched.isEmpty() ? all : null;
+        }
+
+        private List<FoundJob> jobsOf(DeadLetterCopy copy) {
+            var found = new ArrayList<FoundJob>();
+            places.stream()
+                    .filter(place ->
+                            place.partition.incarnation() == copy.place().incarnation())
+                    .forEach(place -> search(place, scan -> {
+                        // After a repair, another message can have the copy's offset.
+                        matches(scan, copy.offset(), copy.offset() + 1)
+                                .offsets
+                                .forEach(
+                                        offset -> found.addAll(lookup.ofMessage(place.topic, place.partition, offset)));
+                        return null;
+                    }));
+            return found;
+        }
+
+        Page scan(SearchCursor start) {
+            var enough = Deadline.inMillis(PAGE_MAX_MILLIS);
+            for (SearchCursor at = start; ; at = at.nextPeriod()) {
+                for (Place place : places) {
+                    SearchCursor here = at.in(place.topic.id(), place.partitionId());
+                    if (here == null) {
+                        continue;
+                    }
+                    Long stop = search(place, scan -> scanPeriod(place, scan, here, enough));
+                    if (stop != null || enough.passed()) {
+                        return unfinishedPage(stop != null ? here.at(stop) : here.nextPartition());
+                    }
+                }
+                if (isLastPeriod(at)) {
+                    return new Page(
+                            jobs,
+                            null,
+                            !start.hasSkipped() && unsearched.isEmpty(),
+                            null,
+                            List.copyOf(unsearched.values()));
+                }
+            }
+        }
+
+        /** Returns the offset at which the next page must go on, or null if the partition is finished for this period. */
+        private @Nullable Long scanPeriod(Place place, MessageScan scan, SearchCursor cursor, Deadline enough) {
+            long end = scan.offsetAt(periodEnd(cursor), false);
+            long at = Math.max(
+                    cursor.offset(),
+                    scan.offsetAt(Math.max(periodStart(cursor), cursor.sinceMicros()), isLastPeriod(cursor)));
+            while (at < end) {
+                Matches batch = matches(scan, at, end);
+                for (long offset : batch.offsets) {
+                    if (jobs.size() >= PAGE_MAX_JOBS) {
+                        return offset;
+                    }
+                    if (!cursor.hasReported(place.partition.incarnation(), offset)) {
+                        jobs.addAll(lookup.ofMessage(place.topic, place.partition, offset));
+                    }
+                }
+                at = batch.nextOffset;
+                if (at < end && enough.passed()) {
+                    return at;
+                }
+            }
+            return null;
+        }
+
+        private Matches matches(MessageScan scan, long fromOffset, long toOffset) {
+            var offsets = new ArrayList<Long>();
+            long next = scan.visitSome(fromOffset, toOffset, message -> {
+                if (id.matches(message)) {
+                    offsets.add(message.offset());
+                }
+            });
+            return new Matches(offsets, next);
+        }
+
+        private Page unfinishedPage(SearchCursor next) {
+            return new Page(
+                    jobs,
+                    unsearched.isEmpty() ? next : next.skipping(),
+                    false,
+                    next.period() == 0 ? null : Instant.EPOCH.plus(periodEnd(next), ChronoUnit.MICROS),
+                    List.copyOf(unsearched.values()));
+        }
+
+        /** Runs a search in one partition. If the partition cannot be read, the page says so, and the others are still searched. */
+        private @Nullable Long search(Place place, Function<MessageScan, @Nullable Long> work) {
+            try {
+                return unsearched.containsKey(place.partition)
+                        ? null
+                        : work.apply(new MessageScan(
+                                lookup.open(place.partition), () -> openLogs.carryLog(catalog, place.partition)));
+            } catch (KeptlogException e) {
+                unsearched.put(place.partition, new Unsearched(place.topic.name(), place.partitionId(), e.reason()));
+                return null;
+            }
+        }
+    }
+
+    private record Matches(List<Long> offsets, long nextOffset) {}
+
+    private static long periodStart(SearchCursor cursor) {
+        return cursor.period() < PERIODS.size() ? cursor.beganMicros() - micros(PERIODS.get(cursor.period())) : 0;
+    }
+
+    private static long periodEnd(SearchCursor cursor) {
+        return cursor.period() == 0
+                ? Long.MAX_VALUE
+                : cursor.beganMicros() - micros(PERIODS.get(Math.min(cursor.period(), PERIODS.size()) - 1));
+    }
+
+    private static boolean isLastPeriod(SearchCursor cursor) {
+        return periodStart(cursor) <= cursor.sinceMicros();
+    }
+
+    private static long micros(Duration duration) {
+        return TimeUnit.MICROSECONDS.convert(duration);
+    }
+}

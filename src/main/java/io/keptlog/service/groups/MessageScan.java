@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.Slice;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.carry.CarryLog;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Reads the messages of one partition in order, including those that retention has moved to its carry log. For one thread. */
+final class MessageScan {
+    private static final int READ_MESSAGES = 2_048;
+    private static final long READ_BYTES = 1 << 20;
+
+    private final PartitionLog log;
+    private final Supplier<@Nullable CarryLog> carryLog;
+
+    MessageScan(PartitionLog log, Supplier<@Nullable CarryLog> carryLog) {
+        this.log = log;
+        this.carryLog = carryLog;
+    }
+
+    /**
+     * Returns the offset of the first message that was appended at this time or later. If that may be a carried
+     * message, the result is 0 when {@code orCarried} is true.
+     *
+     * @param micros Unix time, or {@link Long#MAX_VALUE} for the end of the log
+     */
+    long offsetAt(long micros, boolean orCarried) {
+        PartitionLog.LogStatus status = log.status();
+        long offset =
+                micros == Long.MAX_VALUE ? status.visibleEnd() : log.offsetAt(Math.max(0, micros), Visibility.TOPIC);
+        return orCarried && offset <= log.status().firstOffset() ? 0 : offset;
+    }
+
+    /**
+     * Visits one batch of the messages in a range.
+     *
+     * @param toOffset exclusive
+     * @return the offset at which the scan goes on
+     */
+    long visitSome(long fromOffset, long toOffset, Consumer<RecordReader> visitor) {
+        try (Slice slice = log.scan(fromOffset, (int) Math.min(READ_MESSAGES, toOffset - fromOffset), READ_BYTES)) {
+            Slice.Gap gap = slice.gap();
+            CarryLog carry = gap == null ? null : carryLog.get();
+            if (gap != null && carry != null) {
+                return carry.readSome(fromOffset, Math.min(toOffset, gap.toOffset()), offset -> true, visitor::accept);
+            }
+            for (Slice.RecordRun run : slice.runs()) {
+                for (var message = new RecordReader(run); message.next() && message.offset() < toOffset; ) {
+                    visitor.accept(message);
+                }
+            }
+            // The log ends before the range does if a recovery has truncated it meanwhile.
+            return slice.nextOffset() > fromOffset ? slice.nextOffset() : toOffset;
+        }
+    }
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.workers;
+
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.domain.claims.JobEnd;
+import io.keptlog.domain.claims.JobPage;
+import io.keptlog.domain.claims.JobStatus;
+import io.keptlog.domain.claims.Worker;
+import io.keptlog.service.groups.FoundJob;
+import io.keptlog.storage.AllBrokers;
+import io.keptlog.storage.Catalog;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BinaryOperator;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Adds to jobs what the brokers still know of their ends and their failures. A broker that does not answer in time
+ * only leaves its details out. Thread-safe.
+ */
+public final class JobDetails {
+    /** The time for all details of one reply. */
+    private static final int ASKING_MAX_MILLIS = 1_500;
+
+    private final Catalog catalog;
+    private final FailureService failures;
+    private final AllBrokers.Query<Request, Reply> query;
+
+    record Request(String group, List<EndingLog.Job> jobs) {}
+
+    record Reply(List<EndingLog.Detail> details) {}
+
+    /**
+     * @param ending null if the job is unfinished, or the details of its end are no longer kept
+     * @param user the name of the user who has the job or has acknowledged it; null if that is not known
+     * @param failures the newest first; null if they were not asked for
+     */
+    public record Report(
+            FoundJob job, EndingLog.@Nullable Detail ending, @Nullable String user, @Nullable List<Failure> failures) {}
+
+    public JobDetails(Catalog catalog, EndingLog endings, FailureService failures, Optional<AllBrokers> brokers) {
+        this.catalog = catalog;
+        this.failures = failures;
+        query = brokers.orElse(AllBrokers.ONLY_THIS)
+                .register(
+                        "endings",
+                        Request.class,
+                        Reply.class,
+                        request -> new Reply(endings.find(request.group, request.jobs)));
+    }
+
+    /** Returns a report for each job, in the same order. */
+    public List<Report> of(List<FoundJob> jobs, boolean withFailures) {
+        var deadline = Deadline.inMillis(ASKING_MAX_MILLIS);
+        var endings = new HashMap<String, Map<EndingLog.Job, EndingLog.Detail>>();
+        jobs.stream()
+                .filter(job -> job.status().end() != null && job.status().end() != JobEnd.FINISHED)
+                .collect(Collectors.groupingBy(
+                        job -> groupOf(job).fileName(), Collectors.mapping(JobDetails::idOf, Collectors.toList())))
+                .forEach((group, ended) -> endings.put(group, newest(new Request(group, ended), deadline)));
+        return jobs.stream()
+                .map(job -> report(
+                        job,
+                        endings.getOrDefault(groupOf(job).fileName(), Map.of()).get(idOf(job)),
+                        withFailures ? failuresOf(job, deadline) : null))
+                .toList();
+    }
+
+    private Map<EndingLog.Job, EndingLog.Detail> newest(Request request, Deadline deadline) {
+        return query.ask(request, deadline).replies().stream()
+                .flatMap(reply -> reply.details.stream())
+                .collect(Collectors.toMap(
+                        detail -> new EndingLog.Job(detail.incarnation(), detail.offset()),
+                        detail -> detail,
+                        BinaryOperator.maxBy(Comparator.comparingLong(EndingLog.Detail::timeMillis))));
+    }
+
+    private List<Failure> failuresOf(FoundJob job, Deadline deadline) {
+        return failures.find(groupOf(job), job.partition(), job.offset(), deadline)
+                .failures();
+    }
+
+    private Report report(FoundJob job, EndingLog.@Nullable Detail newest, @Nullable List<Failure> failed) {
+        JobStatus status = job.status();
+        // A detail that contradicts the group, or is older than its history, is from an earlier run of the job.
+        EndingLog.Detail ending =
+                newest != null && newest.end() == status.end() && newest.timeMillis() >= status.historyMillis()
+                        ? newest
+                        : null;
+        JobPage.Listed open = status.open();
+        Worker worker = ending == null ? null : ending.worker();
+        Integer userId = open != null ? open.userId() : worker == null ? null : Integer.valueOf(worker.userId());
+        UserEntry user = userId == null ? null : catalog.state().users().get(userId);
+        // A later user can have the id of one who was deleted.
+        boolean isSame = user != null
+                && (ending == null || TimeUnit.MICROSECONDS.toMillis(user.createdAtMicros()) <= ending.timeMillis());
+        return new Report(job, ending, user != null && isSame ? user.username() : null, failed);
+    }
+
+    private static NamedGroup groupOf(FoundJob job) {
+        return new NamedGroup(job.topic(), job.group());
+    }
+
+    private static EndingLog.Job idOf(FoundJob job) {
+        return new EndingLog.Job(job.partition().incarnation(), job.offset());
+    }
+}

@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.service.WaitingClients;
+import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.Reply;
+import io.keptlog.system.harness.SnsClient;
+import io.keptlog.system.harness.SqsClient;
+import io.keptlog.system.harness.WorkGroup;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.web.server.LocalServerPort;
+
+/** What has become of a job: by its place, in the list of its state, and by an id. */
+@ServerTest
+class FinishedJobsTest {
+    @Autowired
+    Client root;
+
+    @LocalServerPort
+    int port;
+
+    private static Reply job(WorkGroup group, String place) {
+        return group.user().get(group.path() + "/jobs/" + place);
+    }
+
+    private static String streamOf(WorkGroup group) {
+        return group.topic().replaceFirst("/topics/.*", "");
+    }
+
+    private static List<String> states(Reply search) {
+        return search.expect(200)
+                .has("/complete", true)
+                .at("/jobs")
+                .valueStream()
+                .map(job -> job.path("queue").asString(job.path("topic").asString()) + " "
+                        + job.path("state").asString())
+                .toList();
+    }
+
+    private SqsClient sqs(String stream) {
+        String server = "http://127.0.0.1:" + port;
+        return SqsClient.of(server, new Client(server), stream);
+    }
+
+    private String newStream() {
+        String name = Client.freshName("jobs");
+        root.createStream(name);
+        return "/streams/" + name;
+    }
+
+    @Test
+    void aFinishedJobShowsItsEndItsWorkerAndItsEarlierFailures() {
+        WorkGroup group =
+                WorkGroup.create(root, root.newTopic(1), "'backoff': '0s'").fill("a", "b", "c", "c", "d");
+        group.say(group.claim(""), "release", "{'reason': 'timeout', 'detail': 'at line 7'}")
+                .expect(200);
+        group.say(group.claim(""), "ack", "").expect(200);
+        group.post("/jobs/skip", "{'jobs': [{'partition_id': 0, 'offset': 1}]}").has("/count", 1);
+        group.rejectNext();
+
+        Reply done = job(group, "0/0")
+                .expect(200)
+                .has("/state", "done")
+                .has("/text", "a")
+                .has("/delivery_count", 2)
+                .has("/user", Client.USERNAME)
+                .has("/address", "127.0.0.1")
+                .has("/failures/0/reason", "timeout")
+                .has("/failures/0/detail", "at line 7");
+        assertThat(Instant.parse(done.text("/ended"))).isAfterOrEqualTo(Instant.parse(done.text("/failures/0/time")));
+        job(group, "0/1").has("/state", "skipped").has("/delivery_count", 0);
+        job(group, "0/2").has("/state", "dead").has("/reason", "no such customer");
+        job(group, "0/3").has("/state", "held");
+        job(group, "0/4").has("/state", "ready");
+        assertThat(job(group, "0/5").expect(404).text("/reason")).contains("does not exist yet");
+
+        WorkGroup poller = group.as(root.as(root.newUser("{'global': {'poll_messages': true}}"), "a word"));
+        assertThat(job(poller, "0/0").has("/user", Client.USERNAME).json().has("address"))
+                .isFalse();
+        group.post("/jobs/retry", "{'state': 'done'}").expect(400);
+        group.post("/jobs/skip", "{'state': 'lost'}").expect(400);
+        root.get(group.path() + "/jobs?state=done&reason=timeout").expect(400);
+    }
+
+    @Test
+    void aJobThatTheGroupHasNotReadHasTheStateThatReadingWouldGiveIt() {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fill("stuck");
+        group.rejectNext();
+        group.fill("stuck", "free");
+        root.send("POST", group.topic() + "/events?deliver_after=1h", "later").expect(201);
+
+        job(group, "0/1").has("/state", "held");
+        job(group, "0/2").has("/state", "ready").has("/delivery_count", 0);
+        Reply later = job(group, "0/3").has("/state", "scheduled");
+        assertThat(later.text("/due")).isEqualTo(later.text("/deliver_at"));
+    }
+
+    @Test
+    void withoutARecordOfTheCauseAJobIsOnlyFinished() {
+        WorkGroup early =
+                WorkGroup.create(root, root.newTopic(1), "'lease': '1m'").fill("a", "b");
+        WorkGroup late = WorkGroup.create(root, early.topic(), "'start': 'now'").fill("c");
+        early.say(early.claim(""), "ack", "").expect(200);
+        job(early, "0/0").has("/state", "done");
+
+        root.put(
+                        early.topic() + "/consumer-offsets",
+                        "{'consumer_kind': 'consumer_group', 'consumer_id': '%s', 'partition_id': 0, 'offset': 1}",
+                        early.name())
+                .expect(204);
+
+        assertThat(root.get(early.path() + "/jobs?state=finished").at("/jobs").findValuesAsString("key"))
+                .containsExactly("b", "a");
+        assertThat(job(early, "0/0").has("/state", "finished").json().has("ended"))
+                .isFalse();
+        assertThat(job(late, "0/1").expect(404).text("/reason")).contains("before the group's start");
+        assertThat(root.get(late.path() + "/jobs?state=finished").at("/jobs")).isEmpty();
+        job(late, "0/2").has("/state", "ready");
+    }
+
+    @Test
+    void theListOfAStateRunsFromTheNewestMessageThroughAllPartitions() {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(3), "");
+        List<String> sent = IntStream.range(0, 11).mapToObj(i -> "k" + i).toList();
+        for (String key : sent) {
+            group.fill(key).say(group.claim(""), "ack", "").expect(200);
+        }
+        group.fill("open");
+
+        var keys = new ArrayList<String>();
+        String cursor = "";
+        do {
+            Reply page = root.get(group.path() + "/jobs?state=DONE&limit=4&cursor=" + cursor)
+                    .expect(200)
+                    .has("/jobs/0/user", Client.USERNAME);
+            keys.addAll(page.at("/jobs").findValuesAsString("key"));
+            cursor = page.at("/cursor").asString("");
+        } while (!cursor.isEmpty());
+
+        assertThat(keys).isEqualTo(sent.reversed());
+        assertThat(root.get(group.path() + "/jobs?state=done&key=k3")
+                        .at("/jobs")
+                        .findValuesAsString("key"))
+                .containsExactly("k3");
+        root.get(group.path() + "/jobs?state=done&cursor=j0-1").expect(400);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '"',
+            value = {"ack | {} | done", "release | {'outcome': 'reject'} | dead"})
+    void aSenderWaitsUntilItsJobHasEndedOrIsDead(
+            String verb, String body, String state, @Autowired WaitingClients waiting) {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fill("a");
+        job(group, "0/0?wait=20ms").has("/state", "ready");
+        int others = waiting.count();
+        CompletableFuture<Reply> sender = CompletableFuture.supplyAsync(() -> job(group, "0/0?wait=60s"));
+        Awaitility.await().until(() -> waiting.count() > others);
+
+        group.say(group.claim(""), verb, body).expect(200);
+
+        assertThat(sender).succeedsWithin(Duration.ofSeconds(30));
+        sender.join().has("/state", state);
+        job(group, "0/0?wait=61s").expect(400);
+    }
+
+    @Test
+    void anIdFindsTheJobOfEachGroupAndItsDeadLetterAsFarAsTheCallerMayPoll() {
+        WorkGroup first = WorkGroup.create(root, root.newTopic(2), "");
+        String stream = streamOf(first);
+        int letters = root.post(stream + "/topics", "{'name': 'letters', 'partitions_count': 1}")
+                .expect(200)
+                .at("/id")
+                .asInt();
+        WorkGroup.create(root, stream + "/topics/letters", "");
+        WorkGroup second = WorkGroup.create(root, first.topic(), "'dead_letter_topic': 'letters'")
+                .fill("a");
+        Reply claim = first.claim("");
+        first.say(claim, "ack", "").expect(200);
+        second.rejectNext();
+        String search = stream + "/jobs?id=" + claim.text("/events/0/id");
+        String topic = root.get(first.topic()).text("/name");
+
+        Reply found = root.get(search).has("/jobs/0/group", first.name()).has("/jobs/1/group", second.name());
+        assertThat(states(found)).containsExactly(topic + " done", topic + " dead", "letters ready");
+        assertThat(UUID.fromString(found.text("/jobs/0/message_id")))
+                .extracting(UUID::version, UUID::variant)
+                .containsExactly(4, 2);
+
+        second.post("/jobs/retry", "{'state': 'dead'}").has("/count", 1);
+        second.say(second.claim(""), "ack", "").expect(200);
+        assertThat(states(root.get(search))).containsExactly(topic + " done", topic + " done", "letters ready");
+
+        String permissions = "{'global': {}, 'streams': {'%s': {'topics': {'%s': {'poll_messages': true}}}}}"
+                .formatted(root.get(stream).at("/id"), letters);
+        assertThat(states(root.as(root.newUser(permissions), "a word").get(search)))
+                .containsExactly("letters ready");
+        root.as(root.newUser("{'global': {}}"), "a word").get(search).expect(403);
+        assertThat(states(root.get(stream + "/jobs?id=" + UUID.randomUUID()))).isEmpty();
+        root.get(stream + "/jobs?id=%20").expect(400);
+        root.get(search + "&cursor=j0-1").expect(400);
+    }
+
+    @Test
+    void aTaskIdOfAnyFormIsFoundInPages() {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(1), "");
+        String task = "{\"headers\": {\"task\": \"mail.send\", \"id\": \"Order 7\"}}\n";
+        root.send("POST", group.topic() + "/events", "{}\n" + task.repeat(101), "Content-Type", "application/x-ndjson")
+                .expect(201);
+        String search = streamOf(group) + "/jobs?id=order%207";
+
+        Reply first = root.get(search)
+                .has("/complete", false)
+                .has("/jobs/0/task", "mail.send")
+                .has("/jobs/99/offset", 100);
+        Reply last = root.get(search + "&cursor=" + first.text("/cursor"))
+                .has("/complete", true)
+                .hasMembers("", "jobs", "complete");
+
+        assertThat(last.at("/jobs").findValuesAsString("offset")).containsExactly("101");
+    }
+
+    @Test
+    void theIdOfAPublishFindsEachCopyAndIsNoAttribute() {
+        String stream = newStream();
+        SqsClient sqs = sqs(stream);
+        var sns = new SnsClient(sqs);
+        sns.create("news").expect(200);
+        for (String queue : List.of("raw", "wrapped", "purged")) {
+            sqs.create(queue, "").expect(200);
+            (queue.equals("raw") ? sns.subscribeRaw("news", queue) : sns.subscribe("news", queue)).expect(200);
+        }
+        String id = SnsClient.value(sns.publish("news", "hello").expect(200), "MessageId");
+        Reply received = sqs.receive("raw", "");
+        sqs.on("raw", "DeleteMessage", "'ReceiptHandle': '" + received.text("/Messages/0/ReceiptHandle") + "'")
+                .expect(200);
+        sqs.on("purged", "PurgeQueue", "").expect(200);
+
+        assertThat(received.at("/Messages/0/MessageAttributes")).isEmpty();
+        assertThat(states(root.get(stream + "/jobs?id=" + id)))
+                .containsExactly("raw done", "wrapped ready", "purged discarded");
+        root.get(stream + "/jobs?id=" + received.text("/Messages/0/MessageId"))
+                .has("/jobs/0/user", Client.USERNAME)
+                .has("/jobs/0/delivery_count", 1);
+        root.delete("/access-keys/" + sqs.keyName());
+        root.delete(stream).expect(204);
+    }
+
+    @Test
+    void aCopyForOneQueueIsNoJobOfTheOtherGroupsOfItsTopic() {
+        String stream = newStream();
+        SqsClient sqs = sqs(stream);
+        var sns = new SnsClient(sqs);
+        sqs.create("mail", "").expect(200);
+        WorkGroup other = WorkGroup.create(root, stream + "/topics/mail", "");
+        sns.create("news").expect(200);
+        sns.subscribeRaw("news", "mail").expect(200);
+        sns.publish("news", "hello").expect(200);
+        other.claim("").expect(204);
+
+        assertThat(job(other, "0/0").expect(404).text("/reason")).contains("another group");
+        assertThat(root.get(other.path() + "/jobs?state=done").at("/jobs")).isEmpty();
+        root.delete("/access-keys/" + sqs.keyName());
+        root.delete(stream).expect(204);
+    }
+}
