@@ -8,6 +8,10 @@ if [ "${1:-}" = --archive ]; then
     cd "$(dirname "$0")/.."
     exec mvn -B -ntp -Pbench verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false -Dit.test=ArchiveCostIT "${@:2}"
 fi
+if [ "${1:-}" = --history ]; then
+    cd "$(dirname "$0")/.."
+    exec mvn -B -ntp -Pbench verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false -Dit.test=JobHistoryCostIT "${@:2}"
+fi
 if [ "${1:-}" = --identity ]; then
     cd "$(dirname "$0")/.."
     exec mvn -B -ntp -Pbench verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false -Dit.test=OutsideTokenCostIT "${@:2}"
