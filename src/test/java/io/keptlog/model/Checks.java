@@ -39,6 +39,7 @@ final class Checks {
         } else {
             Map<Job, JsonNode> unused = group.list("");
         }
+        States.check(group, dice);
     }
 
     /** What a group has not read is counted by its offsets, even if it is addressed to another group. */
@@ -159,6 +160,7 @@ final class Checks {
             }
             if (groups.stream().allMatch(group -> count(group) == 0)) {
                 model.topics().forEach(Topic::read);
+                groups.forEach(group -> States.check(group, new Dice(model.swarm.seed())));
                 return;
             }
             model.idle(pause);

@@ -15,6 +15,8 @@ enum Rule {
     HOLDER_PAYS("A waiting job keeps only itself, and the topic that holds the disk pays."),
     ONE_LETTER("Without a crash, a job becomes one dead letter, which returns to its own group once."),
     BALANCE_ADDS_UP("A group's balance adds up, and counts each end under its cause."),
+    STATE_IS_NO_GUESS(
+            "A job shows the state that the clients' calls have given it, by its place, in its list and by its id."),
     STUCK_NEEDS_ATTENTION("What is stuck needs attention, and nothing else does."),
     ACCESS_FOLLOWS_IDENTITY(
             "An outside token and its temporary key work until they expire or their identity is removed."),

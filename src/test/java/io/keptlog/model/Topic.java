@@ -113,18 +113,24 @@ final class Topic {
     /** The messages that retention has left to readers. */
     Set<Message> read() {
         Multiset<Message> found = LinkedHashMultiset.create();
-        JsonNode page = model.api.get(path + "/events?limit=1000");
-        while (!page.path("events").isEmpty()) {
-            page.path("events").forEach(event -> found.add(identify(event)));
-            page = model.api.get(
-                    path + "/events?limit=1000&cursor=" + page.path("cursor").asString());
-        }
+        events().forEach(event -> found.add(identify(event)));
         found.forEachEntry((message, count) -> Rule.ONE_LETTER.require(
                 count <= message.appends + message.addressedAppends, "%s has %s %s times", this, message, count));
         return found.elementSet();
     }
 
-    /** Those of them that every group gets. */
+    List<JsonNode> events() {
+        var events = new ArrayList<JsonNode>();
+        JsonNode page = model.api.get(path + "/events?limit=1000");
+        while (!page.path("events").isEmpty()) {
+            page.path("events").forEach(events::add);
+            page = model.api.get(
+                    path + "/events?limit=1000&cursor=" + page.path("cursor").asString());
+        }
+        return events;
+    }
+
+    /** The messages that retention has left, and that every group gets. */
     Set<Message> readForAll() {
         return read().stream().filter(message -> message.addressedAppends == 0).collect(Collectors.toSet());
     }
