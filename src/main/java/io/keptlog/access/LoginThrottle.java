@@ -68,7 +68,7 @@ public final class LoginThrottle {
      * The pending attempts of one network: the account of each attempt, and the semaphore that lets one check run at a
      * time.
      */
-    private record Pending(List<String> accounts, Semaphore turn) {}
+    private record Pending(List<String> accounts, Semaphore permit) {}
 
     /**
      * Runs a password check once the earlier checks from this network have ended. If the check throws
@@ -79,10 +79,10 @@ public final class LoginThrottle {
      */
     void attempt(String network, String account, Runnable check) {
         requireFewFailures(network, account);
-        Semaphore turn = enter(network, account);
+        Semaphore permit = enter(network, account);
         boolean mine = false;
         try {
-            mine = turn.tryAcquire(Pbkdf2Passwords.PASSWORD_HASH_WAIT_MILLIS, TimeUnit.MILLISECONDS);
+            mine = permit.tryAcquire(Pbkdf2Passwords.PASSWORD_HASH_WAIT_MILLIS, TimeUnit.MILLISECONDS);
             if (!mine) {
                 throw tooManyAtOnce();
             }
@@ -101,7 +101,7 @@ public final class LoginThrottle {
             throw e;
         } finally {
             if (mine) {
-                turn.release();
+                permit.release();
             }
             leave(network, account);
         }
@@ -162,7 +162,7 @@ public final class LoginThrottle {
                 throw tooManyAtOnce();
             }
             here.accounts().add(account);
-            return here.turn();
+            return here.permit();
         }
     }
 

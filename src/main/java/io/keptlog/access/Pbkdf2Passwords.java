@@ -40,7 +40,7 @@ public final class Pbkdf2Passwords implements PasswordHashing {
 
     private final int iterations;
     private final IntFunction<PasswordEncoder> encoders;
-    private final Semaphore turns =
+    private final Semaphore permits =
             new Semaphore(Math.max(1, Runtime.getRuntime().availableProcessors() / 2), true);
     /** New passwords are hashed one at a time, so that creating many users does not delay logins. */
     private final Semaphore creating = new Semaphore(1, true);
@@ -64,7 +64,7 @@ public final class Pbkdf2Passwords implements PasswordHashing {
     @Override
     public String hash(String password) {
         PasswordEncoder encoder = encoders.apply(iterations);
-        String hash = inTurn(creating, () -> inTurn(turns, () -> encoder.encode(password)));
+        String hash = withPermit(creating, () -> withPermit(permits, () -> encoder.encode(password)));
         if (hash == null) {
             throw new IllegalStateException("no hash");
         }
@@ -79,7 +79,7 @@ public final class Pbkdf2Passwords implements PasswordHashing {
     public boolean matches(String password, String hash) {
         int colon = hash.indexOf(':');
         PasswordEncoder encoder = encoders.apply(colon < 0 ? ITERATIONS : Integer.parseInt(hash.substring(0, colon)));
-        return inTurn(turns, () -> encoder.matches(password, hash.substring(colon + 1)));
+        return withPermit(permits, () -> encoder.matches(password, hash.substring(colon + 1)));
     }
 
     /**
@@ -107,10 +107,10 @@ public final class Pbkdf2Passwords implements PasswordHashing {
      *
      * @throws KeptlogException SERVER_BUSY if no permit became free in time
      */
-    private static <T> T inTurn(Semaphore turns, Supplier<T> work) {
+    private static <T> T withPermit(Semaphore permits, Supplier<T> work) {
         boolean mine = false;
         try {
-            mine = turns.tryAcquire(PASSWORD_HASH_WAIT_MILLIS, TimeUnit.MILLISECONDS);
+            mine = permits.tryAcquire(PASSWORD_HASH_WAIT_MILLIS, TimeUnit.MILLISECONDS);
             if (!mine) {
                 throw tooManyLogins();
             }
@@ -120,7 +120,7 @@ public final class Pbkdf2Passwords implements PasswordHashing {
             throw KeptlogException.retryable(ErrorCode.SHUTTING_DOWN, "The server is shutting down.", 1);
         } finally {
             if (mine) {
-                turns.release();
+                permits.release();
             }
         }
     }

@@ -42,7 +42,7 @@ public class NodeConfiguration {
     Node node(KeptlogProperties properties, NodeLogin login) throws IOException {
         RepeatedWarnings.limit();
         NodeSettings settings = settings(properties);
-        ProcessWatchdog.takeTurn(
+        ProcessWatchdog.setExitPosition(
                 settings.nodes().indexOf(settings.self()), settings.nodes().size());
         return Node.start(settings, login, NodeProcess::end);
     }

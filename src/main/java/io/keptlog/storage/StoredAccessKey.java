@@ -42,11 +42,11 @@ final class StoredAccessKey {
         this.expiryAtMicros = expiryAtMicros;
     }
 
-    @JsonSerialize(converter = Write.class)
-    @JsonDeserialize(converter = Read.class)
+    @JsonSerialize(converter = ToStored.class)
+    @JsonDeserialize(converter = FromStored.class)
     interface Converted {}
 
-    static final class Write extends StdConverter<AccessKeyEntry, StoredAccessKey> {
+    static final class ToStored extends StdConverter<AccessKeyEntry, StoredAccessKey> {
         @Override
         public StoredAccessKey convert(AccessKeyEntry key) {
             var stored = new StoredAccessKey(
@@ -62,7 +62,7 @@ final class StoredAccessKey {
         }
     }
 
-    static final class Read extends StdConverter<StoredAccessKey, AccessKeyEntry> {
+    static final class FromStored extends StdConverter<StoredAccessKey, AccessKeyEntry> {
         @Override
         public AccessKeyEntry convert(StoredAccessKey key) {
             return new AccessKeyEntry(

@@ -28,14 +28,14 @@ final class StoredDefinitions {
         rest = new CatalogChange.DefinitionsApplied(streams, topics, users, applied);
     }
 
-    @JsonDeserialize(converter = Read.class)
+    @JsonDeserialize(converter = FromStored.class)
     interface Converted {
         @JsonProperty
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
         List<CatalogChange.SnsTopicSaved> snsTopics();
     }
 
-    static final class Read extends StdConverter<StoredDefinitions, CatalogChange.DefinitionsApplied> {
+    static final class FromStored extends StdConverter<StoredDefinitions, CatalogChange.DefinitionsApplied> {
         @Override
         public CatalogChange.DefinitionsApplied convert(StoredDefinitions stored) {
             CatalogChange.DefinitionsApplied rest = stored.rest;

@@ -34,8 +34,8 @@ final class StoredGroup {
     private @Nullable Boolean claimed;
     private @Nullable List<StartOffset> starts;
 
-    @JsonSerialize(converter = Write.class)
-    @JsonDeserialize(converter = Read.class)
+    @JsonSerialize(converter = ToStored.class)
+    @JsonDeserialize(converter = FromStored.class)
     interface Converted {}
 
     private static ObjectNode write(GroupOptions options) {
@@ -50,7 +50,7 @@ final class StoredGroup {
         return CatalogJson.Mapper.MAPPER.treeToValue(json, GroupOptions.class);
     }
 
-    static final class Write extends StdConverter<GroupEntry, StoredGroup> {
+    static final class ToStored extends StdConverter<GroupEntry, StoredGroup> {
         @Override
         public StoredGroup convert(GroupEntry group) {
             var stored = new StoredGroup();
@@ -64,7 +64,7 @@ final class StoredGroup {
         }
     }
 
-    static final class Read extends StdConverter<StoredGroup, GroupEntry> {
+    static final class FromStored extends StdConverter<StoredGroup, GroupEntry> {
         @Override
         public GroupEntry convert(StoredGroup stored) {
             if (stored.id == null || stored.createdAtMicros == null || stored.name == null) {

@@ -19,11 +19,11 @@ final class StoredPartition {
     private @Nullable Long incarnation;
     private @Nullable Long carryIncarnation;
 
-    @JsonSerialize(converter = Write.class)
-    @JsonDeserialize(converter = Read.class)
+    @JsonSerialize(converter = ToStored.class)
+    @JsonDeserialize(converter = FromStored.class)
     interface Converted {}
 
-    static final class Write extends StdConverter<PartitionEntry, StoredPartition> {
+    static final class ToStored extends StdConverter<PartitionEntry, StoredPartition> {
         @Override
         public StoredPartition convert(PartitionEntry partition) {
             var stored = new StoredPartition();
@@ -35,7 +35,7 @@ final class StoredPartition {
         }
     }
 
-    static final class Read extends StdConverter<StoredPartition, PartitionEntry> {
+    static final class FromStored extends StdConverter<StoredPartition, PartitionEntry> {
         @Override
         public PartitionEntry convert(StoredPartition stored) {
             if (stored.id == null || stored.createdAtMicros == null || stored.incarnation == null) {

@@ -44,11 +44,11 @@ final class StoredStream {
         this.topics = Objects.requireNonNull(topics);
     }
 
-    @JsonSerialize(converter = Write.class)
-    @JsonDeserialize(converter = Read.class)
+    @JsonSerialize(converter = ToStored.class)
+    @JsonDeserialize(converter = FromStored.class)
     interface Converted {}
 
-    static final class Write extends StdConverter<StreamEntry, StoredStream> {
+    static final class ToStored extends StdConverter<StreamEntry, StoredStream> {
         @Override
         public StoredStream convert(StreamEntry stream) {
             var stored = new StoredStream(
@@ -63,7 +63,7 @@ final class StoredStream {
         }
     }
 
-    static final class Read extends StdConverter<StoredStream, StreamEntry> {
+    static final class FromStored extends StdConverter<StoredStream, StreamEntry> {
         @Override
         public StreamEntry convert(StoredStream stored) {
             return new StreamEntry(

@@ -45,11 +45,11 @@ final class StoredUser {
     @JsonInclude(JsonInclude.Include.NON_NULL)
     private @Nullable List<Identity> identities;
 
-    @JsonSerialize(converter = Write.class)
-    @JsonDeserialize(converter = Read.class)
+    @JsonSerialize(converter = ToStored.class)
+    @JsonDeserialize(converter = FromStored.class)
     interface Converted {}
 
-    static final class Write extends StdConverter<UserEntry, StoredUser> {
+    static final class ToStored extends StdConverter<UserEntry, StoredUser> {
         @Override
         public StoredUser convert(UserEntry user) {
             var stored = new StoredUser();
@@ -68,7 +68,7 @@ final class StoredUser {
         }
     }
 
-    static final class Read extends StdConverter<StoredUser, UserEntry> {
+    static final class FromStored extends StdConverter<StoredUser, UserEntry> {
         @Override
         public UserEntry convert(StoredUser stored) {
             return new UserEntry(

@@ -47,11 +47,11 @@ final class AwsTraining {
         String topicArn = queueArn.replace(":sqs:", ":sns:");
         client.sns(first, "Action=CreateTopic&Name=" + NAME);
         client.sns(first, "Action=Subscribe&Protocol=sqs&TopicArn=" + topicArn + "&Endpoint=" + queueArn);
-        TrainingClient.repeat(length, urls, (url, turn) -> {
-            if (turn % 5 == 0) {
+        TrainingClient.repeat(length, urls, (url, round) -> {
+            if (round % 5 == 0) {
                 client.sns(url, "Action=Publish&TopicArn=" + topicArn + "&Message=" + BODY);
             }
-            client.work(url, queue, turn % 2 == 0 ? 1 : BATCH);
+            client.work(url, queue, round % 2 == 0 ? 1 : BATCH);
         });
     }
 

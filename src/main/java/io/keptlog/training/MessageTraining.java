@@ -44,12 +44,12 @@ final class MessageTraining {
         TrainingClient.repeat(length, urls, this::step);
     }
 
-    private void step(String url, int turn) throws IOException, InterruptedException {
-        String topic = url + "/streams/training/topics/" + TOPICS.get(turn % 7 % 2);
+    private void step(String url, int round) throws IOException, InterruptedException {
+        String topic = url + "/streams/training/topics/" + TOPICS.get(round % 7 % 2);
         String login = logins.get(ThreadLocalRandom.current().nextInt(logins.size()));
         int partition = ThreadLocalRandom.current().nextInt(PARTITIONS);
         byte[] number = {(byte) partition, 0, 0, 0};
-        String messages = String.join(",", Collections.nCopies(turn % 20 == 0 ? 100 : 1, MESSAGE));
+        String messages = String.join(",", Collections.nCopies(round % 20 == 0 ? 100 : 1, MESSAGE));
         String unused = TrainingClient.send(
                 "POST",
                 topic + "/messages",
@@ -57,9 +57,9 @@ final class MessageTraining {
                 "{\"partitioning\":{\"kind\":\"partition_id\",\"value\":\""
                         + Base64.getEncoder().encodeToString(number) + "\"},\"messages\":[" + messages + "]}");
         String from =
-                "/messages?consumer_id=1&kind=last&count=" + (turn % 10 == 0 ? 100 : 1) + "&partition_id=" + partition;
+                "/messages?consumer_id=1&kind=last&count=" + (round % 10 == 0 ? 100 : 1) + "&partition_id=" + partition;
         unused = TrainingClient.send("GET", topic + from, login, "");
-        if (turn % 10 == 0) {
+        if (round % 10 == 0) {
             unused = TrainingClient.send(
                     "PUT",
                     topic + "/consumer-offsets",

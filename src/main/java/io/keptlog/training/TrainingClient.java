@@ -29,7 +29,7 @@ final class TrainingClient {
     private TrainingClient() {}
 
     interface Step {
-        void run(String url, int turn) throws IOException, InterruptedException;
+        void run(String url, int round) throws IOException, InterruptedException;
     }
 
     /** Repeats a step on several threads, which go from server to server. Each runs it at least once. */
@@ -40,8 +40,8 @@ final class TrainingClient {
             for (int i = 0; i < THREADS; i++) {
                 int first = i;
                 clients.add(threads.submit(() -> {
-                    for (int turn = first; turn == first || System.nanoTime() - end < 0; turn++) {
-                        step.run(urls.get(turn % urls.size()), turn);
+                    for (int round = first; round == first || System.nanoTime() - end < 0; round++) {
+                        step.run(urls.get(round % urls.size()), round);
                     }
                     return null;
                 }));

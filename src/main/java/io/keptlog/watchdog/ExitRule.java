@@ -13,7 +13,7 @@ final class ExitRule {
     /** How many more rounds a stalled thread must stay blocked before the process exits. */
     private static final int BLOCKED_ROUNDS = 20;
 
-    private static final int ROUNDS_PER_TURN = 10;
+    private static final int ROUNDS_PER_POSITION = 10;
 
     private Map<String, Integer> blockedRounds = Map.of();
 
@@ -22,17 +22,17 @@ final class ExitRule {
      * a disk or the carrier threads are slow, because a thread can be waiting for those through a queue, which no stack
      * shows.
      *
-     * @param turn this server's position, from 0, in the order in which the servers of a cluster exit. Each position
-     *     adds {@link #ROUNDS_PER_TURN} rounds of waiting
+     * @param exitPosition this server's position, from 0, in the order in which the servers of a cluster exit. Each position
+     *     adds {@link #ROUNDS_PER_POSITION} rounds of waiting
      * @return the stall for which the process must exit, if there is one
      */
-    Optional<Stall> round(StallFinder.Found found, boolean onTime, int turn) {
+    Optional<Stall> round(StallFinder.Found found, boolean onTime, int exitPosition) {
         int step = onTime && !found.slow() ? 1 : 0;
         var now = new HashMap<String, Integer>();
         for (Stall stall : found.stalls()) {
             if (stall.essential() && stall.cause() == Stall.Cause.BLOCKED) {
                 int rounds = blockedRounds.getOrDefault(stall.thread(), 0) + step;
-                if (rounds > BLOCKED_ROUNDS + turn * ROUNDS_PER_TURN) {
+                if (rounds > BLOCKED_ROUNDS + exitPosition * ROUNDS_PER_POSITION) {
                     return Optional.of(stall);
                 }
                 now.put(stall.thread(), rounds);

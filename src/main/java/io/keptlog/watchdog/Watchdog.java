@@ -35,7 +35,7 @@ public final class Watchdog implements Stall.Source {
     private final Duration pause;
 
     private volatile List<Stall> stalls = List.of();
-    private volatile int turn;
+    private volatile int exitPosition;
     private Deadline late = Deadline.inMillis(0);
     private Set<String> logged = Set.of();
 
@@ -62,8 +62,8 @@ public final class Watchdog implements Stall.Source {
      * Sets this server's position, from 0, in the order of exits. If several servers get stuck together, one with a
      * higher position waits longer before it exits.
      */
-    public void takeTurn(int turn) {
-        this.turn = turn;
+    public void setExitPosition(int exitPosition) {
+        this.exitPosition = exitPosition;
     }
 
     @Override
@@ -78,7 +78,7 @@ public final class Watchdog implements Stall.Source {
             stalls = found.stalls();
             reporter.wake();
         }
-        rule.round(found, onTime, turn).ifPresent(this::exit);
+        rule.round(found, onTime, exitPosition).ifPresent(this::exit);
         late = Deadline.in(pause.plus(LATE));
     }
 

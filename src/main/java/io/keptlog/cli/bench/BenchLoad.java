@@ -125,13 +125,13 @@ final class BenchLoad {
     private void send(int connection, Pace pace) throws InterruptedException {
         int partition = connection % plan.partitions();
         byte[] same = Message.body(partition, plan.batch(), plan.payloadBytes(), 0);
-        int turn = 0;
+        int round = 0;
         for (long due = pace.await(); due != Pace.OVER; due = pace.await()) {
             try {
                 switch (plan.workload()) {
                     case PRODUCE -> produce(plan.ack(), same);
                     case POLL -> {
-                        long offset = (long) (turn++ % FILLED_BATCHES) * plan.batch();
+                        long offset = (long) (round++ % FILLED_BATCHES) * plan.batch();
                         Answer unused = poll(partition, offset, plan.batch());
                     }
                     case END_TO_END ->

@@ -157,12 +157,12 @@ final class EventSource {
         add(all, () -> "The content of " + source, sink);
     }
 
-    private interface Read<T> {
+    private interface InputCall<T> {
         T run() throws IOException;
     }
 
     /** Keeps a failure of the input apart from a failure of the connection. */
-    private static <T> T next(Read<T> read, String source) throws Impossible {
+    private static <T> T next(InputCall<T> read, String source) throws Impossible {
         try {
             return read.run();
         } catch (Impossible e) {

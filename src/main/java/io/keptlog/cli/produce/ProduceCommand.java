@@ -442,12 +442,12 @@ public final class ProduceCommand extends ServerCommand {
                         .toList()));
     }
 
-    private interface Read<T> {
+    private interface InputCall<T> {
         T run() throws IOException;
     }
 
     /** Runs a read of the input, so that its failure is not taken for a failure of the connection. */
-    private static <T> T input(String what, Read<T> read) {
+    private static <T> T input(String what, InputCall<T> read) {
         try {
             return read.run();
         } catch (IOException e) {

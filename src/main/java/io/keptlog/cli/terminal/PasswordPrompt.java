@@ -46,7 +46,7 @@ public final class PasswordPrompt {
             return console.map(one -> one.readPassword("%s", prompt)).map(String::new);
         }
         try (var terminal = new RandomAccessFile("/dev/tty", "rw")) {
-            awaitTurn(terminal);
+            lockTerminal(terminal);
             Optional<String> settings = Terminal.shell("stty -g < /dev/tty");
             return settings.isEmpty() ? Optional.empty() : read(terminal, prompt, settings.get());
         } catch (FileNotFoundException e) {
@@ -55,7 +55,7 @@ public final class PasswordPrompt {
     }
 
     /** The commands of a pipeline ask one after the other. They have the same parent, so each locks the byte at the parent's process ID. */
-    private static void awaitTurn(RandomAccessFile terminal) {
+    private static void lockTerminal(RandomAccessFile terminal) {
         long parent = ProcessHandle.current().parent().map(ProcessHandle::pid).orElse(0L);
         try {
             var unused = terminal.getChannel().lock(parent, 1, false);

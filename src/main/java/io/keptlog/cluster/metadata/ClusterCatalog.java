@@ -54,7 +54,7 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
 
     private static final Logger LOG = LoggerFactory.getLogger(ClusterCatalog.class);
     private static final int ATTEMPTS_MAX = 100;
-    private static final int TURN_MAX_MILLIS = 10_000;
+    private static final int LOCK_WAIT_MAX_MILLIS = 10_000;
     // The names are those of service.StreamOptions.
     private static final String ENSEMBLE_SIZE = "ensemble_size";
     private static final String WRITE_QUORUM = "write_quorum";
@@ -228,7 +228,7 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
     @Override
     public <C extends CatalogChange> C change(Function<CatalogState, C> decide, Runnable late) {
         var deleted = new HashSet<Tombstone>();
-        C change = inTurn(() -> decideAndCommit(decide, deleted));
+        C change = underLock(() -> decideAndCommit(decide, deleted));
         if (!deleted.isEmpty()) {
             afterDeletion.accept(deleted);
         }
@@ -240,8 +240,8 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         afterDeletion = step;
     }
 
-    private <T> T inTurn(Supplier<T> work) {
-        if (!Deadline.inMillis(TURN_MAX_MILLIS).tryLock(changes)) {
+    private <T> T underLock(Supplier<T> work) {
+        if (!Deadline.inMillis(LOCK_WAIT_MAX_MILLIS).tryLock(changes)) {
             throw busy("the metadata store is slow");
         }
         try {
@@ -430,7 +430,7 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
      * All brokers of that version must have stopped.
      */
     public void prepare() {
-        inTurn(() -> {
+        underLock(() -> {
             while (current.head().format() == CatalogValues.FORMAT_OF_ONE_VALUE) {
                 Snapshot old = current;
                 // The sessions first, so that a crash in between forgets none.
@@ -476,7 +476,7 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
      */
     public void raiseFormat(int knownByAll) {
         int format = Math.min(newestFormat, knownByAll);
-        inTurn(() -> {
+        underLock(() -> {
             while (format > current.head().format()) {
                 Snapshot base = current;
                 if (replaceHead(base, base.state(), format)) {

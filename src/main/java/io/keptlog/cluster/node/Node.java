@@ -195,7 +195,7 @@ public final class Node implements AutoCloseable {
         LocalAddress.requireUsable(settings);
         LogRepair dueRepair = findRepair();
         StatusServer status = own(new StatusServer(settings.self(), login, this::state));
-        awaitTurn();
+        awaitStartRules();
         directory.claim();
         if (dueRepair != null) {
             dueRepair.apply();
@@ -280,7 +280,7 @@ public final class Node implements AutoCloseable {
                 disks.slowDisk().orElse(null));
     }
 
-    private void awaitTurn() throws Exception {
+    private void awaitStartRules() throws Exception {
         long sinceNanos = System.nanoTime();
         while (true) {
             Map<NodeAddress, NodeAnswer> answers = others.askAll(state());

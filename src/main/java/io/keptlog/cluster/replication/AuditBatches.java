@@ -22,7 +22,7 @@ final class AuditBatches {
     /** A smaller entry in flight counts as this much, because it may cost a seek. */
     private static final int ENTRY_MIN_BYTES = 8 << 10;
 
-    /** Ledgers that share the bookies may outlast the turn. Otherwise, it could end after their lookups each time. */
+    /** Ledgers that share the bookies may outlast the time slice. Otherwise, it could end after their lookups each time. */
     private static final int LEDGER_MILLIS = 3_000;
 
     private final Map<Long, Long> bytes;
@@ -40,22 +40,22 @@ final class AuditBatches {
     }
 
     /**
-     * @param due the most urgent first; none begins after the turn
+     * @param due the most urgent first; none begins after the time slice
      * @param audit works on a ledger until a deadline, and returns whether its check is complete
      * @return whether all checks are complete
      */
-    boolean run(List<Long> due, Deadline turn, BiPredicate<Long, Deadline> audit) {
+    boolean run(List<Long> due, Deadline slice, BiPredicate<Long, Deadline> audit) {
         boolean complete = true;
         for (List<Long> batch : batches(due)) {
-            if (turn.passed()) {
+            if (slice.passed()) {
                 return false;
             }
             complete &= batch.size() == 1
-                    ? audit.test(batch.getFirst(), turn)
+                    ? audit.test(batch.getFirst(), slice)
                     : batch.stream()
                             .gather(Gatherers.mapConcurrent(
                                     LEDGERS_AT_ONCE,
-                                    id -> !turn.passed() && audit.test(id, Deadline.inMillis(LEDGER_MILLIS))))
+                                    id -> !slice.passed() && audit.test(id, Deadline.inMillis(LEDGER_MILLIS))))
                             .reduce(true, Boolean::logicalAnd);
         }
         return complete;

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 
-/** One attempt to repair the entries of a {@link BadCopies.Note}, which can take several turns. For one thread. */
+/** One attempt to repair the entries of a {@link BadCopies.Note}, which can take several time slices. For one thread. */
 final class BadCopyRepair {
     private final Note note;
     private final Deadline begin;
@@ -61,7 +61,7 @@ final class BadCopyRepair {
             long entries,
             Function<Span, DepthReport> repair,
             UnaryOperator<List<DepthRange>> notGivenUp,
-            Deadline turn) {
+            Deadline slice) {
         if (!begin.passed()) {
             return Outcome.UNFINISHED;
         }
@@ -79,7 +79,7 @@ final class BadCopyRepair {
                             .toList())
                     .isEmpty();
             next += after.entries();
-            if (next <= last && turn.passed()) {
+            if (next <= last && slice.passed()) {
                 return Outcome.UNFINISHED;
             }
         }

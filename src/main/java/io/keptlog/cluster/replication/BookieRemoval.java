@@ -41,10 +41,10 @@ record BookieRemoval(
     /**
      * @param name of a bookie or a node
      * @param streams all policies that need bookies
-     * @param turn ledgers are moved until then
+     * @param slice ledgers are moved until then
      * @throws KeptlogException PRECONDITION_FAILED: it is not safe; NOT_FOUND, QUORUM_UNAVAILABLE
      */
-    Removal step(String name, List<StrandedStream> streams, Deadline turn) {
+    Removal step(String name, List<StrandedStream> streams, Deadline slice) {
         String bookie = bookieOf(name);
         var check = new DecommissionCheck(client);
         SortedMap<Long, LedgerMetadata> ledgers = check.ledgersOn(bookie, lookUp());
@@ -58,7 +58,7 @@ record BookieRemoval(
         if (ledgers.isEmpty()) {
             return new Removal(bookie, Removal.State.EMPTY, 0);
         }
-        return new Removal(bookie, Removal.State.MOVING, ledgers.size() - move(bookie, ledgers, closes, turn));
+        return new Removal(bookie, Removal.State.MOVING, ledgers.size() - move(bookie, ledgers, closes, slice));
     }
 
     private static Deadline lookUp() {
@@ -118,7 +118,7 @@ record BookieRemoval(
     }
 
     /** Returns how many ledgers have left the bookie. A failure ends the removal when nothing else can move. */
-    private int move(String bookie, Map<Long, LedgerMetadata> ledgers, boolean closes, Deadline turn) {
+    private int move(String bookie, Map<Long, LedgerMetadata> ledgers, boolean closes, Deadline slice) {
         int moved = 0;
         KeptlogException failure = null;
         for (LedgerMetadata ledger : ledgers.values()) {
@@ -129,7 +129,7 @@ record BookieRemoval(
                 if (!ledger.isClosed()) {
                     LedgerRecovery.close(client, ledger.getLedgerId(), lookUp());
                 }
-                if (!repair.moveOff(ledger.getLedgerId(), bookie, turn)) {
+                if (!repair.moveOff(ledger.getLedgerId(), bookie, slice)) {
                     return moved;
                 }
                 moved++;
@@ -140,7 +140,7 @@ record BookieRemoval(
                     failure = e;
                 }
             }
-            if (turn.passed()) {
+            if (slice.passed()) {
                 break;
             }
         }

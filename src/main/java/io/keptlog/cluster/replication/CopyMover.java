@@ -85,7 +85,7 @@ final class CopyMover {
         });
     }
 
-    /** One turn. */
+    /** One time slice. */
     void run() {
         if (!pause.passed()) {
             return;

@@ -40,21 +40,21 @@ final class NotedCopies {
     }
 
     /** @param noted the partition's ledgers that have a note */
-    void repair(OwnedPartition partition, Set<Long> noted, NavigableMap<Long, Long> entries, Deadline turn) {
+    void repair(OwnedPartition partition, Set<Long> noted, NavigableMap<Long, Long> entries, Deadline slice) {
         attempts.keySet().retainAll(noted);
         for (long ledgerId : noted) {
             BadCopyRepair attempt = attempts.computeIfAbsent(ledgerId, id -> {
                 Note note = client.badCopies().find(id);
                 return note == null ? null : new BadCopyRepair(note);
             });
-            if (attempt == null || turn.passed()) {
+            if (attempt == null || slice.passed()) {
                 continue;
             }
             BadCopyRepair.Outcome outcome = attempt.run(
                     entries.getOrDefault(ledgerId, 0L),
                     span -> repair(partition, ledgerId, span, entries),
                     ranges -> losses.notAccepted(spec, ranges),
-                    turn);
+                    slice);
             if (outcome == BadCopyRepair.Outcome.HEALED) {
                 client.badCopies().remove(attempt.note());
                 attempts.remove(ledgerId);

@@ -46,7 +46,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives the partitions that this broker owns their turns of a {@link PartitionAudit}, one after the other and at an {@link AuditPace}.
+ * Gives the partitions that this broker owns their time slices of a {@link PartitionAudit}, one after the other and at an {@link AuditPace}.
  * It finds missing copies, and restores them for streams that guarantee their write quorum and for entries below their ack
  * quorum. It replaces the bad copies that any broker has met, and spends what time is left on the {@link Scrub}. Entries without
  * any good copy become a recovery report. What fails is tried again later.
@@ -55,7 +55,7 @@ public final class ReplicaAuditor implements AutoCloseable {
     /** Approximate time after which a check or repair of copies returns and says where to continue. */
     static final long DEPTH_MAX_MILLIS = 20_000;
     /** About how long the audit stays with one partition before it continues with the next one. */
-    private static final int TURN_MILLIS = 2_000;
+    private static final int SLICE_MILLIS = 2_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaAuditor.class);
     private static final long ROUND_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -205,24 +205,24 @@ public final class ReplicaAuditor implements AutoCloseable {
         yieldToMoves();
         PartitionRef ref = partition.spec().ref();
         attempt(ref, () -> auditOf(partition)
-                .run(partition, guaranteed.test(ref), noted, Deadline.inMillis(TURN_MILLIS), this::isStopped));
+                .run(partition, guaranteed.test(ref), noted, Deadline.inMillis(SLICE_MILLIS), this::isStopped));
     }
 
-    /** All partitions share one turn, so that the next round is not late. The one with the oldest check comes first. */
+    /** All partitions share one time slice, so that the next round is not late. The one with the oldest check comes first. */
     private void scrub(Collection<OwnedPartition> owned) {
-        var turn = Deadline.inMillis(TURN_MILLIS);
+        var slice = Deadline.inMillis(SLICE_MILLIS);
         List<OwnedPartition> oldestFirst = owned.stream()
                 .sorted(Comparator.comparingLong(partition -> auditOf(partition).scrubbedMillis()))
                 .toList();
         for (OwnedPartition partition : oldestFirst) {
-            if (turn.passed()) {
+            if (slice.passed()) {
                 return;
             }
             PartitionAudit audit = auditOf(partition);
             attempt(partition.spec().ref(), () -> {
                 if (audit.isScrubDue()) {
                     yieldToMoves();
-                    audit.scrub(partition, turn);
+                    audit.scrub(partition, slice);
                 }
             });
         }
@@ -245,13 +245,13 @@ public final class ReplicaAuditor implements AutoCloseable {
                 .forEach(LedgerLog::endLedger);
     }
 
-    /** One turn of a move, on the audit's thread. Returns whether it is done. */
+    /** One time slice of a move, on the audit's thread. Returns whether it is done. */
     boolean move(DiskBalance.Move move) {
         long ledgerId = move.ledger().id();
         PartitionAudit audit = Objects.requireNonNull(known.get(move.ledger().partition()));
         boolean ended = true;
         try {
-            ended = mover.moveOff(ledgerId, move.from(), move.to()::equals, Deadline.inMillis(TURN_MILLIS));
+            ended = mover.moveOff(ledgerId, move.from(), move.to()::equals, Deadline.inMillis(SLICE_MILLIS));
             return ended;
         } finally {
             // The metadata may have changed despite a failure.

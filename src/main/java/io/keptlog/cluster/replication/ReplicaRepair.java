@@ -404,7 +404,7 @@ final class ReplicaRepair {
      * Restores the copies that the lists lack in a range of a closed ledger. It reads only one of the other copies, and
      * leaves the rest to the scrub. At the first failure it stops, and a {@link #repair} finds the reason.
      */
-    Filled fill(ListedCopies listed, DepthRange range, Deadline turn) {
+    Filled fill(ListedCopies listed, DepthRange range, Deadline slice) {
         long next = range.firstEntry();
         long written = 0;
         int largestBytes = 0;
@@ -438,7 +438,7 @@ final class ReplicaRepair {
                 break;
             }
             next = end;
-        } while (next <= range.lastEntry() && !turn.passed());
+        } while (next <= range.lastEntry() && !slice.passed());
         return new Filled(next, written);
     }
 

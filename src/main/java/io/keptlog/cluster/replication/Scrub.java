@@ -55,7 +55,7 @@ final class Scrub {
         return pause.passed() && (progress.pass() != null || wanted || isOld());
     }
 
-    /** Whether the next turn begins a pass only because of the time. */
+    /** Whether the next time slice begins a pass only because of the time. */
     boolean beginsRegularPass() {
         return progress.pass() == null && !wanted;
     }
@@ -72,7 +72,7 @@ final class Scrub {
      * @param ledgers those that have entries
      * @param read reads some entries of one ledger, and returns null if they must be read again later
      */
-    void run(NavigableSet<Long> ledgers, Function<EntryPlace, @Nullable DepthReport> read, Deadline turn) {
+    void run(NavigableSet<Long> ledgers, Function<EntryPlace, @Nullable DepthReport> read, Deadline slice) {
         Pass pass = progress.pass();
         if (pass == null) {
             wanted = false;
@@ -80,7 +80,7 @@ final class Scrub {
             pass = new Pass(begunMillis, 0, 0, ledgers.isEmpty() ? -1 : ledgers.last());
             progress = new Progress(progress.checkedMillis(), pass);
         }
-        // A partition that fails must not keep the others from their turn.
+        // A partition that fails must not keep the others from their time slice.
         pause = Deadline.inMillis(LedgerAudit.DEPTH_AGAIN_MIN_MILLIS);
         do {
             Long ledgerId = ledgers.ceiling(pass.ledgerId());
@@ -97,7 +97,7 @@ final class Scrub {
             EntryPlace next = report.next() == null ? new EntryPlace(ledgerId + 1, 0) : report.next();
             pass = new Pass(beganMillis, next.ledgerId(), next.entryId(), pass.lastLedger());
             progress = new Progress(progress.checkedMillis(), pass);
-        } while (!turn.passed());
+        } while (!slice.passed());
         if (!ledgers.isEmpty() && (progress.pass() == null || nextSave.passed())) {
             save.accept(progress);
             nextSave = Deadline.in(SAVE_EVERY);

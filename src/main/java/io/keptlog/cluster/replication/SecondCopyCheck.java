@@ -51,11 +51,11 @@ final class SecondCopyCheck {
             Function<LedgerReplication, @Nullable ListedCopies> list,
             BiFunction<LedgerReplication, Long, DepthReport> read,
             LongPredicate endsSuffice,
-            Deadline turn) {
+            Deadline slice) {
         doubtful.keySet().retainAll(ledgers);
         lacking = false;
         var rest = doubtful.entrySet().iterator();
-        while (rest.hasNext() && !lacking && !turn.passed()) {
+        while (rest.hasNext() && !lacking && !slice.passed()) {
             Map.Entry<Long, Long> next = rest.next();
             LedgerReplication ledger = lookUp.apply(next.getKey());
             ListedCopies listed = list.apply(ledger);

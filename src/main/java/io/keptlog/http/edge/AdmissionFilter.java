@@ -60,8 +60,8 @@ final class AdmissionFilter extends HttpFilter {
             return;
         }
         // Otherwise each answer of a shared request could wait for a second behind slow reads.
-        Semaphore turns = kind == Body.CALLS ? new Semaphore(1) : longReplies;
-        try (var paced = new PacedResponse(direct, turns, System::nanoTime)) {
+        Semaphore permits = kind == Body.CALLS ? new Semaphore(1) : longReplies;
+        try (var paced = new PacedResponse(direct, permits, System::nanoTime)) {
             count(kind, request, paced, chain);
         }
     }

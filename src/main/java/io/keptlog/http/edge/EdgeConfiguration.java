@@ -264,11 +264,11 @@ public class EdgeConfiguration implements WebMvcConfigurer {
             } catch (CharacterCodingException e) {
                 throw new KeptlogException(ErrorCode.INVALID_FORMAT, "The body is not valid UTF-8.");
             }
-            return new Read(message.getHeaders(), body);
+            return new BufferedMessage(message.getHeaders(), body);
         }
 
         /** A body that has already been read. */
-        private record Read(HttpHeaders headers, byte[] body) implements HttpInputMessage {
+        private record BufferedMessage(HttpHeaders headers, byte[] body) implements HttpInputMessage {
             @Override
             public HttpHeaders getHeaders() {
                 return headers;

@@ -26,7 +26,7 @@ public @interface FastRoute {
         EVENTS,
         /** The handler reads the body with {@link MessageBody#readSigned}. It must not be compressed, and the reply may be long. */
         SIGNED,
-        /** The same, for a reply whose parts are built elsewhere, so that it needs no turn among the long ones. */
+        /** The same, for a reply whose parts are built elsewhere, so that it needs no permit for a long reply. */
         CALLS
     }
 }

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * waiting for the client counts, not the time needed to produce the reply. Tomcat's own timeout handles clients that read nothing at all.
  *
  * <p>Only a few long replies are produced at the same time. A virtual thread keeps its carrier until it waits for something, so without this
- * limit hundreds of long lists would leave no carrier for anybody else. A reply holds its turn from the end of one write to the start of the next,
+ * limit hundreds of long lists would leave no carrier for anybody else. A reply holds its permit from the end of one write to the start of the next,
  * never while it waits for the client.
  *
  * <p>Used by one thread, which must close it.
@@ -28,28 +28,28 @@ final class PacedResponse extends HttpServletResponseWrapper implements AutoClos
     static final int REPLY_GRACE_MILLIS = 30_000;
     /** ... and must then have read it at this average rate while the server waited. */
     static final int REPLY_MIN_BYTES_PER_SECOND = 4 << 10;
-    /** Longer replies take turns while they are produced, as many at the same time as there are cores. */
+    /** Longer replies need a permit while they are produced. There are as many permits as cores. */
     static final int REPLY_SHORT_BYTES = 4 << 10;
-    /** A reply that has waited this long continues without its turn: in a cluster, those who have one may be waiting for another broker. */
-    private static final int REPLY_TURN_MAX_MILLIS = 1_000;
+    /** A reply that has waited this long continues without its permit: in a cluster, those who have one may be waiting for another broker. */
+    private static final int PERMIT_WAIT_MAX_MILLIS = 1_000;
 
-    private final Semaphore turns;
+    private final Semaphore permits;
     private final LongSupplier nanoClock;
     private @Nullable Paced paced;
 
     /**
-     * @param turns as many as long replies may be produced at the same time
+     * @param permits as many as long replies may be produced at the same time
      */
-    PacedResponse(HttpServletResponse response, Semaphore turns, LongSupplier nanoClock) {
+    PacedResponse(HttpServletResponse response, Semaphore permits, LongSupplier nanoClock) {
         super(response);
-        this.turns = turns;
+        this.permits = permits;
         this.nanoClock = nanoClock;
     }
 
     @Override
     public ServletOutputStream getOutputStream() throws IOException {
         if (paced == null) {
-            paced = new Paced(super.getOutputStream(), turns, nanoClock);
+            paced = new Paced(super.getOutputStream(), permits, nanoClock);
         }
         return paced;
     }
@@ -57,21 +57,21 @@ final class PacedResponse extends HttpServletResponseWrapper implements AutoClos
     @Override
     public void close() {
         if (paced != null) {
-            paced.endTurn();
+            paced.releasePermit();
         }
     }
 
     private static final class Paced extends ServletOutputStream {
         private final ServletOutputStream out;
-        private final Semaphore turns;
+        private final Semaphore permits;
         private final LongSupplier nanoClock;
         private long written;
         private long waitedNanos;
-        private boolean hasTurn;
+        private boolean hasPermit;
 
-        Paced(ServletOutputStream out, Semaphore turns, LongSupplier nanoClock) {
+        Paced(ServletOutputStream out, Semaphore permits, LongSupplier nanoClock) {
             this.out = out;
-            this.turns = turns;
+            this.permits = permits;
             this.nanoClock = nanoClock;
         }
 
@@ -82,7 +82,7 @@ final class PacedResponse extends HttpServletResponseWrapper implements AutoClos
 
         @Override
         public void write(byte[] bytes, int offset, int length) throws IOException {
-            endTurn();
+            releasePermit();
             long begun = nanoClock.getAsLong();
             out.write(bytes, offset, length);
             waitedNanos += nanoClock.getAsLong() - begun;
@@ -93,29 +93,29 @@ final class PacedResponse extends HttpServletResponseWrapper implements AutoClos
                 throw new SocketTimeoutException("The client reads the reply too slowly.");
             }
             if (written > REPLY_SHORT_BYTES) {
-                awaitTurn();
+                acquirePermit();
             }
         }
 
-        private void awaitTurn() throws IOException {
+        private void acquirePermit() throws IOException {
             try {
-                hasTurn = turns.tryAcquire(REPLY_TURN_MAX_MILLIS, TimeUnit.MILLISECONDS);
+                hasPermit = permits.tryAcquire(PERMIT_WAIT_MAX_MILLIS, TimeUnit.MILLISECONDS);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw new InterruptedIOException("Interrupted while writing a reply.");
             }
         }
 
-        private void endTurn() {
-            if (hasTurn) {
-                hasTurn = false;
-                turns.release();
+        private void releasePermit() {
+            if (hasPermit) {
+                hasPermit = false;
+                permits.release();
             }
         }
 
         @Override
         public void flush() throws IOException {
-            endTurn();
+            releasePermit();
             out.flush();
         }
 

@@ -88,20 +88,20 @@ record BodyMembers(Class<?> type, JsonNode body, Supplier<GrantedPermissions> pe
         }
     }
 
-    /** @param around the settings of the objects that contain this one */
-    private void checkInside(Type of, JsonNode node, String path, Supplier<List<Setting>> around, Extras extras) {
+    /** @param enclosing the settings of the objects that contain this one */
+    private void checkInside(Type of, JsonNode node, String path, Supplier<List<Setting>> enclosing, Extras extras) {
         if (of instanceof ParameterizedType map && map.getRawType() == Map.class) {
             node.properties()
                     .forEach(entry -> checkInside(
                             map.getActualTypeArguments()[1],
                             entry.getValue(),
                             path + Extras.shown(entry.getKey()) + ".",
-                            around,
+                            enclosing,
                             extras));
         } else if (of instanceof Class<?> record && isObject(record)) {
             Supplier<List<Setting>> near = Suppliers.memoize(() -> {
                 List<Setting> all = settings(record, node, path);
-                all.addAll(around.get());
+                all.addAll(enclosing.get());
                 return all;
             });
             node.properties().forEach(member -> {

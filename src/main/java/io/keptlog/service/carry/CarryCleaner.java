@@ -53,7 +53,7 @@ public final class CarryCleaner implements AutoCloseable {
     private static final int PAUSE_FACTOR = 50;
 
     private static final long PAUSE_MAX_MICROS = TimeUnit.MINUTES.toMicros(15);
-    /** A turn that is quicker than this is made in every round. */
+    /** A pass that is quicker than this is made in every round. */
     private static final long QUICK_MICROS = 200_000;
 
     private static final Duration SEAL_WAIT = Duration.ofSeconds(5);
@@ -178,7 +178,7 @@ public final class CarryCleaner implements AutoCloseable {
         }
     }
 
-    /** A turn may have been slow only because the machine stalled, so the pause never exceeds the time in which a finished job must leave the disk. */
+    /** A pass may have been slow only because the machine stalled, so the pause never exceeds the time in which a finished job must leave the disk. */
     private boolean hasRested(Progress state, PartitionSpec partition) {
         if (state.tookMicros < QUICK_MICROS) {
             return true;
@@ -263,7 +263,7 @@ public final class CarryCleaner implements AutoCloseable {
                     needs.dueAfterMillis(topic, log, first));
             guard.requireNoDoubt(log.spec());
             List<Entry> kept = needed(log, carry, from, page, first);
-            // A page that is left as it is keeps its segment until the next turn.
+            // A page that is left as it is keeps its segment until the next pass.
             writer.onlyWhile(() -> needs.latestTopic(log.spec()).keepsMessagesLike(topic));
             stamp.ifValid(() -> write(writer, log, page, kept, new long[0]));
             from = page.endOffset();

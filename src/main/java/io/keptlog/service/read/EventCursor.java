@@ -33,11 +33,15 @@ import java.util.zip.CRC32C;
  *
  * @param topicMark tells one topic from another; see {@link #markOf}
  * @param wholeTopic whether a partition without a position was added later, and is to be read from its start
- * @param turn the partition that the next read begins with, so that a busy one cannot keep the others waiting
+ * @param firstPartition the partition that the next read begins with, so that a busy one cannot keep the others waiting
  * @param notBeforeMicros the time from which the reader has asked to read, if that was in the future; otherwise 0
  */
 record EventCursor(
-        int topicMark, boolean wholeTopic, int turn, SortedMap<Integer, Position> positions, long notBeforeMicros) {
+        int topicMark,
+        boolean wholeTopic,
+        int firstPartition,
+        SortedMap<Integer, Position> positions,
+        long notBeforeMicros) {
     /** With this many partitions, the text has at most 8,000 characters. */
     static final int PARTITIONS_MAX = 256;
 
@@ -47,8 +51,8 @@ record EventCursor(
     private static final int HEAD_MAX_BYTES = 24;
     private static final int POSITION_MAX_BYTES = 32;
 
-    EventCursor(int topicMark, boolean wholeTopic, int turn, SortedMap<Integer, Position> positions) {
-        this(topicMark, wholeTopic, turn, positions, 0);
+    EventCursor(int topicMark, boolean wholeTopic, int firstPartition, SortedMap<Integer, Position> positions) {
+        this(topicMark, wholeTopic, firstPartition, positions, 0);
     }
 
     /**
@@ -84,7 +88,7 @@ record EventCursor(
             out.put(VERSION);
         }
         out.putInt(topicMark);
-        putVarint(out, wholeTopic ? turn + 1L : 0);
+        putVarint(out, wholeTopic ? firstPartition + 1L : 0);
         int expected = 0;
         for (Map.Entry<Integer, Position> entry : positions.entrySet()) {
             putVarint(out, (long) entry.getKey() - expected);
@@ -117,7 +121,7 @@ record EventCursor(
         ByteBuffer in = ByteBuffer.wrap(bytes);
         long notBeforeMicros = in.get() == VERSION_WITH_TIME ? in.getLong() : 0;
         int mark = in.getInt();
-        int turnPlusOne = (int) varint(in, PARTITIONS_MAX);
+        int firstPartitionPlusOne = (int) varint(in, PARTITIONS_MAX);
         var positions = new TreeMap<Integer, Position>();
         int partition = 0;
         while (in.remaining() > Integer.BYTES) {
@@ -125,11 +129,11 @@ record EventCursor(
             positions.put(
                     partition++, new Position(in.getInt(), varint(in, Long.MAX_VALUE) - 1, varint(in, Long.MAX_VALUE)));
         }
-        boolean wholeTopic = turnPlusOne > 0;
+        boolean wholeTopic = firstPartitionPlusOne > 0;
         if (wholeTopic ? partition > PARTITIONS_MAX : positions.size() != 1) {
             throw damaged();
         }
-        return new EventCursor(mark, wholeTopic, Math.max(0, turnPlusOne - 1), positions, notBeforeMicros);
+        return new EventCursor(mark, wholeTopic, Math.max(0, firstPartitionPlusOne - 1), positions, notBeforeMicros);
     }
 
     private static void putVarint(ByteBuffer out, long value) {

@@ -99,15 +99,15 @@ public final class EventReadService {
     /**
      * Reads one page. If there is nothing, waits until there is something, the time is over, or the server stops.
      *
-     * @param around runs each wait. Afterwards it throws if the caller may no longer read here
+     * @param sleepWrapper runs each wait. Afterwards it throws if the caller may no longer read here
      */
-    public EventPage read(ReadRequest request, Duration wait, int userId, Consumer<Runnable> around) {
-        return readPages(request, 1, wait, userId, around).getFirst();
+    public EventPage read(ReadRequest request, Duration wait, int userId, Consumer<Runnable> sleepWrapper) {
+        return readPages(request, 1, wait, userId, sleepWrapper).getFirst();
     }
 
     /** The same, followed by the next pages for as long as they are full, and small together. The caller must close each. */
     public List<EventPage> readPages(
-            ReadRequest request, int maxPages, Duration wait, int userId, Consumer<Runnable> around) {
+            ReadRequest request, int maxPages, Duration wait, int userId, Consumer<Runnable> sleepWrapper) {
         var deadline = Deadline.in(wait);
         try (TopicReader reader = reader(request)) {
             EventPage page = reader.next(request.limit(), PAGE_MAX_BYTES);
@@ -115,7 +115,7 @@ public final class EventReadService {
                 reader.follow(readers, userId);
                 page = reader.next(request.limit(), PAGE_MAX_BYTES);
                 while (page.isEmpty() && !deadline.passed() && !reader.isStopping()) {
-                    around.accept(() -> reader.sleep(deadline.remainingNanos()));
+                    sleepWrapper.accept(() -> reader.sleep(deadline.remainingNanos()));
                     page = reader.next(request.limit(), PAGE_MAX_BYTES);
                 }
             }

@@ -30,12 +30,12 @@ public final class LiveReaders {
     /**
      * A long poll: waits until there is something to read, the time is over, or the server stops; then it answers like any other poll.
      *
-     * @param around runs each wait. Afterwards, before anything is read, it throws if the caller may no longer poll here
+     * @param sleepWrapper runs each wait. Afterwards, before anything is read, it throws if the caller may no longer poll here
      * @param gone whether the reader has hung up; then no offset is stored for it
      * @throws KeptlogException what a poll throws, and why a reader is refused
      */
     public Polled poll(
-            PollRequest request, Duration wait, int userId, Consumer<Runnable> around, BooleanSupplier gone) {
+            PollRequest request, Duration wait, int userId, Consumer<Runnable> sleepWrapper, BooleanSupplier gone) {
         Polled first = polls.poll(wait.isZero() ? request.withoutMinimum() : request);
         if (wait.isZero() || request.isSatisfiedBy(first.slice(), first.gap())) {
             return first;
@@ -55,7 +55,7 @@ public final class LiveReaders {
                     return polled;
                 }
                 polled.close();
-                around.accept(() -> reader.sleep(deadline.remainingNanos()));
+                sleepWrapper.accept(() -> reader.sleep(deadline.remainingNanos()));
             }
         }
     }

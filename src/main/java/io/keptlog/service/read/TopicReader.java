@@ -110,7 +110,7 @@ public final class TopicReader implements AutoCloseable {
             // The cursor may come from a broker that has heard of a change first.
             adopt(catalog.latest());
         }
-        var read = new Read(limit, maxBytes);
+        var read = new PageBuilder(limit, maxBytes);
         boolean done = false;
         try {
             read.all(partitions(topic, only));
@@ -121,7 +121,7 @@ public final class TopicReader implements AutoCloseable {
             }
         }
         cursor = new EventCursor(
-                cursor.topicMark(), cursor.wholeTopic(), read.turn, read.positions, cursor.notBeforeMicros());
+                cursor.topicMark(), cursor.wholeTopic(), read.firstPartition, read.positions, cursor.notBeforeMicros());
         observer.polled(limit - read.eventsLeft);
         return new EventPage(read.parts, read.gaps, cursor.encode());
     }
@@ -148,15 +148,15 @@ public final class TopicReader implements AutoCloseable {
     }
 
     /** One page while it is collected. */
-    private final class Read {
+    private final class PageBuilder {
         final SortedMap<Integer, Position> positions = new TreeMap<>(cursor.positions());
         final List<Part> parts = new ArrayList<>();
         final List<PartitionGap> gaps = new ArrayList<>();
-        int turn = cursor.turn();
+        int firstPartition = cursor.firstPartition();
         int eventsLeft;
         long bytesLeft;
 
-        Read(int limit, long maxBytes) {
+        PageBuilder(int limit, long maxBytes) {
             eventsLeft = limit;
             bytesLeft = maxBytes;
         }
@@ -169,7 +169,7 @@ public final class TopicReader implements AutoCloseable {
                 deleted.clear();
             }
             for (int i = 0; i < partitions.size() && eventsLeft > 0 && bytesLeft > 0; i++) {
-                PartitionSpec partition = partitions.get((cursor.turn() + i) % partitions.size());
+                PartitionSpec partition = partitions.get((cursor.firstPartition() + i) % partitions.size());
                 if ((watch == null || watch.mayHaveNews(partition.ref().partitionId())) && !tryOne(partition)) {
                     return;
                 }
@@ -263,7 +263,7 @@ public final class TopicReader implements AutoCloseable {
             eventsLeft -= slice.count();
             bytesLeft -= part.storedBytes();
             if (only == null) {
-                turn = (id + 1) % topic.partitions().size();
+                firstPartition = (id + 1) % topic.partitions().size();
             }
         }
 

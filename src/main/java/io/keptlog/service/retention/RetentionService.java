@@ -68,7 +68,7 @@ public final class RetentionService implements AutoCloseable {
     /** A topic with an excess may be refused writes, which must end soon after its holder has gone on. */
     private static final Duration EXCESS_PAUSE = Duration.ofSeconds(2);
 
-    /** After a turn that has deleted nothing, as while the archive is away. */
+    /** After a pass that has deleted nothing, as while the archive is away. */
     private static final Duration STALLED_PAUSE = Duration.ofMillis(300);
 
     private static final Duration REQUEST_MAX = Duration.ofSeconds(60);
@@ -196,7 +196,7 @@ public final class RetentionService implements AutoCloseable {
                 .filter(topic -> topic.options().hasRetention());
     }
 
-    /** Between the rounds, sees to the topics that grow fast, that are above their size limit or hold a short disk, or whose last turn was too short. */
+    /** Between the rounds, sees to the topics that grow fast, that are above their size limit or hold a short disk, or whose last pass was too short. */
     public void watch() {
         forgetTopicsWithoutLimits();
         List<TopicEntry> topics = topicsWithRetention().toList();

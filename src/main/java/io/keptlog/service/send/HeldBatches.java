@@ -43,7 +43,7 @@ final class HeldBatches {
      *
      * @throws KeptlogException SEQUENCE_GAP when the time is up or too many batches of the user are held, and what the append throws
      */
-    <T> T appendInTurn(int userId, ProducerStamp stamp, Supplier<T> append) {
+    <T> T appendInSequence(int userId, ProducerStamp stamp, Supplier<T> append) {
         Deadline end = Deadline.in(hold);
         // Before the first try, so that no append goes unnoticed.
         var signal = new Semaphore(0);

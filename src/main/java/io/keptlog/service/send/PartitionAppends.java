@@ -223,7 +223,7 @@ public final class PartitionAppends {
         Integer user = options.followingUser();
         return user == null || options.producer() == null || events > 0
                 ? sendNow(route, partitioning, batch)
-                : produce.held().appendInTurn(user, options.producer(), () -> sendNow(route, partitioning, batch));
+                : produce.held().appendInSequence(user, options.producer(), () -> sendNow(route, partitioning, batch));
     }
 
     private Pending sendNow(@Nullable Route route, Partitioning partitioning, MessageBatch batch) {

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * error before the append means that nothing was stored; after SYNC_FAILED and PRODUCE_TIMEOUT the messages may be stored. Thread-safe.
  */
 public final class ProduceService {
-    /** Far more topics than a server has; each turn takes about 150 bytes. */
+    /** Far more topics than a server has; each entry takes about 150 bytes. */
     private static final int BALANCED_TOPICS_MAX = 100_000;
 
     private final Catalog catalog;
@@ -46,7 +46,7 @@ public final class ProduceService {
     private final ServiceObserver observer;
     private final Duration writeTimeout;
     private final HeldBatches held = new HeldBatches(HeldBatches.HOLD, HeldBatches.PER_USER_MAX);
-    /** The next partition of each topic, by stream and topic id. The turns start again with each process. */
+    /** The next partition of each topic, by stream and topic id. The rotation starts again with each process. */
     private final Cache<Long, AtomicInteger> nextPartitions =
             Caffeine.newBuilder().maximumSize(BALANCED_TOPICS_MAX).build();
 
@@ -211,7 +211,7 @@ public final class ProduceService {
     }
 
     /**
-     * What a request would get, without taking a turn among the partitions.
+     * What a request would get, without advancing the rotation among the partitions.
      *
      * @param partitionId null if it is the next in turn of several
      */

@@ -101,7 +101,7 @@ public final class MessageMover {
             findTasks(state);
             searched = state;
         }
-        runs.values().forEach(Run::takeTurn);
+        runs.values().forEach(Run::runRound);
     }
 
     private void findTasks(CatalogState state) {
@@ -162,7 +162,7 @@ public final class MessageMover {
             moved.accumulateAndGet(stored.state().moved(), Math::max);
         }
 
-        void takeTurn() {
+        void runRound() {
             try {
                 if (!nextAttempt.passed()) {
                     return;

@@ -61,7 +61,7 @@ public final class UsageSurvey {
 
     private final JobTotals totals = new JobTotals();
 
-    private int turn;
+    private int lastAsked;
     /** By incarnation, as of the previous round. */
     private Map<Long, Long> endOffsets = Map.of();
 
@@ -122,7 +122,7 @@ public final class UsageSurvey {
                 }
             }
         }
-        askInTurn(elsewhere);
+        askNextPartitions(elsewhere);
         Map<Long, Long> ends = new HashMap<>();
         List<Usage.Topic> topics = shares.stream()
                 .map(share -> size(share, own, ends))
@@ -163,14 +163,14 @@ public final class UsageSurvey {
         return new Usage.Topic(share.stream, share.topic.name(), sizeBytes, messages, appended);
     }
 
-    private void askInTurn(List<PartitionSpec> partitions) {
+    private void askNextPartitions(List<PartitionSpec> partitions) {
         Set<Long> present = new HashSet<>();
         partitions.forEach(partition -> present.add(partition.incarnation()));
         consumersElsewhere.keySet().retainAll(present);
         var deadline = Deadline.inMillis(ASKING_MAX_MILLIS);
         for (int asked = 0; asked < Math.min(partitions.size(), ASKED_ELSEWHERE_MAX) && !deadline.passed(); asked++) {
-            turn = (turn + 1) % partitions.size();
-            PartitionSpec partition = partitions.get(turn);
+            lastAsked = (lastAsked + 1) % partitions.size();
+            PartitionSpec partition = partitions.get(lastAsked);
             try {
                 consumersElsewhere.put(
                         partition.incarnation(),

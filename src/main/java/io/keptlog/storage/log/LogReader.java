@@ -39,10 +39,10 @@ import org.jspecify.annotations.Nullable;
  * log's share of memory until then. Lengths and positions in bytes.
  */
 final class LogReader {
-    /** A read of messages that checks more than this takes turns with others, as many at the same time as there are cores. */
+    /** A read of messages that checks more than this needs a permit. There are as many permits as cores. */
     private static final int READ_SHORT_BYTES = 64 << 10;
-    /** A read that has waited this long for its turn continues without one. */
-    private static final int READ_TURN_MAX_MILLIS = 1_000;
+    /** A read that has waited this long for a permit continues without one. */
+    private static final int PERMIT_WAIT_MAX_MILLIS = 1_000;
 
     /** How long a read waits for the memory to inflate its first block. */
     private static final int INFLATE_WAIT_MAX_MILLIS = 1_000;
@@ -291,11 +291,11 @@ final class LogReader {
     }
 
     private MemorySegment inflate(BlockTable table, MemorySegment body, int block) throws DataFormatException {
-        boolean hasTurn = takeTurn(table.originalLength(block));
+        boolean hasPermit = acquirePermit(table.originalLength(block));
         try {
             return inflatedBlocks.records(table, body, block);
         } finally {
-            if (hasTurn) {
+            if (hasPermit) {
                 longReads.release();
             }
         }
@@ -311,14 +311,14 @@ final class LogReader {
 
     private void verify(MemorySegment stored, int expectedChecksum, FrameHeader header, Checksum checksum)
             throws DamagedException {
-        boolean hasTurn = takeTurn(stored.byteSize());
+        boolean hasPermit = acquirePermit(stored.byteSize());
         try {
             readPages(stored);
             if (checksum.of(stored) != expectedChecksum) {
                 throw damaged(header, "the checksum of a frame is wrong");
             }
         } finally {
-            if (hasTurn) {
+            if (hasPermit) {
                 longReads.release();
             }
         }
@@ -328,11 +328,11 @@ final class LogReader {
         return new DamagedException(Math.max(expected, header.baseOffset()), header.endOffset(), reason, null);
     }
 
-    /** Long reads take turns, so that some carriers of virtual threads stay free for everybody else. */
-    private boolean takeTurn(long moreBytes) {
+    /** Long reads need a permit, so that some carriers of virtual threads stay free for everybody else. */
+    private boolean acquirePermit(long moreBytes) {
         checkedBytes += moreBytes;
         return checkedBytes > READ_SHORT_BYTES
-                && Deadline.inMillis(READ_TURN_MAX_MILLIS).tryAcquire(longReads);
+                && Deadline.inMillis(PERMIT_WAIT_MAX_MILLIS).tryAcquire(longReads);
     }
 
     private static int checksum(MemorySegment stored) {

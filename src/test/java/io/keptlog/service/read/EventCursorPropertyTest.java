@@ -72,7 +72,7 @@ class EventCursorPropertyTest {
             try {
                 EventCursor cursor = EventCursor.decode(
                         Base64.getUrlEncoder().withoutPadding().encodeToString(forged));
-                assertThat(cursor.turn()).isBetween(0, EventCursor.PARTITIONS_MAX - 1);
+                assertThat(cursor.firstPartition()).isBetween(0, EventCursor.PARTITIONS_MAX - 1);
                 assertThat(cursor.positions())
                         .hasSizeLessThanOrEqualTo(EventCursor.PARTITIONS_MAX)
                         .allSatisfy(

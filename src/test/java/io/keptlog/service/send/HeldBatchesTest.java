@@ -33,7 +33,7 @@ class HeldBatchesTest {
     private CompletableFuture<String> hold(HeldBatches held, int user) {
         var own = new AtomicInteger();
         var result = CompletableFuture.supplyAsync(
-                () -> held.appendInTurn(user, STAMP, () -> {
+                () -> held.appendInSequence(user, STAMP, () -> {
                     own.incrementAndGet();
                     return append();
                 }),
@@ -51,7 +51,7 @@ class HeldBatchesTest {
             assertThat(hold(held, 1)).isCompletedExceptionally();
             var ofAnother = hold(held, 2);
             expected = 10;
-            assertThat(held.appendInTurn(1, STAMP, this::append)).isEqualTo("stored");
+            assertThat(held.appendInSequence(1, STAMP, this::append)).isEqualTo("stored");
             held.appended(STAMP.producerId());
             assertThat(first.join()).isEqualTo("stored");
             assertThat(ofAnother.join()).isEqualTo("stored");
@@ -67,7 +67,7 @@ class HeldBatchesTest {
 
     @Test
     void givesUpAtItsDeadlineAfterFewTries() {
-        assertThatThrownBy(() -> new HeldBatches(Duration.ofMillis(200), 1).appendInTurn(1, STAMP, this::append))
+        assertThatThrownBy(() -> new HeldBatches(Duration.ofMillis(200), 1).appendInSequence(1, STAMP, this::append))
                 .hasMessageContaining("gap");
         assertThat(tries).hasValueLessThan(10);
     }
@@ -75,7 +75,7 @@ class HeldBatchesTest {
     @Test
     void doesNotHoldABatchThatIsTooOld() {
         expected = 20;
-        assertThatThrownBy(() -> new HeldBatches(LONG, 1).appendInTurn(1, STAMP, this::append))
+        assertThatThrownBy(() -> new HeldBatches(LONG, 1).appendInSequence(1, STAMP, this::append))
                 .hasMessageContaining("gap");
         assertThat(tries).hasValue(1);
     }

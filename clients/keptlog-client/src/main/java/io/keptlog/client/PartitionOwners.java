@@ -35,26 +35,26 @@ final class PartitionOwners {
     private final ClientContext client;
     private final Request question;
     private Owners known = Owners.NONE;
-    private long turn = ThreadLocalRandom.current().nextInt();
+    private long position = ThreadLocalRandom.current().nextInt();
     private long uses;
     private long refreshNanos = System.nanoTime();
     private long pauseNanos = REFRESH_NANOS;
     private boolean refreshing;
 
-    /** @param turns all partitions, also those without a known owner, with those of one server in a row */
-    private record Owners(Map<Integer, Integer> servers, List<Integer> turns) {
+    /** @param rotation all partitions, also those without a known owner, with those of one server in a row */
+    private record Owners(Map<Integer, Integer> servers, List<Integer> rotation) {
         static final Owners NONE = new Owners(Map.of(), List.of());
 
         boolean isComplete() {
-            return servers.size() == turns.size();
+            return servers.size() == rotation.size();
         }
 
         /** The server that owns all partitions, or ANY_SERVER. */
         int sole() {
             int first = servers.getOrDefault(0, ANY_SERVER);
             boolean same = isComplete()
-                    && !turns.isEmpty()
-                    && Objects.equals(servers.get(turns.get(0)), servers.get(turns.get(turns.size() - 1)));
+                    && !rotation.isEmpty()
+                    && Objects.equals(servers.get(rotation.get(0)), servers.get(rotation.get(rotation.size() - 1)));
             return same ? first : ANY_SERVER;
         }
     }
@@ -78,10 +78,10 @@ final class PartitionOwners {
         return partition == ANY_PARTITION ? owners.sole() : owners.servers.getOrDefault(partition, ANY_SERVER);
     }
 
-    /** Each partition in turn, or ANY_PARTITION while no owners are known. The owner seldom changes from one turn to the next. */
+    /** Each partition in turn, or ANY_PARTITION while no owners are known. The owner seldom changes from one call to the next. */
     synchronized int nextPartition() {
-        List<Integer> turns = use().turns;
-        return turns.isEmpty() ? ANY_PARTITION : turns.get(Math.floorMod(turn++, turns.size()));
+        List<Integer> rotation = use().rotation;
+        return rotation.isEmpty() ? ANY_PARTITION : rotation.get(Math.floorMod(position++, rotation.size()));
     }
 
     private synchronized Owners use() {
@@ -138,11 +138,11 @@ final class PartitionOwners {
                 break;
             }
         }
-        List<Integer> turns = new ArrayList<>();
+        List<Integer> rotation = new ArrayList<>();
         for (int partition = 0; partition < count; partition++) {
-            turns.add(partition);
+            rotation.add(partition);
         }
-        turns.sort(Comparator.comparing(partition -> servers.getOrDefault(partition, ANY_SERVER)));
-        return new Owners(servers, turns);
+        rotation.sort(Comparator.comparing(partition -> servers.getOrDefault(partition, ANY_SERVER)));
+        return new Owners(servers, rotation);
     }
 }

@@ -141,7 +141,7 @@ final class WorkerCalls {
         List<Pending> calls;
         lock.lock();
         try {
-            awaitTurn(line);
+            awaitDueOrFull(line);
             List<Pending> first = line.calls.subList(0, Math.min(line.calls.size(), SharedRequests.CALLS_MAX));
             calls = List.copyOf(first);
             first.clear();
@@ -152,7 +152,7 @@ final class WorkerCalls {
         client.sharedRequests().send(calls, server, () -> {});
     }
 
-    private static void awaitTurn(Line line) {
+    private static void awaitDueOrFull(Line line) {
         try {
             long leftNanos = line.dueNanos - System.nanoTime();
             while (leftNanos > 0 && line.calls.size() < SharedRequests.CALLS_MAX) {
