@@ -118,7 +118,7 @@ sealed interface Change {
     sealed interface Derived extends SinceJobsFormat {}
 
     /** The keys, sizes and times of messages that were read from the log, as {@link JobCodec} packs them. */
-    record Read(byte[] jobs) implements Derived {}
+    record JobsRead(byte[] jobs) implements Derived {}
 
     /**
      * All timers of single jobs up to this Unix time have run out: back-offs, scheduled deliveries and the leases of

@@ -158,7 +158,7 @@ final class ChangeCodec {
                 out.writeUInt32NoTag(c.consecutiveDead());
                 out.writeUInt64NoTag(c.lost());
             }
-            case Change.Read c -> {
+            case Change.JobsRead c -> {
                 out.writeUInt32NoTag(READ);
                 out.writeByteArrayNoTag(c.jobs());
             }
@@ -355,7 +355,7 @@ final class ChangeCodec {
             case RELEASED -> new Change.Released(in.readFixed64(), offsets(in));
             case GUARD -> new Change.Guard(in.readUInt64(), in.readString());
             case COUNTS -> new Change.Counts(in.readUInt64(), in.readUInt32(), in.readUInt64());
-            case READ -> new Change.Read(in.readByteArray());
+            case READ -> new Change.JobsRead(in.readByteArray());
             case DUE -> new Change.Due(in.readUInt64());
             case UNREAD -> new Change.Unread(in.readUInt64(), in.readUInt64());
             case MOVED, MOVED_WITH_OWNERS -> moved(in, type == MOVED_WITH_OWNERS);

@@ -263,7 +263,7 @@ final class ClaimState {
             case Change.Round c -> round = c;
             case Change.Start c -> start = c;
             case Change.FirstJob c -> firstJobOffset = c.offset();
-            case Change.Read c -> JobCodec.unpack(c.jobs()).forEach(this::read);
+            case Change.JobsRead c -> JobCodec.unpack(c.jobs()).forEach(this::read);
             case Change.Due c -> {
                 int expiredLeases = window.wake(c.wallMillis());
                 totals = new Totals(totals.done(), totals.failed() + expiredLeases);

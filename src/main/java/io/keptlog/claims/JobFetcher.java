@@ -75,13 +75,13 @@ final class JobFetcher {
         if (!machine.mayHandOut(wanted.kind())) {
             return List.of();
         }
-        var turn = Deadline.inMillis(CALL_MAX_MILLIS);
+        var timeSlice = Deadline.inMillis(CALL_MAX_MILLIS);
         Set<Long> readable = new HashSet<>();
-        Window.Pick pick = pickReadable(machine, wanted, readable, turn);
+        Window.Pick pick = pickReadable(machine, wanted, readable, timeSlice);
         for (int fetches = 0;
                 pick != null && !pick.full() && (pick.jobs().isEmpty() || fetches < FETCHES_TO_FILL_MAX);
                 fetches++) {
-            if (pick.jobs().isEmpty() && fetches > 0 && (fetches >= CALL_FETCHES_MAX || turn.passed())) {
+            if (pick.jobs().isEmpty() && fetches > 0 && (fetches >= CALL_FETCHES_MAX || timeSlice.passed())) {
                 return null;
             }
             try {
@@ -98,7 +98,7 @@ final class JobFetcher {
                 // Hand out the jobs found so far. A later claim that needs the unreadable messages gets the error.
                 break;
             }
-            pick = pickReadable(machine, wanted, readable, turn);
+            pick = pickReadable(machine, wanted, readable, timeSlice);
         }
         return pick == null ? null : pick.jobs();
     }
@@ -108,8 +108,8 @@ final class JobFetcher {
      * may not be delivered soon. Returns true if it stopped at the limits of one call, and must be called again.
      */
     boolean readAhead(ClaimMachine machine, BooleanSupplier wanted) {
-        var turn = Deadline.inMillis(CALL_MAX_MILLIS);
-        for (int fetches = 0; fetches == 0 || (fetches < CALL_FETCHES_MAX && !turn.passed()); fetches++) {
+        var timeSlice = Deadline.inMillis(CALL_MAX_MILLIS);
+        for (int fetches = 0; fetches == 0 || (fetches < CALL_FETCHES_MAX && !timeSlice.passed()); fetches++) {
             if (!wanted.getAsBoolean() || !fetch(machine, withinRoom(machine, FETCH_MESSAGES), false)) {
                 return false;
             }
@@ -122,10 +122,10 @@ final class JobFetcher {
      * messages are missing or damaged.
      */
     private Window.@Nullable Pick pickReadable(
-            ClaimMachine machine, Window.PickRequest wanted, Set<Long> readable, Deadline turn) {
+            ClaimMachine machine, Window.PickRequest wanted, Set<Long> readable, Deadline timeSlice) {
         Window.Pick pick = machine.pick(wanted);
         while (!payloads.check(machine, pick.jobs(), readable, gap -> logLoss(machine.intake.gone(gap), gap))) {
-            if (turn.passed()) {
+            if (timeSlice.passed()) {
                 return null;
             }
             pick = machine.pick(wanted);

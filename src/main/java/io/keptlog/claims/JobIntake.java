@@ -252,7 +252,7 @@ final class JobIntake {
     /** @param described results of {@link #describe}, in ascending order of their offsets */
     void add(List<Job> described) {
         if (!described.isEmpty()) {
-            changes.make(new Change.Read(JobCodec.pack(described)));
+            changes.make(new Change.JobsRead(JobCodec.pack(described)));
         }
     }
 

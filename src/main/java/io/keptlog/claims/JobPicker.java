@@ -38,7 +38,7 @@ final class JobPicker {
 
     /**
      * Picks jobs, or returns null if the caller must try again in another step, as {@link JobFetcher#pick} does.
-     * Picking does not count the jobs as served; {@link #takeTurn} does that.
+     * Picking does not count the jobs as served; {@link #countAsServed} does that.
      */
     @Nullable
     List<Job> pick(ClaimMachine machine, Window.PickRequest wanted) {
@@ -102,7 +102,7 @@ final class JobPicker {
      * Counts the picked jobs for the rate limit and for the wait of the failing jobs. Call it before they are handed
      * out.
      */
-    void takeTurn(ClaimMachine machine, List<Job> jobs) {
+    void countAsServed(ClaimMachine machine, List<Job> jobs) {
         machine.countDeliveries(jobs.size());
         if (round == null || jobs.isEmpty()) {
             return;

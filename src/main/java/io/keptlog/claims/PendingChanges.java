@@ -64,7 +64,7 @@ final class PendingChanges {
         if (isStorable(change)) {
             kept.add(change);
             if (change instanceof Change.Derived) {
-                derivedBytes += CHANGE_BYTES + (change instanceof Change.Read read ? read.jobs().length : 0);
+                derivedBytes += CHANGE_BYTES + (change instanceof Change.JobsRead read ? read.jobs().length : 0);
             } else {
                 decided = true;
             }

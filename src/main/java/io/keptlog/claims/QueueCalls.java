@@ -88,7 +88,7 @@ final class QueueCalls {
         }
         List<Job> deliverable =
                 jobs.stream().takeWhile(job -> job.deliveries < maxDeliveries).toList();
-        picker.takeTurn(machine, deliverable);
+        picker.countAsServed(machine, deliverable);
         return new Attempt(machine.queue.receive(deliverable, call), dead > 0);
     }
 

@@ -64,7 +64,7 @@ final class WorkerCalls {
         if (jobs == null || (options.queue() != null && machine.queue.redrive(jobs, options.maxDeliveries()) > 0)) {
             return Optional.empty();
         }
-        picker.takeTurn(machine, jobs);
+        picker.countAsServed(machine, jobs);
         return Optional.of(jobs.isEmpty() ? Grant.NOTHING : machine.claim(jobs, call));
     }
 

@@ -201,7 +201,7 @@ class ClaimHandler {
 
     private @Nullable Claimed await(
             ClaimRequest wanted, boolean waitOnly, HttpServletRequest request, HttpServletResponse response) {
-        Consumer<Runnable> around = sleep -> {
+        Consumer<Runnable> sleepWrapper = sleep -> {
             budget.whileWaiting(wanted.userId(), sleep);
             resources.again(
                     request, new Topic(wanted.name().stream(), wanted.name().topic()), AccessControl::pollMessages);
@@ -211,10 +211,10 @@ class ClaimHandler {
         };
         try {
             if (waitOnly) {
-                claims.awaitWork(wanted, around);
+                claims.awaitWork(wanted, sleepWrapper);
                 return null;
             }
-            return claims.claim(wanted, around);
+            return claims.claim(wanted, sleepWrapper);
 
         } catch (Gone e) {
             Warning.NOT_CLAIMED.add(

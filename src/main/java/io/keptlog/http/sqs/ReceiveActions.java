@@ -113,7 +113,7 @@ class ReceiveActions {
                                 : Integer.parseInt(QueueAttribute.RECEIVE_MESSAGE_WAIT_TIME_SECONDS.stored(queue))),
                 visibilityMillis(given));
         MessageBody.of(call.request()).releaseIfSmall();
-        Consumer<Runnable> around = sleep -> {
+        Consumer<Runnable> sleepWrapper = sleep -> {
             budget.whileWaiting(userId, sleep);
             access.again(call, queue);
             if (ClosedByClient.test(call.request())) {
@@ -122,7 +122,7 @@ class ReceiveActions {
         };
         try {
             return workers.receiving(
-                    queue, worker(call), request.leaseMillis(), () -> queues.receive(queue, request, around));
+                    queue, worker(call), request.leaseMillis(), () -> queues.receive(queue, request, sleepWrapper));
         } catch (Gone e) {
             return null;
         }

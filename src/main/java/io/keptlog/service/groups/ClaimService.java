@@ -111,18 +111,18 @@ public final class ClaimService {
     /**
      * Claims messages of one partition, or waits for some.
      *
-     * @param around runs each wait. Afterwards, before anything is claimed, it throws if the caller has gone or may no longer poll here
+     * @param sleepWrapper runs each wait. Afterwards, before anything is claimed, it throws if the caller has gone or may no longer poll here
      * @return null if there was nothing to claim in time, or the server stops
      */
-    public @Nullable Claimed claim(ClaimRequest request, Consumer<Runnable> around) {
+    public @Nullable Claimed claim(ClaimRequest request, Consumer<Runnable> sleepWrapper) {
         List<WorkFinder.Taken> found =
-                finder.find(searchFor(request), around, (options, maxJobs) -> callFor(request, options, maxJobs));
+                finder.find(searchFor(request), sleepWrapper, (options, maxJobs) -> callFor(request, options, maxJobs));
         return found.isEmpty() ? null : claimed(found.getFirst());
     }
 
     /** Waits as {@link #claim} does, until a claim is worth trying. It claims nothing, so its caller may leave at any time. */
-    public void awaitWork(ClaimRequest request, Consumer<Runnable> around) {
-        finder.awaitWork(searchFor(request), around);
+    public void awaitWork(ClaimRequest request, Consumer<Runnable> sleepWrapper) {
+        finder.awaitWork(searchFor(request), sleepWrapper);
     }
 
     private WorkFinder.Request searchFor(ClaimRequest request) {

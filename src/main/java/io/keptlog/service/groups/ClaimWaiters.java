@@ -39,7 +39,7 @@ final class ClaimWaiters {
 
     private static final int AFTER_FAILURE_MILLIS = 500;
     /** A worker that takes longer to try no longer holds up the others. */
-    private static final int TURN_MAX_MILLIS = 1_000;
+    private static final int OFFER_MAX_MILLIS = 1_000;
 
     enum Attempt {
         CLAIMED,
@@ -47,14 +47,14 @@ final class ClaimWaiters {
         FAILED
     }
 
-    private record Turn(int partitionId, CompletableFuture<Attempt> attempt) {}
+    private record Offer(int partitionId, CompletableFuture<Attempt> attempt) {}
 
     private static final class Waiter {
         final int partitionId;
         final Semaphore wakes = new Semaphore(0);
 
         @Nullable
-        Turn turn;
+        Offer offer;
 
         Waiter(int partitionId) {
             this.partitionId = partitionId;
@@ -66,7 +66,7 @@ final class ClaimWaiters {
     }
 
     private static final class Queue {
-        /** Those that have no turn. */
+        /** Those that have no offer. */
         final Set<Waiter> idle = new LinkedHashSet<>();
 
         final BitSet watched = new BitSet();
@@ -101,7 +101,7 @@ final class ClaimWaiters {
             int partitionId,
             int userId,
             Deadline deadline,
-            Consumer<Runnable> around,
+            Consumer<Runnable> sleepWrapper,
             IntFunction<Attempt> attempt) {
         var waiter = new Waiter(partitionId);
         try (LiveReader admitted = waitingClients.admit(userId, waiter.wakes::release)) {
@@ -110,15 +110,15 @@ final class ClaimWaiters {
                 join(group, waiter);
                 result = Attempt.EMPTY;
                 try {
-                    around.accept(() -> deadline.tryAcquire(waiter.wakes));
-                    Turn turn = leave(group, waiter);
-                    if (turn != null && !admitted.isStopping()) {
-                        result = attempt.apply(turn.partitionId);
+                    sleepWrapper.accept(() -> deadline.tryAcquire(waiter.wakes));
+                    Offer offer = leave(group, waiter);
+                    if (offer != null && !admitted.isStopping()) {
+                        result = attempt.apply(offer.partitionId);
                     }
                 } finally {
-                    Turn turn = leave(group, waiter);
-                    if (turn != null) {
-                        turn.attempt.complete(result);
+                    Offer offer = leave(group, waiter);
+                    if (offer != null) {
+                        offer.attempt.complete(result);
                     }
                 }
             }
@@ -126,7 +126,7 @@ final class ClaimWaiters {
     }
 
     private synchronized void join(ClaimId.Group group, Waiter waiter) {
-        waiter.turn = null;
+        waiter.offer = null;
         Queue queue = queues.computeIfAbsent(group, id -> new Queue());
         queue.idle.add(waiter);
         if (waiter.partitionId == ANY_PARTITION) {
@@ -137,13 +137,13 @@ final class ClaimWaiters {
     }
 
     /** @return the turn that the waiter has been given */
-    private synchronized @Nullable Turn leave(ClaimId.Group group, Waiter waiter) {
+    private synchronized @Nullable Offer leave(ClaimId.Group group, Waiter waiter) {
         Queue queue = queues.get(group);
         if (queue != null) {
             queue.idle.remove(waiter);
             dropIfUnused(group, queue);
         }
-        return waiter.turn;
+        return waiter.offer;
     }
 
     private void dropIfUnused(ClaimId.Group group, Queue queue) {
@@ -188,15 +188,15 @@ final class ClaimWaiters {
                 LOG.warn("Waiting for work has failed: group={} partition={}", group, partitionId, e);
                 failed = true;
             }
-            Turn turn = giveTurn(queue, partitionId);
-            Attempt attempt = turn == null ? Attempt.EMPTY : outcome(turn);
-            if (attempt == Attempt.FAILED || (failed && attempt == Attempt.EMPTY && turn != null && exists(group))) {
+            Offer offer = makeOffer(queue, partitionId);
+            Attempt attempt = offer == null ? Attempt.EMPTY : outcome(offer);
+            if (attempt == Attempt.FAILED || (failed && attempt == Attempt.EMPTY && offer != null && exists(group))) {
                 Deadline.inMillis(AFTER_FAILURE_MILLIS).parkUntil(() -> false);
             }
         }
     }
 
-    /** The workers of a deleted group all get their turn at once, and with it the error. */
+    /** The workers of a deleted group all get an offer at once, and with it the error. */
     private boolean exists(ClaimId.Group group) {
         TopicEntry topic = topic(group);
         return topic != null && topic.groups().containsKey(group.groupId());
@@ -245,22 +245,22 @@ final class ClaimWaiters {
         return first != null;
     }
 
-    private synchronized @Nullable Turn giveTurn(Queue queue, int partitionId) {
+    private synchronized @Nullable Offer makeOffer(Queue queue, int partitionId) {
         for (Waiter waiter : queue.idle) {
             if (waiter.wants(partitionId)) {
                 queue.idle.remove(waiter);
-                var turn = new Turn(partitionId, new CompletableFuture<>());
-                waiter.turn = turn;
+                var offer = new Offer(partitionId, new CompletableFuture<>());
+                waiter.offer = offer;
                 waiter.wakes.release();
-                return turn;
+                return offer;
             }
         }
         return null;
     }
 
-    private static Attempt outcome(Turn turn) {
+    private static Attempt outcome(Offer offer) {
         try {
-            return Deadline.inMillis(TURN_MAX_MILLIS).get(turn.attempt);
+            return Deadline.inMillis(OFFER_MAX_MILLIS).get(offer.attempt);
         } catch (ExecutionException | TimeoutException slow) {
             return Attempt.EMPTY;
         }

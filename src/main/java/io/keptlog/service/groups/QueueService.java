@@ -119,9 +119,9 @@ public final class QueueService {
     /**
      * Receives what is visible in any partition, or waits for something.
      *
-     * @param around as for {@link ClaimService#claim}
+     * @param sleepWrapper as for {@link ClaimService#claim}
      */
-    public Received receive(Queue queue, ReceiveRequest request, Consumer<Runnable> around) {
+    public Received receive(Queue queue, ReceiveRequest request, Consumer<Runnable> sleepWrapper) {
         var received = new Received();
         WorkFinder finder = claims.finder();
         List<WorkFinder.Taken> found = finder.find(
@@ -134,7 +134,7 @@ public final class QueueService {
                         request.waitFor,
                         request.maxMessages,
                         true),
-                around,
+                sleepWrapper,
                 (options, maxJobs) -> new ClaimCall.Receive(
                         request.userId,
                         maxJobs,

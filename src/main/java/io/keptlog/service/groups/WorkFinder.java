@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
  */
 final class WorkFinder {
     private static final Logger LOG = LoggerFactory.getLogger(WorkFinder.class);
-    private static final int TURNS_REMEMBERED_MAX = 10_000;
+    private static final int GROUPS_REMEMBERED_MAX = 10_000;
     /** A wait that ends empty reports a failure only if it is this recent, so that a finished failover causes no error. */
     private static final int FAILURE_COUNTS_MILLIS = 2_000;
     /** A request that has some work tries no further partition after this time, because its leases already run. */
@@ -45,8 +45,8 @@ final class WorkFinder {
     private final ClaimWaiters waiters;
     private final Duration writeTimeout;
     /** The partition that each group tries first. */
-    private final Cache<ClaimId.Group, Integer> turns = Caffeine.newBuilder()
-            .maximumSize(TURNS_REMEMBERED_MAX)
+    private final Cache<ClaimId.Group, Integer> nextPartitions = Caffeine.newBuilder()
+            .maximumSize(GROUPS_REMEMBERED_MAX)
             .executor(Runnable::run)
             .build();
 
@@ -82,10 +82,10 @@ final class WorkFinder {
     record Taken(Group group, PartitionSpec partition, PartitionLog log, Grant grant) {}
 
     /**
-     * @param around as for {@link ClaimService#claim}
+     * @param sleepWrapper as for {@link ClaimService#claim}
      * @return empty if there was no work in time, or the server stops
      */
-    List<Taken> find(Request request, Consumer<Runnable> around, Taker taker) {
+    List<Taken> find(Request request, Consumer<Runnable> sleepWrapper, Taker taker) {
         var search = new Search(request, taker);
         if (request.group.entry().options().hasLimits()) {
             // This does not queue behind waiting workers. They are woken one by one, which is too slow for a high
@@ -105,8 +105,8 @@ final class WorkFinder {
                     request.only,
                     request.userId,
                     Deadline.in(request.waitFor),
-                    around,
-                    search::takeTurn);
+                    sleepWrapper,
+                    search::tryOffer);
         }
         if (!search.found.isEmpty()) {
             search.fill();
@@ -116,14 +116,14 @@ final class WorkFinder {
         return search.found;
     }
 
-    /** Ends at the request's first turn, which then passes to the next worker. */
-    void awaitWork(Request request, Consumer<Runnable> around) {
+    /** Ends at the request's first offer, which then passes to the next worker. */
+    void awaitWork(Request request, Consumer<Runnable> sleepWrapper) {
         waiters.await(
                 request.group.id(),
                 request.only,
                 request.userId,
                 Deadline.in(request.waitFor),
-                around,
+                sleepWrapper,
                 partitionId -> ClaimWaiters.Attempt.CLAIMED);
     }
 
@@ -166,7 +166,7 @@ final class WorkFinder {
         }
 
         /** A group with limits tries the partitions in turn here too, or else a busy one could take all the room. */
-        ClaimWaiters.Attempt takeTurn(int partitionId) {
+        ClaimWaiters.Attempt tryOffer(int partitionId) {
             Group group = currentGroup();
             return group.entry().options().hasLimits()
                     ? tryWithPermit(group)
@@ -218,12 +218,13 @@ final class WorkFinder {
             }
             var deadline = Deadline.in(writeTimeout);
             Long preferred = request.preferred;
-            int first =
-                    preferred != null && preferred < partitions ? preferred.intValue() : turns.get(groupId, id -> 0);
+            int first = preferred != null && preferred < partitions
+                    ? preferred.intValue()
+                    : nextPartitions.get(groupId, id -> 0);
             for (int tried = 0; tried < partitions && found.isEmpty() && !deadline.passed(); tried++) {
                 int partition = (first + tried) % partitions;
                 if (partitions > 1 && preferred == null) {
-                    turns.put(groupId, partition + 1);
+                    nextPartitions.put(groupId, partition + 1);
                 }
                 tryPartition(partition, maxJobs);
             }
