@@ -42,8 +42,12 @@ import io.keptlog.cluster.peer.PeerClient;
 import io.keptlog.cluster.peer.PeerServer;
 import io.keptlog.cluster.peer.PeerService;
 import io.keptlog.cluster.replication.AuditSettings;
+import io.keptlog.cluster.replication.BookieRetirement;
+import io.keptlog.cluster.replication.BookieViews;
 import io.keptlog.cluster.replication.ClusterReplication;
+import io.keptlog.cluster.replication.CopySurvey;
 import io.keptlog.cluster.replication.NodeCopies;
+import io.keptlog.cluster.replication.PartitionCopies;
 import io.keptlog.cluster.replication.ReplicaAuditor;
 import io.keptlog.cluster.support.ClockWitnesses;
 import io.keptlog.cluster.support.ClusterErrors;
@@ -245,23 +249,16 @@ public final class BookKeeperStore implements AutoCloseable {
         nodeCopies = new NodeCopies(auditor, client, metadata, catalog, room, queries, bookieMonitor);
         replication = new ClusterReplication(
                 catalog,
-                logs,
                 brokers,
-                ownership,
-                client,
-                bookieMonitor,
                 new ZooKeeperServers(
                         settings.nodes().isEmpty()
                                 ? settings.metadataUri()
                                 : NodeAddress.metadataUri(settings.nodes())),
-                auditor,
-                reports,
-                room,
-                storage,
-                nodes,
-                clock,
-                settled,
-                executor);
+                !nodes.isEmpty(),
+                new BookieViews(catalog, brokers, ownership, client, bookieMonitor, executor),
+                new PartitionCopies(catalog, logs, client, auditor, reports, room, clock, settled),
+                new CopySurvey(brokers, logs, ownership, client, bookieMonitor, auditor, room, clock),
+                new BookieRetirement(catalog, client, room, storage, nodes));
         served = new ServedPartitions(catalog, catalogLease, ownership, claims);
         forArchive = new ArchiveClusterView(
                 metadata, catalog, reports, replication, brokers, ownership, served, router, peers, executor);
