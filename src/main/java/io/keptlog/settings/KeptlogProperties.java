@@ -252,9 +252,9 @@ public record KeptlogProperties(
      * @param bookieSslBundle The name of an SSL bundle that trusts the certificates of the bookies, for TLS to them. Default: none, so these
      *     calls are not encrypted.
      * @param ensembleSize For streams that set none, the ensemble size (E): the bookies that a ledger is striped over.
-     *     Default: 3 for nodes whose cluster was formed by 0.5.0 or later, and otherwise 2.
+     *     Default: 3 for nodes, unless their cluster was formed with a default of two copies, and otherwise 2.
      * @param writeQuorum For streams that set none, the write quorum (Qw): the bookies that store each entry.
-     *     Default: 3 for such nodes, unless E is 2, and otherwise 2.
+     *     Default: 3 where E defaults to 3 and is not set to 2, and otherwise 2.
      * @param ackQuorum For streams that set none, the ack quorum (Qa): the bookies that must have synced an entry before it is acknowledged.
      *     Default: 2.
      * @param sessionTimeout A broker that is silent for longer loses its partitions, from 2 s to 60 s. The default is the shortest that
