@@ -2116,8 +2116,8 @@ paths:
       description: "Needs any permission on the stream, and searches the topics that\
         \ you may poll. The reply has one job for each group that was given the message,\
         \ including dead letters and the copies of SNS. An id that the server has\
-        \ made is found at once. For any other id, the server reads the messages in\
-        \ pages of about two seconds, beginning with the most recent ones."
+        \ made is usually found at once. For any other id, the server reads the messages\
+        \ in pages of about two seconds, beginning with the most recent ones."
       operationId: findJobs
       parameters:
       - example: orders

@@ -199,7 +199,7 @@ paths:
       summary: Find the jobs that have an id
       description: >-
         Needs any permission on the stream, and searches the topics that you may poll. The reply has one job for each group that was given the message,
-        including dead letters and the copies of SNS. An id that the server has made is found at once. For any other id, the server reads the messages
+        including dead letters and the copies of SNS. An id that the server has made is usually found at once. For any other id, the server reads the messages
         in pages of about two seconds, beginning with the most recent ones.
       parameters:
         - {name: id, in: query, required: true, example: 01a3f2c4-9b10-4003-8d5e-2f6a7c1e90b4, description: "The id of a message, of a task of Celery or Laravel, or the one that Publish has returned.", schema: {type: string, minLength: 1, maxLength: 255}}

@@ -7,6 +7,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.EndedOffsets;
 import io.keptlog.domain.claims.JobChoice;
+import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.JobStatus;
@@ -49,7 +50,9 @@ final class HistoryCalls {
         Job job = state.window.get(call.offset());
         if (job == null && call.offset() < state.window.endOffset()) {
             JobHistory.Outcome outcome = state.history.endingWith(call.offset()).outcome();
-            return new JobStatus(null, outcome.end(), outcome.wasMoved(), state.history.beganMillis());
+            return outcome.end() == JobEnd.FINISHED && call.offset() < state.firstJobOffset()
+                    ? JobStatus.NO_JOB
+                    : new JobStatus(null, outcome.end(), outcome.wasMoved(), state.history.beganMillis());
         }
         if (job != null && JobStates.of(job, state.window) != null) {
             var search = new JobSearch(state, new JobChoice(null, null, null, null));
@@ -114,9 +117,10 @@ final class HistoryCalls {
         int room = call.max();
         int looked = 0;
         long at = Math.min(call.toOffset(), state.window.endOffset());
-        while (at > call.fromOffset() && room > 0 && looked < LOOKED_AT_MAX) {
+        long from = Math.max(call.fromOffset(), call.end() == JobEnd.FINISHED ? state.firstJobOffset() : 0);
+        while (at > from && room > 0 && looked < LOOKED_AT_MAX) {
             JobHistory.Span span = state.history.endingWith(at - 1);
-            long lowest = Math.max(span.from(), call.fromOffset());
+            long lowest = Math.max(span.from(), from);
             if (span.outcome().end() != call.end()) {
                 at = lowest;
             }
@@ -127,6 +131,7 @@ final class HistoryCalls {
                 }
             }
         }
-        return new EndedOffsets(found.build().toArray(), at, state.history.beganMillis());
+        return new EndedOffsets(
+                found.build().toArray(), at > from ? at : call.fromOffset(), state.history.beganMillis());
     }
 }

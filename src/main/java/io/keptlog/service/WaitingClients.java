@@ -52,12 +52,24 @@ public final class WaitingClients {
      * @param wake runs when the server stops; a reader that waits in its own way checks {@link LiveReader#isStopping} before each wait
      */
     public LiveReader admit(int userId, Runnable wake) {
-        if (readers.incrementAndGet() > readersMax) {
+        return admit(userId, wake, readersMax, readersPerUserMax);
+    }
+
+    /**
+     * Admits a sender that waits for its job, but only while half of the places are free. Such senders pile up when
+     * one queue is stuck, and must not keep the workers of other queues from waiting.
+     */
+    public LiveReader admitSender(int userId) {
+        return admit(userId, () -> {}, Math.ceilDiv(readersMax, 2), Math.ceilDiv(readersPerUserMax, 2));
+    }
+
+    private LiveReader admit(int userId, Runnable wake, int max, int perUserMax) {
+        if (readers.incrementAndGet() > max) {
             readers.decrementAndGet();
             throw KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY, "Too many clients are waiting for messages.", RETRY_SECONDS);
         }
-        if (byUser.merge(userId, 1, Integer::sum) > readersPerUserMax) {
+        if (byUser.merge(userId, 1, Integer::sum) > perUserMax) {
             left(userId);
             throw KeptlogException.retryable(
                     ErrorCode.TOO_MANY_LIVE_READERS,

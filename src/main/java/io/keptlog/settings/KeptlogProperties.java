@@ -106,7 +106,7 @@ public record KeptlogProperties(
     /**
      * Event streams and long polls.
      *
-     * @param maxReaders The event streams, waiting polls and waiting claims at a time. Keep it below {@code server.tomcat.max-connections},
+     * @param maxReaders The event streams, waiting polls, waiting claims and waits for a job at a time. Keep it below {@code server.tomcat.max-connections},
      *     so that producers can connect. Default: 4096, or three quarters of the connections if that is less.
      * @param maxReadersPerUser The same for one user. Default: 3072, or fifteen sixteenths of the default of {@code max-readers} if that is
      *     less.

@@ -40,7 +40,7 @@ class FindJobCommandTest {
                         "It failed at",
                         "time\\x1bout",
                         "A worker of the user " + Client.USERNAME + " acknowledged it at",
-                        "2 deliveries");
+                        "deliveries is 2");
         assertThat(user.run("job " + id + " --stream " + path[2] + " -o json").out())
                 .contains("\"state\":\"done\"");
         assertThat(user.run("job unknown --stream " + path[2]).err()).contains("No group that you may poll has a job");

@@ -2,7 +2,9 @@
 package io.keptlog.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.keptlog.domain.message.TimedIds;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
@@ -129,6 +131,9 @@ class FinishedJobsTest {
         assertThat(job(late, "0/1").expect(404).text("/reason")).contains("before the group's start");
         assertThat(root.get(late.path() + "/jobs?state=finished").at("/jobs")).isEmpty();
         job(late, "0/2").has("/state", "ready");
+        late.claim("").expect(200);
+        late.set("'start': 'first'").expect(204);
+        job(late, "0/1").expect(404);
     }
 
     @Test
@@ -180,13 +185,15 @@ class FinishedJobsTest {
 
     @Test
     void anIdFindsTheJobOfEachGroupAndItsDeadLetterAsFarAsTheCallerMayPoll() {
-        WorkGroup first = WorkGroup.create(root, root.newTopic(2), "");
-        String stream = streamOf(first);
+        String stream = newStream();
         int letters = root.post(stream + "/topics", "{'name': 'letters', 'partitions_count': 1}")
                 .expect(200)
                 .at("/id")
                 .asInt();
         WorkGroup.create(root, stream + "/topics/letters", "");
+        root.post(stream + "/topics", "{'name': 'orders', 'partitions_count': 2}")
+                .expect(200);
+        WorkGroup first = WorkGroup.create(root, stream + "/topics/orders", "");
         WorkGroup second = WorkGroup.create(root, first.topic(), "'dead_letter_topic': 'letters'")
                 .fill("a");
         Reply claim = first.claim("");
@@ -213,6 +220,58 @@ class FinishedJobsTest {
         assertThat(states(root.get(stream + "/jobs?id=" + UUID.randomUUID()))).isEmpty();
         root.get(stream + "/jobs?id=%20").expect(400);
         root.get(search + "&cursor=j0-1").expect(400);
+    }
+
+    @Test
+    void theSearchFindsDeadLettersThatTheirGroupNoLongerKnows() {
+        String stream = newStream();
+        for (String topic : List.of("letters", "orders")) {
+            root.post(stream + "/topics", "{'name': '%s', 'partitions_count': 1}", topic)
+                    .expect(200);
+        }
+        WorkGroup.create(root, stream + "/topics/letters", "");
+        WorkGroup source = WorkGroup.create(root, stream + "/topics/orders", "'dead_letter_topic': 'letters'");
+        // The time in this id is early, so that the first attempt to find it reaches the copy as well as the original.
+        UUID id = TimedIds.next(Instant.now().minusSeconds(10), 4_095);
+        root.send("POST", source.topic() + "/events", "a", "Keptlog-Message-Id", id.toString())
+                .expect(201);
+        source.rejectNext();
+        source.post("/jobs/retry", "{'state': 'dead'}").has("/count", 1);
+        source.rejectNext();
+        String search = stream + "/jobs?id=" + id;
+
+        assertThat(states(root.get(search))).containsExactly("orders dead", "letters ready", "letters ready");
+        source.post("/reset", "{'to': 'first'}");
+        assertThat(states(root.get(search))).containsExactly("orders ready", "letters ready", "letters ready");
+        root.delete(source.path()).expect(204);
+        WorkGroup.create(root, source.topic(), "'start': 'now'");
+        assertThat(states(root.get(search))).containsExactly("letters ready", "letters ready");
+    }
+
+    @Test
+    void aSendersIdOfVersionSevenIsSearchedInAllTopics() {
+        String stream = newStream();
+        var id = new UUID(System.currentTimeMillis() << 16 | 0x7000, Long.MIN_VALUE);
+        for (String topic : List.of("mail", "sms")) {
+            root.post(stream + "/topics", "{'name': '%s', 'partitions_count': 1}", topic)
+                    .expect(200);
+            WorkGroup group = WorkGroup.create(root, stream + "/topics/" + topic, "");
+            root.send("POST", group.topic() + "/events", "a", "Keptlog-Message-Id", id.toString())
+                    .expect(201);
+        }
+
+        assertThat(states(root.get(stream + "/jobs?id=" + id))).containsExactly("mail ready", "sms ready");
+    }
+
+    @Test
+    void waitingSendersLeaveHalfOfThePlacesToWorkers() {
+        var places = new WaitingClients(4, 4);
+        try (var first = places.admitSender(1);
+                var second = places.admitSender(2)) {
+            assertThatThrownBy(() -> places.admitSender(3)).hasMessageContaining("Too many clients");
+            places.admit(3, () -> {}).close();
+            assertThat(places.count()).isEqualTo(2);
+        }
     }
 
     @Test

@@ -57,8 +57,7 @@ final class JobText {
             lines.add("The reason of its last failure is: " + safe(job.path("reason")));
         }
         if (job.path("delivery_count").asLong(0) > 0) {
-            lines.add("It has had " + job.path("delivery_count")
-                    + (job.path("delivery_count").asLong() == 1 ? " delivery." : " deliveries."));
+            lines.add("Its count of deliveries is " + job.path("delivery_count") + ".");
         }
         return lines.toString();
     }
@@ -81,7 +80,7 @@ final class JobText {
                     case SKIPPED -> "It was skipped" + when;
                     case DISCARDED -> "It was purged, or deleted in its dead letter queue" + when;
                     case HANDED_OVER -> "It was handed over to another queue" + when;
-                    case LOST -> "Its message was deleted or damaged before the group had finished it.";
+                    case LOST -> "The group has lost it, usually because its message was deleted or damaged first.";
                     case FINISHED -> "The group is finished with it, but has no record of the cause.";
                 });
     }

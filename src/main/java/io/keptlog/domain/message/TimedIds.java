@@ -38,6 +38,11 @@ public final class TimedIds {
         return id.getMostSignificantBits() >>> TIME_SHIFT;
     }
 
+    /** Returns false for an id that the server cannot have made, such as a UUID of version 7. */
+    public static boolean hasTheForm(UUID id) {
+        return id.version() == 4 && id.variant() == 2;
+    }
+
     public static boolean pointsToTopic(UUID id, int topicId) {
         return (id.getMostSignificantBits() & SPARE) == (topicId & SPARE);
     }

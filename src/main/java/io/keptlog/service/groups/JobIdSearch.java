@@ -1,15 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
+import com.google.common.collect.ImmutableSet;
+import com.google.common.graph.Traverser;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.claims.DeadLetterCopy;
+import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobStatus;
+import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.Routing;
 import io.keptlog.domain.message.TimedIds;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.Micros;
@@ -21,19 +27,20 @@ import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the jobs of all messages in a stream that have an id. An id that the server has made says when its message was
- * sent, so a few reads find it. Messages have no index, so any other id needs a scan. A scan begins with the most
+ * sent, so a few reads find the original. Only its dead letter topics are then scanned for copies, unless a copy may have gone elsewhere. Messages have no index, so any other id needs a scan. A scan begins with the most
  * recent period in all partitions, goes on with ever older ones, and returns a page whenever its time is over.
  * Thread-safe.
  */
@@ -87,14 +94,14 @@ public final class JobIdSearch {
      */
     public Page find(
             Identifier stream, MessageSearch id, Predicate<TopicEntry> mayPoll, @Nullable SearchCursor cursor) {
-        List<Place> places =
-                CatalogLookup.stream(catalog.state(), stream, CatalogLookup.Missing.SPECIFIC).topics().values().stream()
-                        .filter(topic -> !topic.groups().isEmpty() && mayPoll.test(topic))
-                        .sorted(Comparator.comparingInt(TopicEntry::id))
-                        .flatMap(topic -> topic.specs().stream().map(partition -> new Place(topic, partition)))
-                        .toList();
+        StreamEntry searched = CatalogLookup.stream(catalog.state(), stream, CatalogLookup.Missing.SPECIFIC);
+        List<Place> places = searched.topics().values().stream()
+                .filter(topic -> !topic.groups().isEmpty() && mayPoll.test(topic))
+                .sorted(Comparator.comparingInt(TopicEntry::id))
+                .flatMap(topic -> topic.specs().stream().map(partition -> new Place(topic, partition)))
+                .toList();
         lookup.requireUpgraded();
-        var search = new Search(id, places);
+        var search = new Search(searched, id, places);
         return cursor != null ? search.scan(cursor) : search.begin();
     }
 
@@ -108,12 +115,14 @@ public final class JobIdSearch {
 
     /** The work for one page. */
     private final class Search {
+        private final StreamEntry stream;
         private final MessageSearch id;
         private final List<Place> places;
         private final List<FoundJob> jobs = new ArrayList<>();
         private final Map<PartitionSpec, Unsearched> unsearched = new LinkedHashMap<>();
 
-        Search(MessageSearch id, List<Place> places) {
+        Search(StreamEntry stream, MessageSearch id, List<Place> places) {
+            this.stream = stream;
             this.id = id;
             this.places = places;
         }
@@ -124,21 +133,21 @@ public final class JobIdSearch {
             if (hit == null) {
                 return scan(SearchCursor.first(nowMicros));
             }
-            List<FoundJob> originals = lookup.ofMessage(hit.place.topic, hit.place.partition, hit.offset);
-            List<FoundJob> all = withDeadLetters(originals);
-            if (all != null) {
-                return new Page(all, null, true, null, List.of());
-            }
-            jobs.addAll(originals);
+            jobs.addAll(lookup.ofMessage(hit.place.topic, hit.place.partition, hit.offset));
             return scan(SearchCursor.forCopies(
-                    nowMicros, hit.appendMicros - micros(SKEW_MAX), hit.place.partition.incarnation(), hit.offset));
+                    nowMicros,
+                    hit.appendMicros - micros(SKEW_MAX),
+                    hit.place.topic.id(),
+                    hit.place.partitionId(),
+                    hit.offset,
+                    jobs.isEmpty()));
         }
 
-        /** Looks around the time in the id, and first in the topic to which the id points. */
+        /** Looks for the original message around the time in the id, and first in the topic to which the id points. */
         private @Nullable Hit byHint(long nowMicros) {
             UUID wanted = id.id();
             long madeMicros = wanted == null ? Long.MAX_VALUE : TimeUnit.MILLISECONDS.toMicros(TimedIds.millis(wanted));
-            if (wanted == null || madeMicros > nowMicros + micros(SKEW_MAX)) {
+            if (wanted == null || !TimedIds.hasTheForm(wanted) || madeMicros > nowMicros + micros(SKEW_MAX)) {
                 return null;
             }
             List<Place> likeliestFirst = places.stream()
@@ -150,8 +159,14 @@ public final class JobIdSearch {
                 long fromMicros =
                         distance.equals(HINT_DISTANCES.getFirst()) ? madeMicros : madeMicros - micros(distance);
                 for (Place place : likeliestFirst) {
-                    Hit hit =
-                            enough.passed() ? null : between(place, fromMicros, madeMicros + micros(distance), enough);
+                    Hit hit = enough.passed()
+                            ? null
+                            : between(
+                                    place,
+                                    fromMicros,
+                                    madeMicros + micros(distance),
+                                    distance.equals(HINT_DISTANCES.getLast()),
+                                    enough);
                     if (hit != null) {
                         return hit;
                     }
@@ -160,13 +175,13 @@ public final class JobIdSearch {
             return null;
         }
 
-        private @Nullable Hit between(Place place, long fromMicros, long toMicros, Deadline enough) {
+        private @Nullable Hit between(Place place, long fromMicros, long toMicros, boolean orCarried, Deadline enough) {
             var hits = new ArrayList<Hit>();
             search(place, scan -> {
                 long end = scan.offsetAt(toMicros, false);
-                for (long at = scan.offsetAt(fromMicros, false); at < end && hits.isEmpty() && !enough.passed(); ) {
+                for (long at = scan.offsetAt(fromMicros, orCarried); at < end && hits.isEmpty() && !enough.passed(); ) {
                     at = scan.visitSome(at, end, message -> {
-                        if (id.isIdOf(message)) {
+                        if (id.isIdOf(message) && !isCopy(message, place.topic)) {
                             hits.add(new Hit(place, message.offset(), message.timestampMicros()));
                         }
                     });
@@ -176,60 +191,24 @@ public final class JobIdSearch {
             return hits.isEmpty() ? null : hits.getFirst();
         }
 
-        /**
-         * Returns these jobs together with those of their copies in dead letter topics. Returns null if a job may have
-         * a copy whose place its group no longer knows, so that only a scan can find it.
-         */
-        private @Nullable List<FoundJob> withDeadLetters(List<FoundJob> originals) {
-            var all = new ArrayList<>(originals);
-            var followed = new HashSet<DeadLetterCopy>();
-            for (int i = 0; i < all.size(); i++) {
-                JobStatus status = all.get(i).status();
-                if (status.wasMoved()
-                        || status.end() == JobEnd.HANDED_OVER
-                        || (status.end() == JobEnd.FINISHED
-                                && all.get(i).group().claimed())) {
-                    return null;
-                }
-                JobPage.Listed open = status.open();
-                DeadLetterCopy copy = open == null ? null : open.copy();
-                if (copy != null && followed.add(copy)) {
-                    all.addAll(jobsOf(copy));
-                }
-            }
-            return unsearched.isEmpty() ? all : null;
-        }
-
-        private List<FoundJob> jobsOf(DeadLetterCopy copy) {
-            var found = new ArrayList<FoundJob>();
-            places.stream()
-                    .filter(place ->
-                            place.partition.incarnation() == copy.place().incarnation())
-                    .forEach(place -> search(place, scan -> {
-                        // After a repair, another message can have the copy's offset.
-                        matches(scan, copy.offset(), copy.offset() + 1)
-                                .offsets
-                                .forEach(
-                                        offset -> found.addAll(lookup.ofMessage(place.topic, place.partition, offset)));
-                        return null;
-                    }));
-            return found;
-        }
-
         Page scan(SearchCursor start) {
             var enough = Deadline.inMillis(PAGE_MAX_MILLIS);
-            for (SearchCursor at = start; ; at = at.nextPeriod()) {
+            Set<Integer> deadLetterTopics = deadLetterTopicsOf(start.originalTopicId());
+            SearchCursor at = start;
+            while (true) {
                 for (Place place : places) {
                     SearchCursor here = at.in(place.topic.id(), place.partitionId());
-                    if (here == null) {
+                    if (here == null || !at.covers(deadLetterTopics.contains(place.topic.id()))) {
                         continue;
                     }
                     Long stop = search(place, scan -> scanPeriod(place, scan, here, enough));
                     if (stop != null || enough.passed()) {
-                        return unfinishedPage(stop != null ? here.at(stop) : here.nextPartition());
+                        return unfinishedPage(
+                                widened(stop != null ? here.at(stop) : here.nextPartition(), deadLetterTopics));
                     }
                 }
-                if (isLastPeriod(at)) {
+                at = widened(at, deadLetterTopics);
+                if (isLastPeriod(at) && !at.needsOtherTopics()) {
                     return new Page(
                             jobs,
                             null,
@@ -237,7 +216,27 @@ public final class JobIdSearch {
                             null,
                             List.copyOf(unsearched.values()));
                 }
+                at = isLastPeriod(at) ? at.toOtherTopics() : at.nextPeriod();
             }
+        }
+
+        /** Returns the topics to which the groups of a topic now send their dead letters, directly or through each other. */
+        private Set<Integer> deadLetterTopicsOf(int topicId) {
+            return ImmutableSet.copyOf(Traverser.forGraph(this::targetsOf).breadthFirst(targetsOf(topicId)));
+        }
+
+        private List<Integer> targetsOf(int topicId) {
+            return Stream.ofNullable(stream.topics().get(topicId))
+                    .flatMap(topic -> topic.groups().values().stream())
+                    .flatMap(group -> Stream.ofNullable(group.options().deadLetterTopic()))
+                    .map(GroupOptions.DeadLetterTopic::topicId)
+                    .toList();
+        }
+
+        private SearchCursor widened(SearchCursor cursor, Set<Integer> deadLetterTopics) {
+            return jobs.stream().anyMatch(job -> mayHaveCopiesElsewhere(job, deadLetterTopics))
+                    ? cursor.widened()
+                    : cursor;
         }
 
         /** Returns the offset at which the next page must go on, or null if the partition is finished for this period. */
@@ -252,7 +251,7 @@ public final class JobIdSearch {
                     if (jobs.size() >= PAGE_MAX_JOBS) {
                         return offset;
                     }
-                    if (!cursor.hasReported(place.partition.incarnation(), offset)) {
+                    if (!cursor.hasReported(place.topic.id(), place.partitionId(), offset)) {
                         jobs.addAll(lookup.ofMessage(place.topic, place.partition, offset));
                     }
                 }
@@ -279,7 +278,9 @@ public final class JobIdSearch {
                     jobs,
                     unsearched.isEmpty() ? next : next.skipping(),
                     false,
-                    next.period() == 0 ? null : Instant.EPOCH.plus(periodEnd(next), ChronoUnit.MICROS),
+                    next.period() == 0 || next.isAmongDeadLetterTopics()
+                            ? null
+                            : Instant.EPOCH.plus(periodEnd(next), ChronoUnit.MICROS),
                     List.copyOf(unsearched.values()));
         }
 
@@ -298,6 +299,25 @@ public final class JobIdSearch {
     }
 
     private record Matches(List<Long> offsets, long nextOffset) {}
+
+    /** A dead letter names its origin. A moved message has a recipient, as has a copy of SNS, whose id points to its own topic. */
+    private static boolean isCopy(RecordReader message, TopicEntry topic) {
+        Routing routing = message.attributes().routing();
+        return routing instanceof Routing.Origin
+                || (routing != null
+                        && !TimedIds.pointsToTopic(new UUID(message.idHigh(), message.idLow()), topic.id()));
+    }
+
+    private static boolean mayHaveCopiesElsewhere(FoundJob job, Set<Integer> deadLetterTopics) {
+        JobStatus status = job.status();
+        JobPage.Listed open = status.open();
+        DeadLetterCopy copy = open == null ? null : open.copy();
+        boolean mayHaveMoved = status.wasMoved()
+                || (status.end() == JobEnd.FINISHED && job.group().claimed());
+        return status.end() == JobEnd.HANDED_OVER
+                || (copy != null && !deadLetterTopics.contains(copy.place().topicId()))
+                || (mayHaveMoved && job.group().options().deadLetterTopic() == null);
+    }
 
     private static long periodStart(SearchCursor cursor) {
         return cursor.period() < PERIODS.size() ? cursor.beganMicros() - micros(PERIODS.get(cursor.period())) : 0;

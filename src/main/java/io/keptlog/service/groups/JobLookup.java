@@ -95,7 +95,7 @@ public final class JobLookup {
         if (first.status().isEndedOrDead() || deadline.passed()) {
             return first;
         }
-        try (LiveReader admitted = waitingClients.admit(userId, () -> {})) {
+        try (LiveReader admitted = waitingClients.admitSender(userId)) {
             var isOver = new AtomicBoolean();
             while (!isOver.get() && !deadline.passed() && !admitted.isStopping()) {
                 whileWaiting.accept(() -> isOver.set(awaitEnd(first, deadline)));

@@ -5,6 +5,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import java.nio.ByteBuffer;
 import java.util.Base64;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,112 +13,148 @@ import org.jspecify.annotations.Nullable;
  *
  * @param beganMicros when the search began. Its periods count back from this time
  * @param sinceMicros the search leaves out the messages that were appended before this time
- * @param reportedIncarnation the partition of the message that the first page has found by its hint
- * @param reportedOffset the offset of that message, or -1 if there is no such message
+ * @param original the message that the first page has found by its hint, or {@link Position#NONE}
+ * @param next the first place of the period that has not been searched
  * @param hasSkipped whether an earlier page could not read a partition
  */
 public record SearchCursor(
         long beganMicros,
         long sinceMicros,
-        long reportedIncarnation,
-        long reportedOffset,
+        Position original,
+        Scope scope,
         int period,
-        int topicId,
-        int partitionId,
-        long offset,
+        Position next,
         boolean hasSkipped) {
-    private static final int BYTES = 5 * Long.BYTES + 3 * Integer.BYTES + 1;
+    private static final int BYTES = 4 * Long.BYTES + 4 * Integer.BYTES + 3;
+
+    public record Position(int topicId, int partitionId, long offset) {
+        static final Position FIRST = new Position(0, 0, 0);
+        static final Position NONE = new Position(-1, -1, -1);
+
+        private static Position read(ByteBuffer in) {
+            return new Position(in.getInt(), in.getInt(), in.getLong());
+        }
+
+        private void write(ByteBuffer out) {
+            out.putInt(topicId).putInt(partitionId).putLong(offset);
+        }
+    }
+
+    /** Which topics the search reads. Without an original, no topic counts as a dead letter topic. */
+    public enum Scope {
+        DEAD_LETTER_TOPICS,
+        DEAD_LETTER_TOPICS_AND_THEN_THE_OTHERS,
+        OTHER_TOPICS
+    }
 
     static SearchCursor first(long nowMicros) {
-        return forCopies(nowMicros, 0, 0, -1);
+        return new SearchCursor(nowMicros, 0, Position.NONE, Scope.OTHER_TOPICS, 0, Position.FIRST, false);
     }
 
     /** Begins the search for the copies of a message that is already found. */
-    static SearchCursor forCopies(long nowMicros, long sinceMicros, long incarnation, long offset) {
-        return new SearchCursor(nowMicros, Math.max(0, sinceMicros), incarnation, offset, 0, 0, 0, 0, false);
+    static SearchCursor forCopies(
+            long nowMicros, long sinceMicros, int topicId, int partitionId, long offset, boolean everywhere) {
+        var cursor = new SearchCursor(
+                nowMicros,
+                Math.max(0, sinceMicros),
+                new Position(topicId, partitionId, offset),
+                Scope.DEAD_LETTER_TOPICS,
+                0,
+                Position.FIRST,
+                false);
+        return everywhere ? cursor.widened() : cursor;
     }
 
-    boolean hasReported(long incarnation, long messageOffset) {
-        return incarnation == reportedIncarnation && messageOffset == reportedOffset;
+    int originalTopicId() {
+        return original.topicId;
+    }
+
+    boolean hasReported(int topicId, int partitionId, long offset) {
+        return original.equals(new Position(topicId, partitionId, offset));
+    }
+
+    boolean isAmongDeadLetterTopics() {
+        return scope != Scope.OTHER_TOPICS;
+    }
+
+    boolean covers(boolean isDeadLetterTopic) {
+        return isDeadLetterTopic == isAmongDeadLetterTopics();
+    }
+
+    /** Returns a cursor whose search does not end with the dead letter topics. */
+    SearchCursor widened() {
+        return isAmongDeadLetterTopics() ? to(Scope.DEAD_LETTER_TOPICS_AND_THEN_THE_OTHERS, period, next) : this;
+    }
+
+    boolean needsOtherTopics() {
+        return scope == Scope.DEAD_LETTER_TOPICS_AND_THEN_THE_OTHERS;
+    }
+
+    SearchCursor toOtherTopics() {
+        return to(Scope.OTHER_TOPICS, 0, Position.FIRST);
     }
 
     /** Returns where the search of this period begins in a partition, or null if it has passed that partition. */
     @Nullable
-    SearchCursor in(int topic, int partition) {
-        int order = topic != topicId ? Integer.compare(topic, topicId) : Integer.compare(partition, partitionId);
-        return order < 0 ? null : order == 0 ? this : to(period, topic, partition, 0);
+    SearchCursor in(int topicId, int partitionId) {
+        int order = topicId != next.topicId
+                ? Integer.compare(topicId, next.topicId)
+                : Integer.compare(partitionId, next.partitionId);
+        return order < 0 ? null : order == 0 ? this : to(scope, period, new Position(topicId, partitionId, 0));
     }
 
-    SearchCursor at(long nextOffset) {
-        return to(period, topicId, partitionId, nextOffset);
+    long offset() {
+        return next.offset;
+    }
+
+    SearchCursor at(long offset) {
+        return to(scope, period, new Position(next.topicId, next.partitionId, offset));
     }
 
     SearchCursor nextPartition() {
-        return to(period, topicId, partitionId + 1, 0);
+        return to(scope, period, new Position(next.topicId, next.partitionId + 1, 0));
     }
 
     SearchCursor nextPeriod() {
-        return to(period + 1, 0, 0, 0);
+        return to(scope, period + 1, Position.FIRST);
     }
 
-    private SearchCursor to(int newPeriod, int topic, int partition, long nextOffset) {
-        return new SearchCursor(
-                beganMicros,
-                sinceMicros,
-                reportedIncarnation,
-                reportedOffset,
-                newPeriod,
-                topic,
-                partition,
-                nextOffset,
-                hasSkipped);
+    private SearchCursor to(Scope newScope, int newPeriod, Position position) {
+        return new SearchCursor(beganMicros, sinceMicros, original, newScope, newPeriod, position, hasSkipped);
     }
 
     SearchCursor skipping() {
-        return new SearchCursor(
-                beganMicros,
-                sinceMicros,
-                reportedIncarnation,
-                reportedOffset,
-                period,
-                topicId,
-                partitionId,
-                offset,
-                true);
+        return new SearchCursor(beganMicros, sinceMicros, original, scope, period, next, true);
     }
 
     public String text() {
-        return Base64.getUrlEncoder()
-                .withoutPadding()
-                .encodeToString(ByteBuffer.allocate(BYTES)
-                        .putLong(beganMicros)
-                        .putLong(sinceMicros)
-                        .putLong(reportedIncarnation)
-                        .putLong(reportedOffset)
-                        .putInt(period)
-                        .putInt(topicId)
-                        .putInt(partitionId)
-                        .putLong(offset)
-                        .put((byte) (hasSkipped ? 1 : 0))
-                        .array());
+        ByteBuffer out = ByteBuffer.allocate(BYTES).putLong(beganMicros).putLong(sinceMicros);
+        original.write(out);
+        next.write(out);
+        out.put((byte) List.of(Scope.values()).indexOf(scope))
+                .put((byte) period)
+                .put((byte) (hasSkipped ? 1 : 0));
+        return Base64.getUrlEncoder().withoutPadding().encodeToString(out.array());
     }
 
     /** @throws KeptlogException INVALID_FORMAT */
     public static SearchCursor parse(String text) {
         if (text.matches("[\\w-]{" + Math.ceilDiv(4 * BYTES, 3) + "}")) {
             ByteBuffer in = ByteBuffer.wrap(Base64.getUrlDecoder().decode(text));
-            var cursor = new SearchCursor(
-                    in.getLong(),
-                    in.getLong(),
-                    in.getLong(),
-                    in.getLong(),
-                    in.getInt(),
-                    in.getInt(),
-                    in.getInt(),
-                    in.getLong(),
-                    in.get() != 0);
-            if (cursor.beganMicros >= 0 && cursor.sinceMicros >= 0 && cursor.period >= 0 && cursor.offset >= 0) {
-                return cursor;
+            long beganMicros = in.getLong();
+            long sinceMicros = in.getLong();
+            Position original = Position.read(in);
+            Position next = Position.read(in);
+            int scope = Byte.toUnsignedInt(in.get());
+            if (beganMicros >= 0 && sinceMicros >= 0 && next.offset >= 0 && scope < Scope.values().length) {
+                return new SearchCursor(
+                        beganMicros,
+                        sinceMicros,
+                        original,
+                        Scope.values()[scope],
+                        Byte.toUnsignedInt(in.get()),
+                        next,
+                        in.get() != 0);
             }
         }
         throw new KeptlogException(
