@@ -8,7 +8,10 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 
-/** Wakes the callers that wait for the end of single jobs, so that an acknowledgement wakes only those of its own jobs. Thread-safe. */
+/**
+ * Wakes the callers that wait for the end of single jobs, so that an acknowledgement wakes only those of its own jobs.
+ * Thread-safe.
+ */
 final class EndWatch {
     private record Waiter(long offset, long number) {}
 

@@ -85,7 +85,9 @@ final class HistoryWriter {
         return taken;
     }
 
-    /** Joins neighbouring jobs that end alike. A purge can end millions of scattered jobs, so only the newest are kept. */
+    /**
+     * Joins neighbouring jobs that end alike. A purge can end millions of scattered jobs, so only the newest are kept.
+     */
     private final class Ended {
         private final JobEnd end;
         private final ArrayDeque<JobHistory.Span> spans = new ArrayDeque<>(0);

@@ -24,7 +24,10 @@ enum JobCategory {
     BEHIND_KEY,
     /** The job is waiting, and was never delivered, scheduled or retried. So its age is the age of its message. */
     UNTOUCHED,
-    /** The job was never moved to the dead letter topic, and is not scheduled for later. */
+    /**
+     * The job's time of delivery has come, and the job was never moved to the dead letter topic. It need not be ready:
+     * it may also be unread, running, waiting behind its key, in a back-off, or dead.
+     */
     DUE,
     RUNNING,
     /** The job was received through SQS, and is running under a lease of its own instead of a claim's. */

@@ -163,7 +163,10 @@ final class JobIntake {
                         || window.count(JobCategory.DUE) - window.count(JobCategory.UNREAD) < JOBS_MAX_SMALL);
     }
 
-    /** Returns how many jobs have been read and are only waiting for workers. */
+    /**
+     * Returns how many of the jobs that were read can be claimed now, or wait for their first delivery behind an
+     * earlier job of their key. Jobs that are held behind a retrying or dead job do not count.
+     */
     long backlog() {
         return (long) window.count(JobCategory.READY) + window.count(JobCategory.BEHIND_KEY) - window.held();
     }
@@ -393,7 +396,8 @@ final class JobIntake {
     }
 
     /**
-     * Returns whether most jobs are moved dead letters. These can pile up, because nobody has to retry or skip them.
+     * Returns whether most jobs, and more than {@link #JOBS_MIN}, are moved dead letters. These can pile up, because
+     * nobody has to retry or skip them.
      */
     boolean isMostlyMoved() {
         return window.count(JobCategory.MOVED) > Math.max(JOBS_MIN, readJobs() / 2);

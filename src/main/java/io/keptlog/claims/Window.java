@@ -107,7 +107,9 @@ final class Window {
         return job.isUntried() && job.before != Job.NONE && first(job).blocksItsKey();
     }
 
-    /** Returns whether a new job with this key would be held, because the first job of its chain is dead or retrying. */
+    /**
+     * Returns whether a new job with this key would be held, because the first job of its chain is dead or retrying.
+     */
     boolean wouldHold(long key) {
         long chain = chainOfKey(key);
         long first = chain == Job.NO_KEY ? Job.NONE : firstOf(chain);

@@ -10,7 +10,10 @@ import java.util.Optional;
  * Decides when a stall has lasted so long that the process must exit, because only a restart can help. Not thread-safe.
  */
 final class ExitRule {
-    /** How many more rounds a stalled thread must stay blocked before the process exits. */
+    /**
+     * How many more rounds a stalled essential thread must stay blocked before the process exits. In a cluster, each
+     * later position in the order of exits adds {@link #ROUNDS_PER_POSITION} rounds.
+     */
     private static final int BLOCKED_ROUNDS = 20;
 
     private static final int ROUNDS_PER_POSITION = 10;
@@ -22,7 +25,8 @@ final class ExitRule {
      * a disk or the carrier threads are slow, because a thread can be waiting for those through a queue, which no stack
      * shows.
      *
-     * @param exitPosition this server's position, from 0, in the order in which the servers of a cluster exit. Each position
+     * @param exitPosition this server's position, from 0, in the order in which the servers of a cluster exit. Each
+     * position
      *     adds {@link #ROUNDS_PER_POSITION} rounds of waiting
      * @return the stall for which the process must exit, if there is one
      */

@@ -22,7 +22,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What the history of jobs costs the workers, and how long the search for an id takes. Short rounds alternate, so that a busy machine disturbs both sides alike. */
+/**
+ * What the history of jobs costs the workers, and how long the search for an id takes. Short rounds alternate, so that
+ * a busy machine disturbs both sides alike.
+ */
 @Tag("bench")
 class JobHistoryCostIT {
     private static final int ROUNDS = Integer.getInteger("bench.rounds", 60);

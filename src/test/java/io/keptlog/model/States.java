@@ -133,7 +133,10 @@ final class States {
         }
     }
 
-    /** The lists lack the jobs whose messages are gone, so they must reach the balance only while the topic has all its messages. */
+    /**
+     * The lists lack the jobs whose messages are gone, so they must reach the balance only while the topic has all its
+     * messages.
+     */
     private void requireCounts(JsonNode before, JsonNode after, Multiset<String> listed, List<JsonNode> events) {
         Set<String> places = events.stream().map(States::place).collect(Collectors.toSet());
         boolean hasAll = !group.topic.mayHaveGaps

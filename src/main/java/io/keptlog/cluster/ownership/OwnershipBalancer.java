@@ -152,7 +152,7 @@ public final class OwnershipBalancer implements AutoCloseable {
         pauses.exchange();
         brokers.setUnfit(fitness.fitness().against(Duty.OWN).isPresent());
         if (resumed) {
-            // If this call throws, the flag stays set, and the next round tries again.
+            // If this call throws, the field resumed stays true, so the next round calls it again.
             brokers.resume();
             resumed = false;
             hasShare.complete(null);

@@ -40,9 +40,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the jobs of all messages in a stream that have an id. An id that the server has made says when its message was
- * sent, so a few reads find the original. Only its dead letter topics are then scanned for copies, unless a copy may have gone elsewhere. Messages have no index, so any other id needs a scan. A scan begins with the most
- * recent period in all partitions, goes on with ever older ones, and returns a page whenever its time is over.
- * Thread-safe.
+ * sent, so a few reads find the original. Only its dead letter topics are then scanned for copies, unless a copy may
+ * have gone elsewhere. Messages have no index, so any other id needs a scan. A scan begins with the most recent period
+ * in all partitions, goes on with ever older ones, and returns a page whenever its time is over. Thread-safe.
  */
 public final class JobIdSearch {
     private static final int PAGE_MAX_MILLIS = 2_000;
@@ -220,7 +220,10 @@ public final class JobIdSearch {
             }
         }
 
-        /** Returns the topics to which the groups of a topic now send their dead letters, directly or through each other. */
+        /**
+         * Returns the topics to which the groups of a topic now send their dead letters, directly or through each
+         * other.
+         */
         private Set<Integer> deadLetterTopicsOf(int topicId) {
             return ImmutableSet.copyOf(Traverser.forGraph(this::targetsOf).breadthFirst(targetsOf(topicId)));
         }
@@ -239,7 +242,9 @@ public final class JobIdSearch {
                     : cursor;
         }
 
-        /** Returns the offset at which the next page must go on, or null if the partition is finished for this period. */
+        /**
+         * Returns the offset at which the next page must go on, or null if the partition is finished for this period.
+         */
         private @Nullable Long scanPeriod(Place place, MessageScan scan, SearchCursor cursor, Deadline enough) {
             long end = scan.offsetAt(periodEnd(cursor), false);
             long at = Math.max(
@@ -284,7 +289,10 @@ public final class JobIdSearch {
                     List.copyOf(unsearched.values()));
         }
 
-        /** Runs a search in one partition. If the partition cannot be read, the page says so, and the others are still searched. */
+        /**
+         * Runs a search in one partition. If the partition cannot be read, the page says so, and the others are still
+         * searched.
+         */
         private @Nullable Long search(Place place, Function<MessageScan, @Nullable Long> work) {
             try {
                 return unsearched.containsKey(place.partition)
@@ -300,7 +308,10 @@ public final class JobIdSearch {
 
     private record Matches(List<Long> offsets, long nextOffset) {}
 
-    /** A dead letter names its origin. A moved message has a recipient, as has a copy of SNS, whose id points to its own topic. */
+    /**
+     * A dead letter names its origin. A moved message has a recipient, as has a copy of SNS, whose id points to its own
+     * topic.
+     */
     private static boolean isCopy(RecordReader message, TopicEntry topic) {
         Routing routing = message.attributes().routing();
         return routing instanceof Routing.Origin

@@ -10,7 +10,10 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Reads the messages of one partition in order, including those that retention has moved to its carry log. For one thread. */
+/**
+ * Reads the messages of one partition in order, including those that retention has moved to its carry log. For one
+ * thread.
+ */
 final class MessageScan {
     private static final int READ_MESSAGES = 2_048;
     private static final long READ_BYTES = 1 << 20;

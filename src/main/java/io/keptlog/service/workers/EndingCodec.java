@@ -16,8 +16,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The records of endings in {@link DetailFiles} (docs/formats.md). One record has many endings of one partition, so that
- * an acknowledgement takes about ten bytes.
+ * The records of endings in {@link DetailFiles} (docs/formats.md). One record has many endings of one partition, so
+ * that an acknowledgement takes about ten bytes.
  */
 final class EndingCodec {
     private EndingCodec() {}

@@ -38,7 +38,9 @@ public final class EndingLog implements Ending.Listener {
 
     private static final Duration WRITE_EVERY = Duration.ofSeconds(5);
 
-    /** The endings that wait in memory are limited to this size. A write begins early when they reach a quarter of it. */
+    /**
+     * The endings that wait in memory are limited to this size. A write begins early when they reach a quarter of it.
+     */
     private static final long WAITING_MAX_BYTES = 4 << 20;
 
     private static final int ENDING_BYTES = 320;

@@ -8,7 +8,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
-/** What has become of a job, at the time of the request. Exactly one of {@link #state} and {@link #ending} is not null. */
+/**
+ * What has become of a job, at the time of the request. Exactly one of {@link #state} and {@link #ending} is not null.
+ */
 public final class JobReport {
 
     /**
@@ -106,7 +108,10 @@ public final class JobReport {
         return json.path("reason").stringValue(null);
     }
 
-    /** The failures whose details the server still has, beginning with the newest. A list of finished jobs leaves them out. */
+    /**
+     * The failures whose details the server still has, beginning with the newest. A list of finished jobs leaves them
+     * out.
+     */
     public List<Failure> failures() {
         return json.path("failures")
                 .valueStream()
