@@ -82,7 +82,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
@@ -495,17 +494,16 @@ public final class BookKeeperStore implements AutoCloseable {
 
     /** Returns whether all of them have read it. */
     private boolean tellOfCatalog(List<String> addresses, Deadline deadline) {
-        List<CompletableFuture<Void>> told = addresses.stream()
+        var told = CompletableFuture.allOf(addresses.stream()
                 .map(address -> CompletableFuture.runAsync(() -> peers.catalogChanged(address, deadline), executor))
-                .toList();
-        for (CompletableFuture<Void> one : told) {
-            try {
-                deadline.get(one);
-            } catch (ExecutionException | TimeoutException e) {
-                LOG.debug("a broker could not be told of a change in the catalog: {}", e.toString());
-            }
+                .toArray(CompletableFuture[]::new));
+        try {
+            deadline.get(told);
+            return true;
+        } catch (ExecutionException | TimeoutException e) {
+            LOG.debug("a broker could not be told of a change in the catalog: {}", e.toString());
+            return false;
         }
-        return told.stream().allMatch(one -> one.state() == Future.State.SUCCESS);
     }
 
     public Catalog catalog() {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ownership;
 
+import com.google.common.base.Throwables;
 import io.keptlog.cluster.ledgers.LedgerLog;
 import io.keptlog.cluster.ledgers.LedgerRecovery;
 import io.keptlog.cluster.ledgers.OffsetLedger;
@@ -21,7 +22,9 @@ import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.PartitionLog.Appended;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
@@ -352,7 +355,15 @@ public final class PartitionOwnership {
      */
     private OffsetLedger openOffsets(PartitionSpec spec) {
         requireLease();
-        OffsetLedger opened = storage.openOffsets(spec, catalog.policy(spec.ref()));
+        OffsetLedger opened;
+        try {
+            // Claims wait for these round trips as sends do for those of a move. Each of them has its own deadline.
+            opened = CompletableFuture.supplyAsync(() -> storage.openOffsets(spec, catalog.policy(spec.ref())), moves)
+                    .join();
+        } catch (CompletionException e) {
+            Throwables.throwIfUnchecked(Objects.requireNonNull(e.getCause()));
+            throw e;
+        }
         try {
             return current(opened);
         } catch (KeptlogException e) {
