@@ -17,6 +17,7 @@ import io.keptlog.process.ProcessWatchdog;
 import io.keptlog.settings.KeptlogProperties;
 import io.keptlog.settings.StartupChecks;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -88,6 +89,9 @@ public class Keptlog {
                 GenericApplicationListener.forEventType(ApplicationEnvironmentPreparedEvent.class, e -> {
                     ProcessLog.install();
                     ProcessWatchdog.start(e.getEnvironment());
+                    // Spring runs the newest handler first, so this one comes before the end of the logging system.
+                    SpringApplication.getShutdownHandlers()
+                            .add(() -> Optional.ofNullable(lifecycle.get()).ifPresent(ServerLifecycle::logStop));
                 }),
                 GenericApplicationListener.forEventType(
                         ApplicationStartedEvent.class,
@@ -97,6 +101,7 @@ public class Keptlog {
         SpringApplication.getShutdownHandlers().add(() -> {
             ServerLifecycle started = lifecycle.get();
             if (started != null) {
+
                 started.exitIfFailed();
             }
             ProcessLog.finish();

@@ -3,6 +3,7 @@ package io.keptlog.lifecycle;
 
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.StepTimes;
 import io.keptlog.process.ProcessLog;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
@@ -10,8 +11,10 @@ import io.keptlog.storage.PartitionLogs;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.context.SmartLifecycle;
@@ -40,6 +43,9 @@ public final class ServerLifecycle implements SmartLifecycle {
     private final Catalog catalog;
     private volatile boolean running;
     private volatile boolean failed;
+
+    /** Null until a stop begins. */
+    private volatile @Nullable StepTimes stopSteps;
 
     public ServerLifecycle(List<BackgroundWork> background, PartitionLogs logs, OffsetStore offsets, Catalog catalog) {
         this.background = background.stream()
@@ -81,6 +87,7 @@ public final class ServerLifecycle implements SmartLifecycle {
     @Override
     public void stop() {
         running = false;
+        stepEnded("web_server");
         stopDownTo(Stage.ARCHIVE);
         closeStore();
         stopDownTo(Stage.PERIODIC);
@@ -97,6 +104,9 @@ public final class ServerLifecycle implements SmartLifecycle {
                     failed = true;
                 }
                 LOG.error("Could not stop {}", work.name(), e);
+            }
+            if (started.isEmpty() || started.getFirst().stage() != work.stage()) {
+                stepEnded(work.stage().name().toLowerCase(Locale.ROOT));
             }
         }
     }
@@ -122,6 +132,7 @@ public final class ServerLifecycle implements SmartLifecycle {
             logs.withholdCleanMark();
         }
         close(logs);
+        stepEnded("store");
         LOG.info("Store stopped: clean={} duration_ms={}", !failed, (System.nanoTime() - start) / 1_000_000);
     }
 
@@ -137,6 +148,22 @@ public final class ServerLifecycle implements SmartLifecycle {
 
     boolean isFailed() {
         return failed;
+    }
+
+    private void stepEnded(String step) {
+        StepTimes steps = stopSteps;
+        if (steps != null) {
+            steps.ended(step);
+        }
+    }
+
+    /** Call this when Spring has closed all beans. In a cluster, those include the connections, and a node's bookie and ZooKeeper server. */
+    public void logStop() {
+        StepTimes steps = stopSteps;
+        if (steps != null) {
+            steps.ended("close");
+            LOG.info("Stop finished: duration_ms={} ({})", steps.totalMillis(), steps);
+        }
     }
 
     /** The last step of a stop: ends the process with exit code 1 when something could not be synced or closed. */
@@ -160,6 +187,7 @@ public final class ServerLifecycle implements SmartLifecycle {
             @Override
             public void stop() {
                 serving = false;
+                stopSteps = new StepTimes();
                 stopDownTo(FIRST_AFTER_WEB_SERVER);
             }
 
