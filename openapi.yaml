@@ -34,6 +34,8 @@ tags:
   name: Messages
 - description: Secret URLs for webhooks and web pages.
   name: Inboxes and read links
+- description: Jobs that the server makes at set times.
+  name: Schedules
 - description: Store how far a consumer has read.
   name: Consumer offsets
 - description: Share work among several programs and see their lag.
@@ -6853,6 +6855,266 @@ paths:
       summary: Make a read link
       tags:
       - Inboxes and read links
+  /streams/{stream_id}/topics/{topic_id}/schedules:
+    get:
+      description: Needs manage_topic.
+      operationId: listSchedules
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  $ref: "#/components/schemas/ScheduleInfo"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: List the schedules of a topic
+      tags:
+      - Schedules
+  /streams/{stream_id}/topics/{topic_id}/schedules/{name}:
+    get:
+      description: Needs manage_topic.
+      operationId: getSchedule
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: daily
+        in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ScheduleInfo"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: Get a schedule
+      tags:
+      - Schedules
+    put:
+      description: "Needs manage_topic and send_messages. Creates the schedule or\
+        \ replaces all its settings. It then sends with your permissions, and makes\
+        \ no job for the past. The same settings again are no change."
+      operationId: setSchedule
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: daily
+        in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/SetSchedule"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ScheduleInfo"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Set a schedule
+      tags:
+      - Schedules
+    delete:
+      description: Needs manage_topic. The jobs that it has made stay.
+      operationId: deleteSchedule
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: daily
+        in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      responses:
+        "204":
+          description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Delete a schedule
+      tags:
+      - Schedules
+  /streams/{stream_id}/topics/{topic_id}/schedules/{name}/run:
+    post:
+      description: "Needs manage_topic and send_messages. Stores one extra job, even\
+        \ if the schedule is paused. The schedule's next, last_job and missed stay\
+        \ as they are."
+      operationId: runSchedule
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: daily
+        in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ScheduleJob"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Run a schedule now
+      tags:
+      - Schedules
   /users:
     get:
       description: Needs read_users.
@@ -9103,7 +9365,7 @@ components:
         kind:
           type: string
           description: "stream, topic, group, queue, sns_topic, subscription, inbox,\
-            \ user, access_key or token."
+            \ schedule, user, access_key or token."
         name:
           type: string
           description: "With the names of its parents, such as shop/orders/billing."
@@ -11411,6 +11673,83 @@ components:
         topic_id:
           type: integer
           format: int32
+    ScheduleInfo:
+      type: object
+      properties:
+        content_type:
+          type:
+          - string
+          - "null"
+        cron:
+          type:
+          - string
+          - "null"
+        every:
+          type:
+          - string
+          - "null"
+        headers:
+          type: object
+          additionalProperties:
+            type: string
+        key:
+          type:
+          - string
+          - "null"
+        last_job:
+          oneOf:
+          - $ref: "#/components/schemas/ScheduleJob"
+          - type: "null"
+        missed:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: How many times have made no job; null while the partition does
+            not answer.
+        name:
+          type: string
+        next:
+          type: array
+          description: The next five times in ISO 8601; empty while it is paused.
+          items:
+            type: string
+        paused:
+          type: boolean
+        payload:
+          type: string
+        problem:
+          type:
+          - string
+          - "null"
+          description: "Why it cannot send, or why its last job is not known."
+        set_by:
+          type:
+          - string
+          - "null"
+          description: The user with whose permissions it sends; null if that user
+            was deleted.
+        zone:
+          type: string
+    ScheduleJob:
+      type: object
+      description: A job that a schedule has made.
+      properties:
+        offset:
+          type: integer
+          format: int64
+        partition_id:
+          type: integer
+          format: int32
+        scheduled_for:
+          type: string
+          description: The value of its header keptlog-scheduled-for.
+        states:
+          type: object
+          additionalProperties:
+            type: string
+          description: "The job's state in each group that is known to have it, by\
+            \ the group's name."
     SendMessages:
       type: object
       description: "Messages for one partition. Unknown members are refused here.\
@@ -11476,6 +11815,61 @@ components:
           format: int64
           description: Size of the data that recovery moved to quarantine; -1 when
             it is unknown.
+    SetSchedule:
+      type: object
+      example:
+        cron: 0 6 * * MON-FRI
+        zone: Europe/Berlin
+        payload: daily report
+      properties:
+        content_type:
+          type:
+          - string
+          - "null"
+          description: "The default is application/json for valid JSON, and otherwise\
+            \ text/plain."
+        cron:
+          type:
+          - string
+          - "null"
+          description: "The five fields of Unix, or a name such as @daily. Give this\
+            \ or every."
+        every:
+          type:
+          - string
+          - "null"
+          description: A duration from 1s up. The times are its multiples since 1970
+            in UTC.
+        headers:
+          type:
+          - object
+          - "null"
+          additionalProperties:
+            type: string
+        key:
+          type:
+          - string
+          - "null"
+          description: "The key of each job. Without one, the jobs go to partition\
+            \ 0."
+        paused:
+          type:
+          - boolean
+          - "null"
+          description: The default is false. Paused times don't count as missed.
+        payload:
+          type:
+          - string
+          - "null"
+          description: The text of each job.
+          example: daily report
+        zone:
+          type:
+          - string
+          - "null"
+          description: The time zone of cron. The default is UTC.
+      required:
+      - payload
     SignInIssuer:
       type: object
       properties:

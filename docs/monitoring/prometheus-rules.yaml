@@ -255,6 +255,13 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: an SNS topic drops the copies for a queue that does not exist"
           description: "keptlog status names the topic and the queue. Create the queue, or unsubscribe it."
+      - alert: KeptlogScheduleFailing
+        expr: max by (job) (keptlog_attention{reason="schedule_failing"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: a schedule cannot store its job"
+          description: "keptlog status names the schedule and the cause. Once that has gone, the latest time makes its job, and earlier ones count as missed."
       - alert: KeptlogPublishFailing
         expr: keptlog_attention{reason="publish_failing"}
         for: 2m

@@ -29,6 +29,7 @@ tags:
   - {name: Events, description: Send anything and read it from all partitions at once.}
   - {name: Messages, description: Send and read the same messages as Iggy's clients do.}
   - {name: Inboxes and read links, description: Secret URLs for webhooks and web pages.}
+  - {name: Schedules, description: Jobs that the server makes at set times.}
   - {name: Consumer offsets, description: Store how far a consumer has read.}
   - {name: Consumer groups, description: Share work among several programs and see their lag.}
   - {name: Claims, description: Workers of a group take messages on a lease and acknowledge them.}

@@ -432,6 +432,15 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="KeptlogSubscriptionBroken"}', value: 1}]
+  - name: KeptlogScheduleFailing
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_attention{job="keptlog", instance="broker-1", reason="schedule_failing"}', values: '_x21 1x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogScheduleFailing"}', value: 1}]
   - name: KeptlogPublishFailing
     interval: 1m
     input_series:

@@ -245,6 +245,9 @@ class ArchitectureTest {
                         "io.keptlog.settings",
                         "io.keptlog.metrics..",
                         "io.keptlog.cli..")
+                // It only lets Spring parse the fields of a cron expression.
+                .and()
+                .haveNameNotMatching("io.keptlog.service.schedules.CronFields.*")
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage("org.springframework.."));

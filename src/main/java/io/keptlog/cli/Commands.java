@@ -13,6 +13,7 @@ import io.keptlog.cli.admin.InboxCommand;
 import io.keptlog.cli.admin.ProfileCommand;
 import io.keptlog.cli.admin.QueueCommand;
 import io.keptlog.cli.admin.RecoveryCommand;
+import io.keptlog.cli.admin.ScheduleCommand;
 import io.keptlog.cli.admin.SigningKeyCommand;
 import io.keptlog.cli.admin.SnsCommand;
 import io.keptlog.cli.admin.StatusCommand;
@@ -103,6 +104,7 @@ public final class Commands {
         COMMANDS.put("stream", StreamCommand.class);
         COMMANDS.put("topic", TopicCommand.class);
         COMMANDS.put("inbox", InboxCommand.class);
+        COMMANDS.put("schedule", ScheduleCommand.class);
         COMMANDS.put("status", StatusCommand.class);
         COMMANDS.put("cluster", ClusterCommand.class);
         COMMANDS.put("explain", ExplainCommand.class);

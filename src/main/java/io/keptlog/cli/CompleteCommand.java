@@ -116,6 +116,7 @@ final class CompleteCommand implements Callable<Integer> {
                             ? Stream.empty()
                             : names(ServerClient.path("streams", parameters.getFirst(), "topics"), "name");
                 case "GROUP" -> namesInTopic(parameters, "consumer-groups");
+                case "SCHEDULE" -> namesInTopic(parameters, "schedules");
                 case "INBOX" -> namesInTopic(parameters, "inboxes");
                 case "USER" -> names("/users", "username");
                 case "TOKEN" -> names(ownerPath() + "/personal-access-tokens", "name");

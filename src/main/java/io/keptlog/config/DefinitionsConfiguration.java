@@ -10,6 +10,7 @@ import io.keptlog.service.definitions.DefinitionsFile;
 import io.keptlog.service.definitions.DefinitionsService;
 import io.keptlog.service.definitions.GroupPlanner;
 import io.keptlog.service.definitions.InboxPlanner;
+import io.keptlog.service.definitions.SchedulePlanner;
 import io.keptlog.service.definitions.SnsPlanner;
 import io.keptlog.service.definitions.StartupDefinitions;
 import io.keptlog.service.definitions.TopicPlanner;
@@ -33,7 +34,14 @@ import org.springframework.core.env.Environment;
 
 /** Definitions files, and the one that is applied at the start. */
 @Configuration(proxyBeanMethods = false)
-@Import({GroupPlanner.class, SnsPlanner.class, UserPlanner.class, DefinitionsService.class, StartupDefinitions.class})
+@Import({
+    GroupPlanner.class,
+    SchedulePlanner.class,
+    SnsPlanner.class,
+    UserPlanner.class,
+    DefinitionsService.class,
+    StartupDefinitions.class
+})
 class DefinitionsConfiguration {
 
     @Bean

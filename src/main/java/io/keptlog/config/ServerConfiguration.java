@@ -39,6 +39,7 @@ import org.springframework.context.annotation.Import;
     MessagesConfiguration.class,
     MetricsConfiguration.class,
     RetentionConfiguration.class,
+    SchedulesConfiguration.class,
     SnsConfiguration.class,
     SqsConfiguration.class,
     StatusConfiguration.class,

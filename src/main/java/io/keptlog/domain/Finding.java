@@ -26,6 +26,7 @@ public record Finding(Reason reason, Severity severity, String text, @Nullable S
         DEFINITIONS_NOT_APPLIED,
         DEFINITIONS_WARNING,
         SENDER_STOPPED,
+        SCHEDULE_FAILING,
         SUBSCRIPTION_BROKEN,
         PUBLISH_FAILING,
         CREDENTIAL_EXPIRES,

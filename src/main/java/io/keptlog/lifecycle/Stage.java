@@ -14,6 +14,8 @@ public enum Stage {
     ARCHIVE,
     /** The definitions file is applied before the first claim and the first request. */
     DEFINITIONS,
+    /** Schedules begin after the definitions file, which may change them. */
+    SCHEDULES,
     CLAIMS,
     /** Move tasks claim the messages that they move. */
     MOVE_TASKS,

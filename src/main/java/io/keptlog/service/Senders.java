@@ -3,6 +3,7 @@ package io.keptlog.service;
 
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.InboxEntry;
+import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
@@ -17,7 +18,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An inbox sends with the permissions of the user who created it, and a group's dead letters with those of the user who
+ * An inbox or a schedule sends with the permissions of the user who set it up, and a group's dead letters with those of the user who
  * named their topic. This class finds the ones that cannot send, because that user is gone, inactive or restricted.
  */
 public final class Senders {
@@ -25,7 +26,7 @@ public final class Senders {
 
     private Senders() {}
 
-    /** @param kind inbox or group */
+    /** @param kind inbox, schedule or group */
     public record Stopped(int streamId, int topicId, String kind, String path) {
         @Override
         public String toString() {
@@ -35,6 +36,10 @@ public final class Senders {
 
     public static boolean maySend(CatalogState state, TopicEntry topic, InboxEntry inbox) {
         return maySend(state.users().get(inbox.creatorId()), topic.streamId(), topic.id());
+    }
+
+    public static boolean maySend(CatalogState state, TopicEntry topic, ScheduleEntry schedule) {
+        return maySend(state.users().get(schedule.userId()), topic.streamId(), topic.id());
     }
 
     /** True also if the group has no dead letter topic, or if that was deleted. */
@@ -64,6 +69,9 @@ public final class Senders {
                 topic.inboxes().values().stream()
                         .filter(inbox -> !maySend(state, topic, inbox))
                         .forEach(inbox -> add.accept("inbox", inbox.name()));
+                topic.schedules().values().stream()
+                        .filter(schedule -> !schedule.settings().paused() && !maySend(state, topic, schedule))
+                        .forEach(schedule -> add.accept("schedule", schedule.name()));
                 topic.groups().values().stream()
                         .filter(group -> !maySend(state, topic, group))
                         .forEach(group -> add.accept("group", group.name()));
@@ -82,7 +90,8 @@ public final class Senders {
         String names = stopped.stream().limit(NAMED_MAX).map(Stopped::toString).collect(Collectors.joining(", "));
         return List.of(new Notice(
                 ChangeWarnings.Code.SENDERS_STOPPED,
-                "Inboxes or dead letters have lost the permission to send; 'keptlog status' says more: " + names
+                "Inboxes, schedules or dead letters have lost the permission to send; 'keptlog status' says more: "
+                        + names
                         + (stopped.size() > NAMED_MAX ? " and " + (stopped.size() - NAMED_MAX) + " more." : ".")));
     }
 }

@@ -5,8 +5,11 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.ScheduledJob;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import java.util.List;
@@ -39,6 +42,16 @@ public interface PartitionLog {
      *     SYNC_FAILED: a write failed and could not be undone; the batch may be stored
      */
     Appended append(MessageBatch batch, Deadline deadline);
+
+    /**
+     * The last job of a schedule, even if retention has deleted its message; null if there is none. In a cluster, only
+     * the partition's owner answers this, and only the owner appends the job of a schedule.
+     *
+     * @throws io.keptlog.domain.KeptlogException the log cannot tell now
+     */
+    default @Nullable ScheduledJob lastScheduled(long scheduleId, Deadline deadline) {
+        throw new KeptlogException(ErrorCode.PARTITION_FENCED, "Partition " + spec().ref() + " takes no writes now.");
+    }
 
     /** Waits for everything before an offset. For one batch, use the result of {@link #append}. */
     SyncTarget syncTarget();

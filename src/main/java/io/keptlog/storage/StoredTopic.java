@@ -4,6 +4,7 @@ package io.keptlog.storage;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonPropertyOrder;
 import io.keptlog.domain.catalog.InboxEntry;
+import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
@@ -16,7 +17,7 @@ import tools.jackson.databind.annotation.JsonDeserialize;
 import tools.jackson.databind.annotation.JsonSerialize;
 import tools.jackson.databind.util.StdConverter;
 
-/** A topic in the catalog's JSON. Inboxes are left out until it has some, so that it stays as earlier formats have it. */
+/** A topic in the catalog's JSON. Inboxes and schedules are left out until it has some, so that it stays as earlier formats have it. */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 @JsonPropertyOrder({"streamId", "id", "createdAtMicros", "name", "options", "partitions", "nextGroupId", "groups"})
 final class StoredTopic {
@@ -29,6 +30,7 @@ final class StoredTopic {
     private @Nullable Integer nextGroupId;
     private @Nullable SortedMap<Integer, GroupEntry> groups;
     private @Nullable SortedMap<String, InboxEntry> inboxes;
+    private @Nullable SortedMap<String, ScheduleEntry> schedules;
 
     @JsonSerialize(converter = Write.class)
     @JsonDeserialize(converter = Read.class)
@@ -47,6 +49,7 @@ final class StoredTopic {
             stored.nextGroupId = topic.nextGroupId();
             stored.groups = topic.groups();
             stored.inboxes = topic.inboxes().isEmpty() ? null : topic.inboxes();
+            stored.schedules = topic.schedules().isEmpty() ? null : topic.schedules();
             return stored;
         }
     }
@@ -63,7 +66,8 @@ final class StoredTopic {
                     required(stored.partitions, "partitions"),
                     required(stored.nextGroupId, "nextGroupId"),
                     required(stored.groups, "groups"),
-                    stored.inboxes == null ? new TreeMap<>() : stored.inboxes);
+                    stored.inboxes == null ? new TreeMap<>() : stored.inboxes,
+                    stored.schedules == null ? new TreeMap<>() : stored.schedules);
         }
 
         private static <T> T required(@Nullable T value, String member) {

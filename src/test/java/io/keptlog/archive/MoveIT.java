@@ -204,6 +204,8 @@ class MoveIT {
         client.send("POST", notes + "/events?deliver_after=24h", "parked", "Content-Type", "text/plain")
                 .expect(201);
         long keyedOffset = sendOnce();
+        client.put(notes + "/schedules/leap", "{'cron': '0 0 29 2 *', 'payload': 'leap'}")
+                .expect(200);
         var claim = client.send("POST", notes + "/consumer-groups/later/claims?wait=30s", "")
                 .expect(200);
         assertThat(claim.text()).contains("once").doesNotContain("parked");
@@ -247,6 +249,9 @@ class MoveIT {
     private void requireNow(Kept kept) {
         assertThat(SqsClient.bodies(kept.sqs.receive("mail", ""))).containsExactly("letter");
         assertThat(sendOnce()).isEqualTo(kept.keyedOffset);
+        client.get(Client.topic("shop", "notes") + "/schedules/leap")
+                .has("/payload", "leap")
+                .has("/missed", 0);
         client.as(null)
                 .send("POST", kept.inbox, "called", "Content-Type", "text/plain")
                 .expect(200, 201, 202);

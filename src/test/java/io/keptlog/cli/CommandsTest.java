@@ -239,6 +239,7 @@ class CommandsTest {
                         "access-key",
                         "signing-key",
                         "inbox",
+                        "schedule",
                         "queue",
                         "sns",
                         "recovery",

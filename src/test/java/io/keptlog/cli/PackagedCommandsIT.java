@@ -41,6 +41,10 @@ class PackagedCommandsIT {
             new Case("status", "keptlog group pause shop orders billing && keptlog status", "paused"),
             new Case("cluster", "keptlog cluster status --wait || test $? = 1", "is a single node"),
             new Case("inbox", "keptlog inbox create shop orders github", "/inboxes/kpin_"),
+            new Case(
+                    "schedule",
+                    "keptlog schedule set shop orders leap --cron '0 0 29 2 *' --payload go",
+                    "-02-29T00:00:00Z"),
             new Case("queue", "keptlog queue create shop mails", "/mails"),
             new Case(
                     "sns",

@@ -22,6 +22,8 @@ import io.keptlog.system.harness.WorkGroup;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -321,6 +323,40 @@ class ClusterHttpTest {
                                 .getPort())
                 .password(Client.USERNAME, Client.PASSWORD)
                 .build();
+    }
+
+    @Test
+    void schedulesMakeEachJobOnceWhileTheirPartitionsMove() {
+        String topic = client.newTopic(4);
+        List<String> keys = List.of("a", "b", "c", "d", "e", "f");
+        keys.forEach(key -> client.put(topic + "/schedules/" + key, "{'every': '1s', 'payload': 'x', 'key': '%s'}", key)
+                .expect(200));
+        awaitNextJobs(client, topic);
+        try (ConfigurableApplicationContext second = startBroker("schedules")) {
+            Client other = clientOf(second);
+            LocalCluster.awaitSyncedBookies(other, 3);
+            other.post(topic + "/partitions", "{'partitions_count': 3}").expect(200, 204);
+            Awaitility.await().atMost(Duration.ofSeconds(120)).until(() -> !other.get(topic + "/owned-partitions")
+                    .at("/owned")
+                    .isEmpty());
+            awaitNextJobs(other, topic);
+        }
+        awaitNextJobs(client, topic);
+        keys.forEach(key -> client.delete(topic + "/schedules/" + key).expect(204));
+        assertThat(client.get(topic + "/events?limit=1000")
+                        .at("/events")
+                        .valueStream()
+                        .map(event -> event.path("headers").toString()))
+                .hasSizeGreaterThanOrEqualTo(3 * keys.size())
+                .doesNotHaveDuplicates();
+    }
+
+    private static void awaitNextJobs(Client broker, String topic) {
+        String now = Instant.now().truncatedTo(ChronoUnit.SECONDS).toString();
+        Awaitility.await().atMost(Duration.ofSeconds(120)).untilAsserted(() -> assertThat(
+                        broker.get(topic + "/schedules").expect(200).json())
+                .allMatch(schedule ->
+                        schedule.at("/last_job/scheduled_for").asString("").compareTo(now) > 0));
     }
 
     @Test

@@ -45,6 +45,7 @@ class AuthorizationTest {
         calls.put("partitions", "POST " + topic + "/partitions {'partitions_count': 0}");
         calls.put("segments", "DELETE " + topic + "/partitions/0?segments_count=1");
         calls.put("inboxes", "GET " + topic + "/inboxes");
+        calls.put("schedules", "GET " + topic + "/schedules");
         calls.put("poll", "GET " + topic + "/messages");
         calls.put("offsets", "GET " + topic + "/consumer-offsets?consumer_id=99");
         calls.put("read-link", "POST " + topic + "/read-links {}");
@@ -72,6 +73,10 @@ class AuthorizationTest {
                 "DELETE " + topic + "/consumer-offsets/1",
                 "POST " + topic + "/inboxes {'name': 'hook'}",
                 "DELETE " + topic + "/inboxes/hook",
+                "GET " + topic + "/schedules/daily",
+                "PUT " + topic + "/schedules/daily {'cron': '@daily', 'payload': 'x'}",
+                "POST " + topic + "/schedules/daily/run",
+                "DELETE " + topic + "/schedules/daily",
                 "GET /clients",
                 "GET /stats/history",
                 "GET /clients/1",
@@ -139,7 +144,7 @@ class AuthorizationTest {
     private static final String SEND = "send barrier flush";
     private static final String READ_TOPIC = "read-topic groups explain consumers ";
     private static final String MANAGE_TOPIC =
-            READ_TOPIC + "manage-topic partitions segments inboxes " + POLL + " " + SEND;
+            READ_TOPIC + "manage-topic partitions segments inboxes schedules " + POLL + " " + SEND;
 
     @ParameterizedTest
     @CsvSource(

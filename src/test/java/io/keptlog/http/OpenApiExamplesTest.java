@@ -53,6 +53,7 @@ class OpenApiExamplesTest {
             "sendMessages",
             "storeConsumerOffset",
             "createInbox",
+            "setSchedule",
             "createUser",
             "createPersonalAccessToken");
 
@@ -63,6 +64,7 @@ class OpenApiExamplesTest {
             "deleteSnsTopic",
             "deleteQueue",
             "deleteInbox",
+            "deleteSchedule",
             "deleteSegments",
             "deletePartitions",
             "purgeTopic",

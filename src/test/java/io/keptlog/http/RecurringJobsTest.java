@@ -9,29 +9,33 @@ import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.web.server.LocalServerPort;
 
-/** The commands of docs/recurring.md. The starter's RecurringTest has its Java. */
+/** The commands of docs/recurring.md. */
 @ServerTest
 class RecurringJobsTest {
     private static final Path DOCUMENT = Path.of("docs/recurring.md");
 
     @Test
-    void manyInstancesAtOnceMakeOneJobForEachPeriod(
-            @Autowired Client root, @LocalServerPort int port, @TempDir Path directory) throws IOException {
-        String crowd = "for instance in $(seq 8); do tick 2027-01-10 & done; wait\n";
-
+    void theGuideMakesAJobAndShowsItsState(@Autowired Client root, @LocalServerPort int port, @TempDir Path directory)
+            throws IOException {
         Shell.Outcome pasted = PastedCommands.run(
-                "set -eu -o pipefail\n" + PastedCommands.of(DOCUMENT) + crowd, directory, port, ServerProcess.ROOT);
+                "set -eu -o pipefail\n" + PastedCommands.of(DOCUMENT), directory, port, ServerProcess.ROOT);
 
         assertThat(pasted.exitCode()).as(pasted.output()).isZero();
         PastedCommands.requireShown(DOCUMENT, pasted.output());
-        assertThat(root.get(Client.topic("office", "reports") + "/events")
-                        .at("/events")
-                        .findValuesAsString("day"))
-                .containsExactly("2027-01-08", "2027-01-09", "2027-01-10");
+        String topic = Client.topic("office", "reports");
+        root.get(topic + "/events").has("/events/0/data/kind", "daily");
+
+        root.put(topic + "/schedules/daily", "{'every': '1s', 'payload': 'soon'}")
+                .expect(200);
+        Awaitility.await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> root.get(topic + "/schedules/daily")
+                .has("/last_job/states/reporting", "ready"));
+        root.delete(topic + "/schedules/daily").expect(204);
     }
 }

@@ -145,6 +145,7 @@ final class Checks {
     static void drain(Model model) {
         model.begin(model.step + 1, "END");
         model.calm();
+        model.schedules.end();
         List<Group> groups = model.groups().toList();
         groups.forEach(Checks::count);
         groups.forEach(Groups::resume);

@@ -48,6 +48,7 @@ final class Disturbances {
         model.trace.note("the clock goes back by " + time);
         model.topics().flatMap(Topic::messages).forEach(message -> message.wasDue |= message.dueMillis <= model.now());
         model.node().machine.setClockBy(time.negated());
+        model.schedules.clockWentBack(before);
         model.topics()
                 .flatMap(Topic::messages)
                 .filter(message -> message.copy)
@@ -149,6 +150,7 @@ final class Disturbances {
     static void restore(Model model) {
         model.node().end(Ending.POWER_CUT);
         model.node().machine.replaceDisk();
+        model.schedules.restored();
         model.node().start();
     }
 

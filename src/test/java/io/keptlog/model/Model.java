@@ -24,6 +24,7 @@ final class Model {
     final Trace trace;
     final String stream;
     final Api api = new Api(this);
+    final Schedules schedules = new Schedules(this);
     final SortedMap<String, Topic> topics = new TreeMap<>();
     final SortedMap<String, SnsTopic> snsTopics = new TreeMap<>();
     final List<Delivery> unanswered = new ArrayList<>();

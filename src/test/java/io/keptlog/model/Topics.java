@@ -77,6 +77,9 @@ final class Topics {
         model.api
                 .http("DELETE", (all ? model.stream : chosen.path) + "/purge", "")
                 .insist();
+        if (all) {
+            model.schedules.purged();
+        }
         model.topics().filter(topic -> all || topic == chosen).forEach(topic -> {
             topic.jobs().forEach(Job::mayBeMoved);
             topic.messages().forEach(message -> topic.discard(message, true));

@@ -16,6 +16,7 @@ import io.keptlog.domain.catalog.Identity;
 import io.keptlog.domain.catalog.InboxEntry;
 import io.keptlog.domain.catalog.IssuerKeys;
 import io.keptlog.domain.catalog.Permissions;
+import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.SnsTopicEntry;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -131,6 +132,20 @@ class CatalogJsonTest {
                         0, List.of(new Identity("company", new TreeMap<>(Map.of("sub", "ann"))))),
                 new CatalogChange.IssuerKeysFetched("company", new IssuerKeys("https://login.example.com", "{}")),
                 new CatalogChange.RemovalsDone(List.of(new Tombstone(new PartitionRef(0, 0, 2), 5))),
+                new CatalogChange.ScheduleSaved(
+                        0,
+                        0,
+                        new ScheduleEntry(
+                                "daily",
+                                new ScheduleEntry.Settings(
+                                        "@daily", 0, "UTC", "{}", null, new TreeMap<>(Map.of("a", "b")), null, false),
+                                0,
+                                new ScheduleEntry.Moment(5, 2),
+                                null,
+                                1_024,
+                                List.of())),
+                new CatalogChange.PartitionsRemovedAt(0, 0, 1, 9_000),
+                new CatalogChange.ScheduleDeleted(0, 0, "daily"),
                 new CatalogChange.InboxDeleted(0, 0, "hook"),
                 new CatalogChange.GroupDeleted(0, 0, 0),
                 new CatalogChange.UserDeleted(1),

@@ -110,6 +110,7 @@ final class FrameSplitter {
                         : new ProducerStamp(producer.producerId(), producer.epoch(), producer.sequence() + before),
                 false,
                 before == 0 ? whole.idempotencyKey() : null,
-                StoredCompression.NONE);
+                StoredCompression.NONE,
+                whole.schedule());
     }
 }

@@ -208,7 +208,7 @@ public final class Restore {
         List<String> missing = new ArrayList<>();
         Commits.State state = choose(follower, span, missing);
         // A request that cannot work must fail before anybody is fenced.
-        CatalogState catalog = RestoredCatalog.of(state.manifest().catalogState(), request.only(), 0);
+        CatalogState catalog = RestoredCatalog.of(state.manifest().catalogState(), request.only(), 0, moment(state));
         target.requireRoom(wanted(state.manifest(), catalog), state, catalog, request.acceptLoss());
         target.clear(marker);
         TakeOver takeOver = request.takeOver() ? new TakeOver(store, marker, clock) : null;
@@ -322,7 +322,7 @@ public final class Restore {
         Manifest manifest = chosen.state.manifest();
         listener.chose(chosen.plan.commit(), moment(chosen.state));
         CatalogState catalog = RestoredCatalog.of(
-                manifest.catalogState(), request.only(), chosen.plan.jump().ids());
+                manifest.catalogState(), request.only(), chosen.plan.jump().ids(), moment(chosen.state));
         List<ArchivedLog> logs = wanted(manifest, catalog);
         Transfer transfer = target.transfer();
         transfer.setTargetCommit(logs, chosen.state);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.archive.restore;
 
+import com.google.common.collect.Maps;
 import io.keptlog.domain.catalog.AppliedDefinitions;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.StreamEntry;
@@ -8,16 +9,17 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.QueueEntry;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** Builds the catalog of a restored server from the archived one: keeps only the requested topic, if there is one, and advances the id counters. */
+/** Builds the catalog of a restored server from the archived one: keeps only the requested topic, if there is one, advances the id counters, and tells the schedules which moment was restored. */
 final class RestoredCatalog {
     private RestoredCatalog() {}
 
-    static CatalogState of(CatalogState archived, RestoreRequest.@Nullable Topic only, int idsSkipped)
+    static CatalogState of(CatalogState archived, RestoreRequest.@Nullable Topic only, int idsSkipped, Instant moment)
             throws IOException {
         StreamEntry onlyStream = only == null ? null : archived.findStream(only.stream());
         TopicEntry onlyTopic = only == null || onlyStream == null ? null : onlyStream.findTopic(only.topic());
@@ -40,7 +42,8 @@ final class RestoredCatalog {
                                 topic.partitions(),
                                 topic.nextGroupId() + idsSkipped,
                                 onlyTopic == null ? topic.groups() : restoredAlone(topic, stream.nextTopicId()),
-                                topic.inboxes()));
+                                topic.inboxes(),
+                                Maps.transformValues(topic.schedules(), one -> one.restored(moment.toEpochMilli()))));
             }
             streams.put(
                     stream.id(),

@@ -9,6 +9,8 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.ScheduleStamp;
+import io.keptlog.domain.message.ScheduledJob;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.SyncTarget;
 import io.keptlog.storage.TailWatch;
@@ -77,7 +79,7 @@ final class LedgerAppender implements AddEntryCallback {
     private long submittedSaved;
 
     private final ProducerStates confirmedProducers;
-    /** It has no idempotency keys: those are too many for two copies, so a batch waits while its key is in flight. */
+    /** It has no idempotency keys, which are too many for two copies, and no scheduled jobs. So a batch waits while its {@link #flightKey} is in flight. */
     private ProducerStates submittedProducers;
 
     private final Set<Long> keysInFlight = new HashSet<>();
@@ -262,7 +264,9 @@ final class LedgerAppender implements AddEntryCallback {
                 batch.producer(),
                 batch.expectedOffset(),
                 batch.idempotencyKey(),
-                batch.compression());
+                batch.compression(),
+                null,
+                batch.schedule());
     }
 
     /** @param lost names an original that is gone, so that the batch counts as new unless it was stored again since */
@@ -285,9 +289,9 @@ final class LedgerAppender implements AddEntryCallback {
                 }
                 // Batches are stored in the order in which they came.
                 sendShared();
-                IdempotencyKey key = batch.idempotencyKey();
-                if (key != null && keysInFlight.contains(key.high())) {
-                    if (!deadline.await(changed, () -> !keysInFlight.contains(key.high()))) {
+                Long key = flightKey(batch.idempotencyKey(), batch.schedule());
+                if (key != null && keysInFlight.contains(key)) {
+                    if (!deadline.await(changed, () -> !keysInFlight.contains(key))) {
                         throw unknown("it repeats a batch whose outcome is not known yet");
                     }
                     continue;
@@ -319,6 +323,30 @@ final class LedgerAppender implements AddEntryCallback {
             if (!accepted) {
                 budget.giveBack(length);
             }
+        }
+    }
+
+    /** What only one batch in flight may have: the hash of its idempotency key, or the id of its schedule. */
+    private static @Nullable Long flightKey(@Nullable IdempotencyKey key, @Nullable ScheduleStamp schedule) {
+        if (key != null) {
+            return key.high();
+        }
+        return schedule == null ? null : schedule.id();
+    }
+
+    /** Waits for the outcome of a job that is in flight. */
+    @Nullable
+    ScheduledJob lastScheduled(long scheduleId, Deadline deadline) {
+        lock.lock();
+        try {
+            if (!deadline.await(changed, () -> !keysInFlight.contains(scheduleId))
+                    || state == State.FENCED
+                    || state == State.CLOSED) {
+                throw refusal();
+            }
+            return confirmedProducers.lastScheduled(scheduleId);
+        } finally {
+            lock.unlock();
         }
     }
 
@@ -371,7 +399,8 @@ final class LedgerAppender implements AddEntryCallback {
                 batch.producer(),
                 reader.followsGap(submitted.endOffset()),
                 batch.idempotencyKey(),
-                body.compression());
+                body.compression(),
+                batch.schedule());
         submittedSaved += BlockTable.savedBytes(header, MemorySegment.ofArray(body.bytes()));
         byte[] entry = StoredFrame.entry(body.bytes(), submittedSaved);
         MemorySegment bytes = MemorySegment.ofArray(entry);
@@ -379,10 +408,11 @@ final class LedgerAppender implements AddEntryCallback {
         var append = new PendingAppend(bytes, header, submitted.after(header, crc), generation, answer);
         submitted = append.after;
         inFlight++;
-        if (header.idempotencyKey() == null) {
+        Long key = flightKey(header.idempotencyKey(), header.schedule());
+        if (key == null) {
             submittedProducers.applied(header);
         } else {
-            keysInFlight.add(header.idempotencyKey().high());
+            keysInFlight.add(key);
         }
         ByteBuf buffer = budget.counted(entry, reservedBytes);
         try {
@@ -506,9 +536,7 @@ final class LedgerAppender implements AddEntryCallback {
     }
 
     private void answered(PendingAppend append) {
-        if (append.header.idempotencyKey() != null) {
-            keysInFlight.remove(append.header.idempotencyKey().high());
-        }
+        keysInFlight.remove(flightKey(append.header.idempotencyKey(), append.header.schedule()));
         inFlight--;
         sendShared();
         if (state == State.DRAINING && inFlight == 0) {

@@ -18,6 +18,7 @@ import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.ScheduledJob;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.PartitionLog.LogStatus;
@@ -99,6 +100,11 @@ public final class LedgerLog extends OwnedLog {
 
     private static Deadline readDeadline() {
         return Deadline.inMillis(Limits.LEDGER_READ_MAX_MILLIS);
+    }
+
+    @Override
+    public @Nullable ScheduledJob lastScheduled(long scheduleId, Deadline deadline) {
+        return appender.lastScheduled(scheduleId, deadline);
     }
 
     @Override

@@ -23,6 +23,7 @@ import io.keptlog.domain.SharedBytes;
 import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.domain.catalog.SendLookup;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.ScheduledJob;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.PartitionLog;
@@ -127,7 +128,25 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
         return append(batch, CatalogLease.NO_REVISION, deadline);
     }
 
+    @Override
+    public @Nullable ScheduledJob lastScheduled(long scheduleId, Deadline deadline) {
+        return requireOwned().log().lastScheduled(scheduleId, deadline);
+    }
+
+    private OwnedPartition requireOwned() {
+        OwnedPartition owned = ownership.find(spec);
+        if (owned == null) {
+            throw ClusterErrors.notPrimary();
+        }
+        return owned;
+    }
+
     private Appended append(MessageBatch batch, long lookedUpAt, Deadline deadline) {
+        if (batch.schedule() != null) {
+            // A former owner must not forward the job, because it was decided on a state that may be outdated.
+            return ownership.append(requireOwned(), batch, deadline);
+        }
+
         return router.callOwner(spec, deadline, owned -> ownership.append(owned, batch, deadline), address -> {
             PeerClient.Stored stored = peers.append(address, spec, batch, lookedUpAt, deadline);
             persistedEnd.accumulateAndGet(stored.persistedEnd(), Math::max);

@@ -140,7 +140,8 @@ final class PeerCodec {
                 request.getCompression().isEmpty()
                         ? StoredCompression.NONE
                         : StoredCompression.valueOf(request.getCompression()),
-                request.hasFence() ? stamp(request.getFence()) : null);
+                request.hasFence() ? stamp(request.getFence()) : null,
+                /* schedule= */ null);
     }
 
     /** The reply uses the slice's memory, so close the slice only after it has been sent. */

@@ -44,6 +44,9 @@ public sealed interface CatalogChange {
     /** Removes the last {@code count} partitions. */
     record PartitionsRemoved(int streamId, int topicId, int count) implements CatalogChange {}
 
+    /** Takes the place of {@link PartitionsRemoved} for a topic with schedules, which need the time. */
+    record PartitionsRemovedAt(int streamId, int topicId, int count, long atMicros) implements CatalogChange {}
+
     record CarryLogAdded(int streamId, int topicId, int partitionId, long incarnation) implements CatalogChange {}
 
     record GroupCreated(int streamId, int topicId, GroupEntry group) implements CatalogChange {}
@@ -60,6 +63,11 @@ public sealed interface CatalogChange {
     record InboxesCalled(List<Called> inboxes) implements CatalogChange {
         public record Called(int streamId, int topicId, String name, InboxEntry.Activity activity) {}
     }
+
+    /** Adds a schedule, or replaces the one with its name. */
+    record ScheduleSaved(int streamId, int topicId, ScheduleEntry schedule) implements CatalogChange {}
+
+    record ScheduleDeleted(int streamId, int topicId, String name) implements CatalogChange {}
 
     /** Adds an SNS topic, or replaces the one with its name. */
     record SnsTopicSaved(int streamId, SnsTopicEntry topic) implements CatalogChange {}

@@ -186,7 +186,9 @@ public final class CatalogState {
                 all.addAll(c.partitions());
                 yield put(topic.with(all));
             }
-            case CatalogChange.PartitionsRemoved c -> removePartitions(topic(c.streamId(), c.topicId()), c.count());
+            case CatalogChange.PartitionsRemoved c -> removePartitions(topic(c.streamId(), c.topicId()), c.count(), 0);
+            case CatalogChange.PartitionsRemovedAt c ->
+                removePartitions(topic(c.streamId(), c.topicId()), c.count(), c.atMicros());
             case CatalogChange.CarryLogAdded c -> {
                 TopicEntry topic = topic(c.streamId(), c.topicId());
                 var all = new ArrayList<>(topic.partitions());
@@ -212,6 +214,10 @@ public final class CatalogState {
                 }
                 yield state;
             }
+            case CatalogChange.ScheduleSaved c ->
+                put(topic(c.streamId(), c.topicId()).with(c.schedule()));
+            case CatalogChange.ScheduleDeleted c ->
+                put(topic(c.streamId(), c.topicId()).withoutSchedule(c.name()));
             case CatalogChange.SnsTopicSaved c -> put(stream(c.streamId()).withSns(c.topic()));
             case CatalogChange.SnsTopicDeleted c -> {
                 TopicEntry sequence = stream(c.streamId()).findSequenceLog(c.name());
@@ -383,7 +389,7 @@ public final class CatalogState {
         return put(stream.with(topics), gone);
     }
 
-    private CatalogState removePartitions(TopicEntry topic, int count) {
+    private CatalogState removePartitions(TopicEntry topic, int count, long atMicros) {
         int kept = topic.partitions().size() - count;
         if (kept < 0) {
             throw new IllegalStateException("topic " + topic.id() + " has fewer than " + count + " partitions");
@@ -391,7 +397,7 @@ public final class CatalogState {
         List<Tombstone> gone = tombstones(topic).stream()
                 .filter(one -> one.ref().visibleId() >= kept)
                 .toList();
-        return put(topic.with(topic.partitions().subList(0, kept)), gone);
+        return put(topic.with(topic.partitions().subList(0, kept), atMicros), gone);
     }
 
     private static List<Tombstone> tombstones(TopicEntry topic) {

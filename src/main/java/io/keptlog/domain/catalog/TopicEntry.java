@@ -20,10 +20,11 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** A topic with its consumer groups, its inboxes by name, and its partitions, which are numbered from 0 without gaps. */
+/** A topic with its consumer groups, its inboxes and schedules by name, and its partitions, which are numbered from 0 without gaps. */
 public record TopicEntry(
         int streamId,
         int id,
@@ -33,7 +34,8 @@ public record TopicEntry(
         List<PartitionEntry> partitions,
         int nextGroupId,
         SortedMap<Integer, GroupEntry> groups,
-        SortedMap<String, InboxEntry> inboxes) {
+        SortedMap<String, InboxEntry> inboxes,
+        SortedMap<String, ScheduleEntry> schedules) {
     private static final LogOptions CARRY_LOG = new LogOptions(
             64 << 20,
             Durability.REPLICATED,
@@ -45,12 +47,27 @@ public record TopicEntry(
         partitions = List.copyOf(partitions);
         groups = Collections.unmodifiableSortedMap(new TreeMap<>(groups));
         inboxes = Collections.unmodifiableSortedMap(new TreeMap<>(inboxes));
+        schedules = Collections.unmodifiableSortedMap(new TreeMap<>(schedules));
         for (int i = 0; i < partitions.size(); i++) {
             if (partitions.get(i).id() != i) {
                 throw new IllegalArgumentException(
                         "partition " + partitions.get(i).id() + " is at position " + i);
             }
         }
+    }
+
+    /** A topic without schedules. */
+    public TopicEntry(
+            int streamId,
+            int id,
+            long createdAtMicros,
+            String name,
+            TopicOptions options,
+            List<PartitionEntry> partitions,
+            int nextGroupId,
+            SortedMap<Integer, GroupEntry> groups,
+            SortedMap<String, InboxEntry> inboxes) {
+        this(streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, inboxes, new TreeMap<>());
     }
 
     public PartitionSpec spec(PartitionEntry partition) {
@@ -101,37 +118,87 @@ public record TopicEntry(
 
     public TopicEntry with(String newName, TopicOptions newOptions) {
         return new TopicEntry(
-                streamId, id, createdAtMicros, newName, newOptions, partitions, nextGroupId, groups, inboxes);
+                streamId,
+                id,
+                createdAtMicros,
+                newName,
+                newOptions,
+                partitions,
+                nextGroupId,
+                groups,
+                inboxes,
+                schedules);
     }
 
+    /** For partitions that were added, purged or given a carry log. The newest one tells when that happened. */
     public TopicEntry with(List<PartitionEntry> newPartitions) {
+        return with(
+                newPartitions,
+                newPartitions.isEmpty() ? 0 : newPartitions.getLast().createdAtMicros());
+    }
+
+    /** Also moves the schedules whose key now belongs to another partition, or whose partition is gone. */
+    TopicEntry with(List<PartitionEntry> newPartitions, long nowMicros) {
+        int both = Math.min(partitions.size(), newPartitions.size());
+        int kept = both > 0
+                        && partitions.getFirst().incarnation()
+                                == newPartitions.getFirst().incarnation()
+                ? both
+                : 0;
+        long now = TimeUnit.MICROSECONDS.toMillis(nowMicros);
+        var moved = new TreeMap<>(schedules);
+        moved.replaceAll((key, schedule) -> schedule.keeping(kept, now).placed(newPartitions.size(), now));
         return new TopicEntry(
-                streamId, id, createdAtMicros, name, options, newPartitions, nextGroupId, groups, inboxes);
+                streamId, id, createdAtMicros, name, options, newPartitions, nextGroupId, groups, inboxes, moved);
+    }
+
+    /** Adds or replaces a schedule, and gives it the partition of its key. */
+    public TopicEntry with(ScheduleEntry schedule) {
+        var next = new TreeMap<>(schedules);
+        next.put(
+                schedule.name(),
+                schedule.placed(partitions.size(), schedule.since().millis()));
+        return withSchedules(next);
+    }
+
+    public TopicEntry withoutSchedule(String scheduleName) {
+        var next = new TreeMap<>(schedules);
+        next.remove(scheduleName);
+        return withSchedules(next);
+    }
+
+    public TopicEntry withSchedules(SortedMap<String, ScheduleEntry> all) {
+        return new TopicEntry(
+                streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, inboxes, all);
     }
 
     public TopicEntry with(GroupEntry group) {
         var next = new TreeMap<>(groups);
         next.put(group.id(), group);
         int nextId = CatalogState.nextId(nextGroupId, next);
-        return new TopicEntry(streamId, id, createdAtMicros, name, options, partitions, nextId, next, inboxes);
+        return new TopicEntry(
+                streamId, id, createdAtMicros, name, options, partitions, nextId, next, inboxes, schedules);
     }
 
     public TopicEntry withoutGroup(int groupId) {
         var next = new TreeMap<>(groups);
         next.remove(groupId);
-        return new TopicEntry(streamId, id, createdAtMicros, name, options, partitions, nextGroupId, next, inboxes);
+        return new TopicEntry(
+                streamId, id, createdAtMicros, name, options, partitions, nextGroupId, next, inboxes, schedules);
     }
 
     public TopicEntry with(InboxEntry inbox) {
         var next = new TreeMap<>(inboxes);
         next.put(inbox.name(), inbox);
-        return new TopicEntry(streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, next);
+        return new TopicEntry(
+                streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, next, schedules);
     }
 
     public TopicEntry withoutInbox(String inboxName) {
         var next = new TreeMap<>(inboxes);
         next.remove(inboxName);
-        return new TopicEntry(streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, next);
+        return new TopicEntry(
+                streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, next, schedules);
     }
 
     /**

@@ -25,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @param idempotencyKey never together with a producer, because a frame has room for one of them
  * @param compression how the store is to compress the records
  * @param fence for a batch with an idempotency key: the producer that sends it, whose epoch the log checks but does not store
+ * @param schedule for the job of a schedule, which is a single message without a producer or an idempotency key
  */
 public record MessageBatch(
         byte[] bytes,
@@ -36,7 +37,8 @@ public record MessageBatch(
         long expectedOffset,
         @Nullable IdempotencyKey idempotencyKey,
         StoredCompression compression,
-        @Nullable ProducerStamp fence) {
+        @Nullable ProducerStamp fence,
+        @Nullable ScheduleStamp schedule) {
     public static final long ANY_OFFSET = -1;
     /** Any offset, but a batch whose first messages are already stored is refused instead of being cut; see {@link #without}. */
     public static final long ONLY_WHOLE = -2;
@@ -51,6 +53,9 @@ public record MessageBatch(
     public MessageBatch {
         if (producer != null && idempotencyKey != null) {
             throw new IllegalArgumentException("a batch with a producer and an idempotency key");
+        }
+        if (schedule != null && (producer != null || idempotencyKey != null || count != 1)) {
+            throw new IllegalArgumentException("the job of a schedule must be one message without another stamp");
         }
         if (count < 1 || bodyLength < count * (long) RecordLayout.HEADER_BYTES) {
             throw new IllegalArgumentException("count=" + count + " does not fit bodyLength=" + bodyLength);
@@ -81,6 +86,7 @@ public record MessageBatch(
                 expectedOffset,
                 idempotencyKey,
                 compression,
+                null,
                 null);
     }
 
@@ -103,7 +109,33 @@ public record MessageBatch(
     /** The same, and only if the sender has not begun a newer epoch. */
     public MessageBatch once(IdempotencyKey key, @Nullable ProducerStamp sender) {
         return new MessageBatch(
-                bytes, bodyOffset, bodyLength, count, bodyCrc, producer, expectedOffset, key, compression, sender);
+                bytes,
+                bodyOffset,
+                bodyLength,
+                count,
+                bodyCrc,
+                producer,
+                expectedOffset,
+                key,
+                compression,
+                sender,
+                schedule);
+    }
+
+    /** The same message, to be stored only if its schedule has no job for this time or a later one. */
+    public MessageBatch scheduled(@Nullable ScheduleStamp stamp) {
+        return new MessageBatch(
+                bytes,
+                bodyOffset,
+                bodyLength,
+                count,
+                bodyCrc,
+                producer,
+                expectedOffset,
+                idempotencyKey,
+                compression,
+                fence,
+                stamp);
     }
 
     /** The same messages with the stamp of an idempotent producer. */
@@ -123,7 +155,17 @@ public record MessageBatch(
     /** The same messages, to be stored only if the first of them gets this offset. */
     public MessageBatch at(long offset) {
         return new MessageBatch(
-                bytes, bodyOffset, bodyLength, count, bodyCrc, producer, offset, idempotencyKey, compression, fence);
+                bytes,
+                bodyOffset,
+                bodyLength,
+                count,
+                bodyCrc,
+                producer,
+                offset,
+                idempotencyKey,
+                compression,
+                fence,
+                schedule);
     }
 
     /** The same in an array of its own. */
@@ -139,12 +181,13 @@ public record MessageBatch(
                 expectedOffset,
                 idempotencyKey,
                 compression,
-                fence);
+                fence,
+                schedule);
     }
 
     /** Whether the log must check that it does not have these messages already. */
     public boolean isRepeatable() {
-        return producer != null || idempotencyKey != null;
+        return producer != null || idempotencyKey != null || schedule != null;
     }
 
     /** The same messages, to be stored with this compression. */
@@ -161,7 +204,8 @@ public record MessageBatch(
                         expectedOffset,
                         idempotencyKey,
                         wanted,
-                        fence);
+                        fence,
+                        schedule);
     }
 
     public boolean mayBeStoredAt(long offset) {

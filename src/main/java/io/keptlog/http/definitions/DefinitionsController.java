@@ -159,7 +159,7 @@ class DefinitionsController {
             @Schema(description = "create or update.") String action,
             @Schema(
                             description =
-                                    "stream, topic, group, queue, sns_topic, subscription, inbox, user, access_key or token.")
+                                    "stream, topic, group, queue, sns_topic, subscription, inbox, schedule, user, access_key or token.")
                     String kind,
             @Schema(description = "With the names of its parents, such as shop/orders/billing.") String name,
             @Schema(description = "The differences, for people to read.") List<String> details) {}

@@ -26,7 +26,7 @@ public enum Warning {
             "`message_expiry` or `idempotency_window` in a topic's `options` has no unit, so it counts as microseconds."),
     NUMERIC_NAME("A stream, topic, group or user got a name of digits, which paths and commands read as an ID."),
     SENDERS_STOPPED(
-            "A user was deleted, deactivated or restricted, and inboxes or dead letters were sent with that user's"
+            "A user was deleted, deactivated or restricted, and inboxes, schedules or dead letters were sent with that user's"
                     + " permissions. The reason names the first few, and `GET /attention` lists them."),
     BROAD_IDENTITY(
             "An identity has only claims that anybody at a shared issuer can get, such as `aud`. The reason names the first such identity."),

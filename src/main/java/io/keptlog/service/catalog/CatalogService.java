@@ -320,7 +320,10 @@ public final class CatalogService {
                         "The topic has only " + current.partitions().size() + " partitions.",
                         "partitions_count");
             }
-            return new CatalogChange.PartitionsRemoved(current.streamId(), current.id(), (int) count);
+            return current.schedules().isEmpty()
+                    ? new CatalogChange.PartitionsRemoved(current.streamId(), current.id(), (int) count)
+                    : new CatalogChange.PartitionsRemovedAt(
+                            current.streamId(), current.id(), (int) count, Micros.now(clock));
         });
         deletions.wake();
     }

@@ -50,6 +50,7 @@ public final class DefinitionsService {
     private final TopicPlanner topics;
     private final GroupPlanner groups;
     private final InboxPlanner inboxes;
+    private final SchedulePlanner schedules;
     private final SnsPlanner snsTopics;
     private final SnsTopics sns;
     private final UserPlanner users;
@@ -68,6 +69,7 @@ public final class DefinitionsService {
             TopicPlanner topics,
             GroupPlanner groups,
             InboxPlanner inboxes,
+            SchedulePlanner schedules,
             SnsPlanner snsTopics,
             SnsTopics sns,
             UserPlanner users) {
@@ -78,6 +80,7 @@ public final class DefinitionsService {
         this.topics = topics;
         this.groups = groups;
         this.inboxes = inboxes;
+        this.schedules = schedules;
         this.snsTopics = snsTopics;
         this.sns = sns;
         this.users = users;
@@ -167,6 +170,7 @@ public final class DefinitionsService {
         topics.plan(file, draft, incarnations);
         groups.plan(file, draft, starts);
         inboxes.plan(file, draft);
+        schedules.plan(file, draft);
         snsTopics.plan(file, draft);
         users.plan(file, draft, passwords);
         draft.takeover.plan(draft);
@@ -210,6 +214,7 @@ public final class DefinitionsService {
         Entry file = new DefinitionsFile(text, Map.of()).parse();
         topics.plan(file, draft, Incarnations.forDryRun());
         groups.plan(file, draft, groups.lookUpStarts());
+        schedules.plan(file, draft);
         snsTopics.plan(file, draft);
     }
 

@@ -114,6 +114,7 @@ final class Exporter {
 
     private void topic(TopicEntry topic, Tree topics, Tree queues) {
         Map<String, String> options = TopicOption.written(topic.options());
+        Tree schedules = schedules(topic);
         var groups = new Tree();
         for (GroupEntry group : topic.groups().values()) {
             Tree written = group(topic, group);
@@ -123,7 +124,8 @@ final class Exporter {
                     && queue.name().equals(topic.name())
                     && group.name().equals(topic.name())) {
                 written.members().remove(GroupOption.QUEUE.key());
-                queues.entry(queue.name(), written);
+                queues.entry(queue.name(), written.section(Shape.SCHEDULES, schedules));
+                schedules = new Tree();
                 options = TopicOption.written(topic.options(), QueueLifecycle.TOPIC_DEFAULTS);
             } else {
                 groups.entry(group.name(), written);
@@ -140,10 +142,21 @@ final class Exporter {
                 .text(Shape.PARTITIONS, partitions == 1 ? null : Integer.toString(partitions))
                 .section(Shape.OPTIONS, Tree.of(options))
                 .section(Shape.GROUPS, groups)
-                .section(Shape.INBOXES, inboxes);
+                .section(Shape.INBOXES, inboxes)
+                .section(Shape.SCHEDULES, schedules);
         if (!written.members().isEmpty() || !queues.members().containsKey(topic.name())) {
             topics.entry(topic.name(), written);
         }
+    }
+
+    private Tree schedules(TopicEntry topic) {
+        var schedules = new Tree();
+        if (!topic.schedules().isEmpty()
+                && includes(held.on(topic.streamId(), topic.id()).manageTopic(), "schedules")) {
+            topic.schedules()
+                    .forEach((name, schedule) -> schedules.entry(name, SchedulePlanner.written(schedule.settings())));
+        }
+        return schedules;
     }
 
     private Tree group(TopicEntry topic, GroupEntry group) {

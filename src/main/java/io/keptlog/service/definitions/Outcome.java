@@ -46,6 +46,10 @@ public record Outcome(List<Change> changes, List<Resource> undeclared, List<Stri
             return child("inbox", inboxName);
         }
 
+        Resource schedule(String scheduleName) {
+            return child("schedule", scheduleName);
+        }
+
         Resource key(String keyName) {
             return child("access_key", keyName);
         }

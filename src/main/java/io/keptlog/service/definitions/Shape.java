@@ -26,6 +26,7 @@ sealed interface Shape {
     String SUBSCRIPTIONS = "subscriptions";
     String GROUPS = "groups";
     String INBOXES = "inboxes";
+    String SCHEDULES = "schedules";
     String OPTIONS = "options";
     String PARTITIONS = "partitions";
     String ATTRIBUTES = "attributes";
@@ -100,7 +101,8 @@ sealed interface Shape {
                         OPTIONS,
                         texts(OptionSpec.TOPIC.stream().map(OptionSpec::key).toList()))
                 .and(GROUPS, new Named(queue.and(GroupOption.KEYS, Value.TEXT)))
-                .and(INBOXES, new Named(inbox));
+                .and(INBOXES, new Named(inbox))
+                .and(SCHEDULES, new Named(SchedulePlanner.SHAPE));
         Members snsTopic = new Members()
                 .and(ATTRIBUTES, texts(SnsRules.TOPIC_ATTRIBUTES))
                 .and(TAGS, new Named(Value.TEXT))
@@ -108,7 +110,7 @@ sealed interface Shape {
         return texts(List.of(StreamEntry.ACCOUNT_ID))
                 .and(OPTIONS, texts(CatalogService.STREAM_OPTION_KEYS))
                 .and(TOPICS, new Named(topic))
-                .and(QUEUES, new Named(queue))
+                .and(QUEUES, new Named(queue.and(SCHEDULES, new Named(SchedulePlanner.SHAPE))))
                 .and(SNS_TOPICS, new Named(snsTopic));
     }
 

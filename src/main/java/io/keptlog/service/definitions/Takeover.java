@@ -3,6 +3,7 @@ package io.keptlog.service.definitions;
 
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.InboxEntry;
+import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.UserEntry;
@@ -16,7 +17,7 @@ import java.util.Objects;
 import java.util.function.BiConsumer;
 
 /**
- * Lets declared inboxes and dead letters be sent with the applicant's permissions, if their own user can no longer send
+ * Lets declared inboxes, schedules and dead letters be sent with the applicant's permissions, if their own user can no longer send
  * them. It runs last, because the same file may restrict that user.
  */
 final class Takeover {
@@ -38,6 +39,24 @@ final class Takeover {
             } else {
                 draft.warn("The " + resource + " refuses every request, because its user may no longer send. To take it"
                         + " over, apply the file with its secret as a user who may.");
+            }
+        });
+    }
+
+    void schedule(Resource resource, TopicEntry declared, String name) {
+        checks.add((state, draft) -> {
+            TopicEntry topic = draft.latest(declared);
+            ScheduleEntry schedule = Objects.requireNonNull(topic.schedules().get(name));
+            if (Senders.maySend(state, topic, schedule)) {
+                return;
+            }
+            if (Senders.maySend(state.users().get(draft.userId()), topic.streamId(), topic.id())) {
+                draft.put(topic.with(schedule.withUser(draft.userId())));
+                draft.report(resource, false, TAKEN);
+            } else {
+                draft.warn(
+                        "The " + resource
+                                + " makes no jobs, because its user may no longer send. To take it over, apply the file as a user who may.");
             }
         });
     }

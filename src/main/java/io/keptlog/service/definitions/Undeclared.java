@@ -56,6 +56,7 @@ final class Undeclared {
             topic.groups().values().forEach(group -> visit(resource.group(group.name())));
             if (held.on(topic.streamId(), topic.id()).manageTopic()) {
                 topic.inboxes().keySet().forEach(name -> visit(resource.inbox(name)));
+                topic.schedules().keySet().forEach(name -> visit(resource.schedule(name)));
             }
         }
     }

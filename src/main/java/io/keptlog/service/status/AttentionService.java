@@ -10,6 +10,7 @@ import io.keptlog.service.groups.GroupService;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.groups.LagService;
 import io.keptlog.service.identity.IdentityService;
+import io.keptlog.service.schedules.ScheduleAttention;
 import io.keptlog.service.sns.SnsAttention;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -24,6 +25,7 @@ public final class AttentionService {
     private final ServerAttention server;
     private final UserAttention users;
     private final SnsAttention sns;
+    private final ScheduleAttention schedules;
     private final Certificates certificates;
     private final IdentityService identities;
     private final GroupAttention attention;
@@ -35,6 +37,7 @@ public final class AttentionService {
             ServerAttention server,
             UserAttention users,
             SnsAttention sns,
+            ScheduleAttention schedules,
             Certificates certificates,
             IdentityService identities,
             GroupAttention attention,
@@ -44,6 +47,7 @@ public final class AttentionService {
         this.server = server;
         this.users = users;
         this.sns = sns;
+        this.schedules = schedules;
         this.certificates = certificates;
         this.identities = identities;
         this.attention = attention;
@@ -57,7 +61,13 @@ public final class AttentionService {
 
     /** The findings about the server, its certificates and its users that are cheap enough for the metrics. */
     public List<Finding> known() {
-        return Stream.of(server.known(), certificates.findings(), identities.findings(), users.expiring(), sns.known())
+        return Stream.of(
+                        server.known(),
+                        certificates.findings(),
+                        identities.findings(),
+                        users.expiring(),
+                        sns.known(),
+                        schedules.known())
                 .flatMap(List::stream)
                 .toList();
     }
@@ -71,6 +81,7 @@ public final class AttentionService {
         identities.findings().forEach(finding -> items.add(new Item(finding, null)));
         users.list(userId).forEach(finding -> items.add(new Item(finding, null)));
         sns.list(userId).forEach(finding -> items.add(new Item(finding, null)));
+        schedules.list(userId).forEach(finding -> items.add(new Item(finding, null)));
         // Looking at a group can store its expired leases, and would then wait for the disk.
         items.addAll(
                 watchdog.isDiskStalled()

@@ -77,7 +77,12 @@ public final class UserAttention {
 
     private static String ofSender(Senders.Stopped one) {
         return "The " + one + " cannot send, because its user was deleted, deactivated or restricted. Apply its"
-                + " definitions file, or " + (one.kind().equals("inbox") ? "create it" : "set its dead_letter_topic")
+                + " definitions file, or "
+                + switch (one.kind()) {
+                    case "inbox" -> "create it";
+                    case "schedule" -> "set it";
+                    default -> "set its dead_letter_topic";
+                }
                 + " again.";
     }
 

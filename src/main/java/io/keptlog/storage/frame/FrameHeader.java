@@ -5,6 +5,7 @@ import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.RecordLayout;
+import io.keptlog.domain.message.ScheduleStamp;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
@@ -27,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  * @param afterGap whether a repair left out lost messages before this frame, so that its base offset may be higher than the end before it
  * @param idempotencyKey of the batch, or null; it takes the place of the producer's fields
  * @param compression of the body; see {@link BlockTable}
+ * @param schedule of a job that a schedule has made, or null; it also takes the place of the producer's fields
  */
 public record FrameHeader(
         int bodyLength,
@@ -41,7 +43,8 @@ public record FrameHeader(
         @Nullable ProducerStamp producer,
         boolean afterGap,
         @Nullable IdempotencyKey idempotencyKey,
-        StoredCompression compression) {
+        StoredCompression compression,
+        @Nullable ScheduleStamp schedule) {
     public static final int MAGIC = 0;
     public static final int HEADER_CRC = 4;
     public static final int LENGTH = 8;
@@ -64,6 +67,10 @@ public record FrameHeader(
     private static final int KEY_LOW = 80;
     private static final int KEY_WINDOW = 84;
     private static final int KEY_BODY_HASH = 88;
+    private static final int SCHEDULE_ID = 72;
+    private static final int SCHEDULE_TIME = 80;
+    private static final int SCHEDULE_TIMES = 88;
+    private static final int SCHEDULE_MISSED = 92;
 
     /** Bytes of the header; the body follows. */
     public static final int HEADER_BYTES = 96;
@@ -88,6 +95,8 @@ public record FrameHeader(
 
     /** Attribute bit: the fields of an idempotency key are set. */
     public static final int HAS_IDEMPOTENCY_KEY = 4;
+    /** Attribute bit: the fields of a schedule are set. */
+    public static final int HAS_SCHEDULE = 8;
 
     public static final ValueLayout.OfInt U32 = ValueLayout.JAVA_INT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
     public static final ValueLayout.OfLong U64 = ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
@@ -133,12 +142,13 @@ public record FrameHeader(
                 producer,
                 afterGap,
                 null,
-                StoredCompression.NONE);
+                StoredCompression.NONE,
+                null);
     }
 
     /** Whether the log must remember this frame to recognise a retry. */
     public boolean isRepeatable() {
-        return producer != null || idempotencyKey != null;
+        return producer != null || idempotencyKey != null || schedule != null;
     }
 
     private static long shortestBody(int count, StoredCompression compression) {
@@ -181,7 +191,8 @@ public record FrameHeader(
                 (producer == null ? 0 : HAS_PRODUCER)
                         | (afterGap ? AFTER_GAP : 0)
                         | compression.ordinal() << COMPRESSION_SHIFT
-                        | (idempotencyKey == null ? 0 : HAS_IDEMPOTENCY_KEY));
+                        | (idempotencyKey == null ? 0 : HAS_IDEMPOTENCY_KEY)
+                        | (schedule == null ? 0 : HAS_SCHEDULE));
         into.set(U64, at + INCARNATION, incarnation);
         into.set(U64, at + EPOCH, epoch);
         into.set(U32, at + PREVIOUS, previous);
@@ -196,6 +207,11 @@ public record FrameHeader(
             into.set(U32, at + KEY_LOW, idempotencyKey.low());
             into.set(U32, at + KEY_WINDOW, idempotencyKey.windowSeconds());
             into.set(U64, at + KEY_BODY_HASH, idempotencyKey.bodyHash());
+        } else if (schedule != null) {
+            into.set(U64, at + SCHEDULE_ID, schedule.id());
+            into.set(U64, at + SCHEDULE_TIME, schedule.timeMillis());
+            into.set(U32, at + SCHEDULE_TIMES, (int) schedule.times());
+            into.set(U32, at + SCHEDULE_MISSED, (int) schedule.missed());
         }
         int crc = headerCrc(into, at, position, incarnation);
         into.set(U32, at + HEADER_CRC, crc);
@@ -246,7 +262,8 @@ public record FrameHeader(
                 producer(from, at),
                 (from.get(U32, at + ATTRIBUTES) & AFTER_GAP) != 0,
                 idempotencyKey(from, at),
-                COMPRESSIONS[compression]);
+                COMPRESSIONS[compression],
+                schedule(from, at));
     }
 
     /** This header changed so that the frame follows another one. */
@@ -264,7 +281,8 @@ public record FrameHeader(
                 producer,
                 baseOffset > before.endOffset(),
                 idempotencyKey,
-                compression);
+                compression,
+                schedule);
     }
 
     /**
@@ -314,5 +332,16 @@ public record FrameHeader(
             return null;
         }
         return new ProducerStamp(id, from.get(U32, at + PRODUCER_EPOCH), from.get(U64, at + PRODUCER_SEQUENCE));
+    }
+
+    private static @Nullable ScheduleStamp schedule(MemorySegment from, long at) {
+        if ((from.get(U32, at + ATTRIBUTES) & HAS_SCHEDULE) == 0) {
+            return null;
+        }
+        return new ScheduleStamp(
+                from.get(U64, at + SCHEDULE_ID),
+                from.get(U64, at + SCHEDULE_TIME),
+                Integer.toUnsignedLong(from.get(U32, at + SCHEDULE_TIMES)),
+                Integer.toUnsignedLong(from.get(U32, at + SCHEDULE_MISSED)));
     }
 }

@@ -294,6 +294,8 @@ public final class FileCatalog implements Catalog {
             case CatalogChange.TopicDeleted c -> true;
             case CatalogChange.TopicsPurged c -> true;
             case CatalogChange.PartitionsRemoved c -> true;
+            case CatalogChange.PartitionsRemovedAt c -> true;
+            case CatalogChange.ScheduleDeleted c -> true;
             case CatalogChange.RemovalsDone c -> true;
             case CatalogChange.GroupDeleted c -> true;
             case CatalogChange.InboxDeleted c -> true;

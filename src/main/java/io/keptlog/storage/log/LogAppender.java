@@ -8,6 +8,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec.LogOptions;
 import io.keptlog.domain.StoreObserver.SyncReason;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.ScheduledJob;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.PartitionLog.SealedSegment;
 import io.keptlog.storage.SyncTarget;
@@ -189,7 +190,8 @@ final class LogAppender implements SyncTarget {
                 batch.producer(),
                 false,
                 batch.idempotencyKey(),
-                body.compression());
+                body.compression(),
+                batch.schedule());
         int crc = header.write(frame.bytes(), 0, tail.position());
         try {
             tail.active().append(header, frame.bytes(), tail.position());
@@ -597,6 +599,18 @@ final class LogAppender implements SyncTarget {
             case SYNCED -> checkpoints.now();
             case FAILED, TIMED_OUT -> null;
         };
+    }
+
+    @Nullable
+    ScheduledJob lastScheduled(long scheduleId, Deadline deadline) {
+        if (!deadline.tryLock(lock)) {
+            throw notAccepted();
+        }
+        try {
+            return producers.lastScheduled(scheduleId);
+        } finally {
+            lock.unlock();
+        }
     }
 
     long keysDroppedMicros() {

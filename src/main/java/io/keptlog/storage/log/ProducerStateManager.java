@@ -3,6 +3,7 @@ package io.keptlog.storage.log;
 
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.ScheduledJob;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.log.format.ProducerSnapshotFile;
 import io.keptlog.storage.log.recovery.RecoveredProducers;
@@ -31,7 +32,7 @@ final class ProducerStateManager {
     private static final Logger LOG = LoggerFactory.getLogger(ProducerStateManager.class);
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** A snapshot repeats up to a block of keys, so a log that gets a few each second must not write one after each. */
+    /** A snapshot repeats up to a block of keys, so a log that gets a few keys or scheduled jobs each second must not write one after each. */
     private static final long IDLE_WITH_KEYS_NANOS = TimeUnit.SECONDS.toNanos(30);
     /** Bounds the frames that a start must read when they are small. */
     private static final int SNAPSHOT_EVERY_KEYS = 16_384;
@@ -73,6 +74,12 @@ final class ProducerStateManager {
         states.keys().open();
     }
 
+    /** Under the appender's lock. */
+    @Nullable
+    ScheduledJob lastScheduled(long scheduleId) {
+        return states.lastScheduled(scheduleId);
+    }
+
     IdempotencyKeys keys() {
         return states.keys();
     }
@@ -106,7 +113,7 @@ final class ProducerStateManager {
     void written(FrameHeader header) {
         states.applied(header);
         seen |= header.isRepeatable();
-        if (header.idempotencyKey() != null) {
+        if (header.idempotencyKey() != null || header.schedule() != null) {
             keysSinceTaken.incrementAndGet();
         }
     }

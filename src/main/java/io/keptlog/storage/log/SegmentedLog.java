@@ -13,6 +13,7 @@ import io.keptlog.domain.Offsets;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.SharedBytes;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.ScheduledJob;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.PartitionLog;
@@ -130,6 +131,14 @@ final class SegmentedLog implements PartitionLog {
             throw state.refusal();
         }
         return appender.append(batch, deadline);
+    }
+
+    @Override
+    public @Nullable ScheduledJob lastScheduled(long scheduleId, Deadline deadline) {
+        if (appender == null) {
+            throw state.refusal();
+        }
+        return appender.lastScheduled(scheduleId, deadline);
     }
 
     @Override

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.producer;
 
+import io.keptlog.domain.message.ScheduledJob;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
@@ -25,18 +26,27 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * @param producers in the order of their last appends
+ * @param scheduled the last jobs of schedules, which {@link ScheduledJobs} puts before all other bytes
  */
-public record ProducerSnapshot(List<ProducerState> producers, IdempotencyKeys.Snapshot keys) {
+public record ProducerSnapshot(
+        List<ProducerState> producers, IdempotencyKeys.Snapshot keys, List<ScheduledJob> scheduled) {
     private static final int HEAD_BYTES = 28;
     private static final int BLOCK_NAME_BYTES = 12;
 
     public static final ProducerSnapshot EMPTY = new ProducerSnapshot(List.of(), IdempotencyKeys.Snapshot.NONE);
     /** Size of the largest snapshot. */
-    public static final int BYTES_MAX =
-            HEAD_BYTES + IdempotencyKeys.BLOCKS_MAX * BLOCK_NAME_BYTES + KeyBlock.BYTES_MAX + ProducerCodec.BYTES_MAX;
+    public static final int BYTES_MAX = HEAD_BYTES
+            + IdempotencyKeys.BLOCKS_MAX * BLOCK_NAME_BYTES
+            + KeyBlock.BYTES_MAX
+            + ProducerCodec.BYTES_MAX
+            + ScheduledJobs.BYTES_MAX;
+
+    public ProducerSnapshot(List<ProducerState> producers, IdempotencyKeys.Snapshot keys) {
+        this(producers, keys, List.of());
+    }
 
     public boolean isEmpty() {
-        return producers.isEmpty() && keys.isEmpty();
+        return producers.isEmpty() && keys.isEmpty() && scheduled.isEmpty();
     }
 
     private List<KeyBlock> fullBlocks() {
@@ -45,6 +55,10 @@ public record ProducerSnapshot(List<ProducerState> producers, IdempotencyKeys.Sn
 
     /** Saves the full blocks that no earlier snapshot has saved. Only one snapshot of a log may do this at a time. */
     public <X extends Exception> byte[] encode(KeyBlockStore<X> store) throws X {
+        return ScheduledJobs.encode(scheduled, encodeKeysAndProducers(store));
+    }
+
+    private <X extends Exception> byte[] encodeKeysAndProducers(KeyBlockStore<X> store) throws X {
         byte[] ofProducers = ProducerCodec.encode(producers);
         if (keys.isEmpty()) {
             return ofProducers;
@@ -86,12 +100,16 @@ public record ProducerSnapshot(List<ProducerState> producers, IdempotencyKeys.Sn
     public static <X extends Exception> @Nullable ProducerSnapshot decode(byte[] bytes, KeyBlockStore<X> store)
             throws X {
         ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
-        IdempotencyKeys.Snapshot keys = bytes.length >= HEAD_BYTES && in.getLong(0) == 0
-                ? keys(in.position(Long.BYTES), store)
+        List<ScheduledJob> scheduled = ScheduledJobs.decode(in);
+        if (scheduled == null) {
+            return null;
+        }
+        IdempotencyKeys.Snapshot keys = in.remaining() >= HEAD_BYTES && in.getLong(in.position()) == 0
+                ? keys(in.position(in.position() + Long.BYTES), store)
                 : IdempotencyKeys.Snapshot.NONE;
         ProducerStates producers =
                 keys == null ? null : ProducerCodec.decode(Arrays.copyOfRange(bytes, in.position(), bytes.length));
-        return keys == null || producers == null ? null : new ProducerSnapshot(producers.list(), keys);
+        return keys == null || producers == null ? null : new ProducerSnapshot(producers.list(), keys, scheduled);
     }
 
     private static <X extends Exception> IdempotencyKeys.@Nullable Snapshot keys(ByteBuffer in, KeyBlockStore<X> store)

@@ -6,6 +6,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
+import io.keptlog.domain.message.ScheduledJob;
 import io.keptlog.storage.frame.FrameHeader;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -15,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of one partition's idempotent producers and its {@link IdempotencyKeys}, which recognises batches that are sent again. Apart from what has expired, and from {@link #checkFence}, it depends only on the
+ * The state of one partition's idempotent producers, its {@link ScheduledJobs} and its {@link IdempotencyKeys}, which recognises batches that are sent again. Apart from what has expired, and from {@link #checkFence}, it depends only on the
  * batches in the log and their order, so it can be restored from the log, or from a snapshot and the frames after it.
  * <p>Not thread-safe: call it under the lock that orders the partition's appends. It changes only by {@link #applied}, after a successful
  * write, so a batch whose write failed is new when it is sent again.
@@ -43,6 +44,7 @@ public final class ProducerStates {
     private final Map<Long, Integer> unstoredEpochs = new LinkedHashMap<>();
 
     private final IdempotencyKeys keys;
+    private final ScheduledJobs scheduled = new ScheduledJobs();
 
     /** No producer has written. */
     public ProducerStates() {
@@ -57,6 +59,7 @@ public final class ProducerStates {
     /** Takes over the snapshot, which must not be used for a second state. */
     public ProducerStates(ProducerSnapshot snapshot) {
         keys = new IdempotencyKeys(KeyMemory.OF_HEAP, snapshot.keys());
+        snapshot.scheduled().forEach(scheduled::put);
         List<ProducerState> copy = snapshot.producers();
         for (ProducerState one : copy) {
             states.put(one.producerId(), one);
@@ -73,6 +76,9 @@ public final class ProducerStates {
      * @throws KeptlogException SEQUENCE_GAP, PRODUCER_FENCED, IDEMPOTENCY_KEY_REUSED, TRANSIENT_NOT_ACCEPTED: the batch must not be appended
      */
     public ProducerVerdict decide(MessageBatch batch, long nowMicros) {
+        if (batch.schedule() != null) {
+            return scheduled.decide(batch.schedule(), TimeUnit.MICROSECONDS.toMillis(nowMicros));
+        }
         checkFence(batch, nowMicros);
         if (batch.producer() != null) {
             ProducerVerdict verdict = decide(batch.producer(), batch.count(), nowMicros);
@@ -152,12 +158,14 @@ public final class ProducerStates {
         }
     }
 
-    /** Call this for every frame of the log, in order. Frames without a producer or an idempotency key change nothing. */
+    /** Call this for every frame of the log, in order. Frames without a producer, an idempotency key or a schedule change nothing. */
     public void applied(FrameHeader frame) {
         if (frame.producer() != null) {
             applied(frame.producer(), frame.count(), frame.baseOffset(), frame.epoch(), frame.appendTimeMicros());
         } else if (frame.idempotencyKey() != null) {
             keys.applied(frame.idempotencyKey(), frame);
+        } else if (frame.schedule() != null) {
+            scheduled.put(new ScheduledJob(frame.schedule(), frame.baseOffset(), frame.epoch()));
         }
     }
 
@@ -185,7 +193,11 @@ public final class ProducerStates {
     }
 
     public ProducerSnapshot snapshot() {
-        return new ProducerSnapshot(list(), keys.snapshot());
+        return new ProducerSnapshot(list(), keys.snapshot(), scheduled.list());
+    }
+
+    public @Nullable ScheduledJob lastScheduled(long scheduleId) {
+        return scheduled.find(scheduleId);
     }
 
     /** A copy in the order of the last appends. */

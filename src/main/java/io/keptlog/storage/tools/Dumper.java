@@ -6,6 +6,7 @@ import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.ScheduleStamp;
 import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.storage.CatalogJson.Mapper;
 import io.keptlog.storage.file.ChecksummedFile;
@@ -168,6 +169,14 @@ public final class Dumper {
         IdempotencyKey once = header.idempotencyKey();
         if (once != null) {
             line.with("idempotency_key", String.format(Locale.ROOT, "%016x%08x", once.high(), once.low()));
+        }
+        ScheduleStamp schedule = header.schedule();
+        if (schedule != null) {
+            line.with("schedule_id", Long.toUnsignedString(schedule.id()))
+                    .with(
+                            "scheduled_for",
+                            Instant.ofEpochMilli(schedule.timeMillis()).toString())
+                    .with("missed", schedule.missed());
         }
         if (header.compression() != StoredCompression.NONE) {
             line.with("compression", header.compression().wireName())

@@ -12,6 +12,7 @@ import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.QueueEntry;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -27,11 +28,11 @@ class RestoredCatalogTest {
                 .apply(new CatalogChange.GroupCreated(0, 0, queue));
         var only = new RestoreRequest.Topic(new Identifier.Name("shop"), new Identifier.Name("jobs"));
 
-        QueueEntry alone = queueIn(RestoredCatalog.of(catalog, only, 0));
+        QueueEntry alone = queueIn(RestoredCatalog.of(catalog, only, 0, Instant.EPOCH));
 
         assertThat(alone.wasRestoredWithout(1)).isTrue();
         assertThat(alone.wasRestoredWithout(2)).isFalse();
-        assertThat(queueIn(RestoredCatalog.of(catalog, null, 0)).wasRestoredWithout(1))
+        assertThat(queueIn(RestoredCatalog.of(catalog, null, 0, Instant.EPOCH)).wasRestoredWithout(1))
                 .isFalse();
     }
 
@@ -40,7 +41,8 @@ class RestoredCatalogTest {
         var keys = new IssuerKeys("https://login.example.com", "{}");
         CatalogState catalog = CatalogState.EMPTY.apply(new CatalogChange.IssuerKeysFetched("company", keys));
 
-        assertThat(RestoredCatalog.of(catalog, null, 0).issuerKeys()).containsEntry("company", keys);
+        assertThat(RestoredCatalog.of(catalog, null, 0, Instant.EPOCH).issuerKeys())
+                .containsEntry("company", keys);
     }
 
     private static QueueEntry queueIn(CatalogState state) {

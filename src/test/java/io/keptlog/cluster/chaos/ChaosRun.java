@@ -62,6 +62,7 @@ final class ChaosRun {
         }
         List<Client> brokers = cluster.clients();
         createTopics(brokers.getFirst(), plan);
+        var scheduled = new ScheduledJobs(brokers.getFirst(), known, plan.limps());
         Jobs jobs = nodes == null ? null : new Jobs(plan, cluster);
         var pauses = new Pauses(Math.max(0, plan.bookies() - plan.ensembleSize()), System::nanoTime);
         var clients = new Clients(brokers, known, file, pauses, plan.runsInTheBuild());
@@ -83,6 +84,7 @@ final class ChaosRun {
                 pauses.violations().forEach(known::violation);
             }
         }
+        System.out.println(scheduled.check(brokers.getFirst()));
         archive.awaitEverything(brokers);
         long began = System.nanoTime();
         for (Client broker : brokers) {

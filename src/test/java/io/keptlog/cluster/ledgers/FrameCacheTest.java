@@ -47,7 +47,8 @@ class FrameCacheTest {
         var cache = new FrameCache(memory);
         cache.open();
         for (long offset = 0; offset < FRAMES; offset++) {
-            var header = new FrameHeader(512, 0, offset, 0, 1, 1, 1, 0, 0, null, false, null, StoredCompression.NONE);
+            var header =
+                    new FrameHeader(512, 0, offset, 0, 1, 1, 1, 0, 0, null, false, null, StoredCompression.NONE, null);
             cache.addRead(new StoredFrame(BYTES, header, new StoredFrame.EntryPosition(1, offset)));
         }
         return cache;

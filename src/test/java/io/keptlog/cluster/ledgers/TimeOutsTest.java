@@ -168,7 +168,8 @@ class TimeOutsTest {
                     batch.producer(),
                     false,
                     batch.idempotencyKey(),
-                    batch.compression()));
+                    batch.compression(),
+                    null));
         }
         long ledger = new SnapshotLedgers(broker.client, () -> POLICY, "keys").write(states.snapshot());
         states.keys().close();

@@ -18,7 +18,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 class BlockTableTest {
     private static FrameHeader header(FrameBody body, int count) {
         return new FrameHeader(
-                body.length(), body.crc(), 0, 0, count, 1, 0, 0, 0, null, false, null, body.compression());
+                body.length(), body.crc(), 0, 0, count, 1, 0, 0, 0, null, false, null, body.compression(), null);
     }
 
     private static MemorySegment stored(FrameBody body) {

@@ -58,7 +58,8 @@ class IdempotencyKeysTest {
                         null,
                         false,
                         key(number),
-                        StoredCompression.NONE));
+                        StoredCompression.NONE,
+                        null));
     }
 
     /** The offset of the key's batch, or −1. */

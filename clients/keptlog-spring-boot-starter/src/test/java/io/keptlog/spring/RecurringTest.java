@@ -10,7 +10,7 @@ import java.time.LocalDate;
 import java.util.concurrent.CompletionException;
 import org.junit.jupiter.api.Test;
 
-/** The recipe of docs/recurring.md. The shared application traces its sends, and the second one does not. */
+/** Several instances send one job for each period by its idempotency key. The shared application traces its sends, and the second one does not. */
 class RecurringTest extends WithTopic {
     record DailyReport(LocalDate day) {}
 

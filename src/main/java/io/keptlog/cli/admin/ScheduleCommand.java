@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli.admin;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.cli.client.ServerClient;
+import io.keptlog.cli.client.ServerCommand;
+import io.keptlog.cli.client.TopicName;
+import io.keptlog.cli.terminal.Output;
+import io.keptlog.cli.terminal.OutputOption;
+import io.keptlog.cli.terminal.Table;
+import io.keptlog.cli.terminal.Terminal;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+@Command(
+        name = "schedule",
+        description =
+                "Manages schedules, which make a job at set times. For a queue, name its topic, which usually has the queue's name.",
+        footer = ServerCommand.EXIT_CODES,
+        synopsisSubcommandLabel = "(set | list | get | run | pause | resume | delete)",
+        subcommands = {
+            ScheduleCommand.SetOne.class,
+            ScheduleCommand.ListAll.class,
+            ScheduleCommand.Get.class,
+            ScheduleCommand.Run.class,
+            ScheduleCommand.Pause.class,
+            ScheduleCommand.Resume.class,
+            ScheduleCommand.Delete.class
+        })
+public final class ScheduleCommand {
+    private static final String SCHEDULES = "/schedules";
+
+    private abstract static class Subcommand extends ServerCommand {
+        @Mixin
+        final TopicName topic = new TopicName();
+
+        @Mixin
+        final OutputOption output = new OutputOption();
+    }
+
+    private abstract static class OfOne extends Subcommand {
+        @Parameters(index = "2", paramLabel = "SCHEDULE", description = "Name of the schedule.")
+        String name = "";
+
+        String path() {
+            return topic.path() + SCHEDULES + ServerClient.path(name);
+        }
+
+        void put(ServerClient client, ObjectNode settings) throws IOException, InterruptedException {
+            topic.requireUnambiguous(client);
+            print(client.json("PUT", path(), settings));
+        }
+
+        void setPaused(ServerClient client, boolean paused) throws IOException, InterruptedException {
+            var settings = (ObjectNode) client.get(path());
+            put(
+                    client,
+                    settings.retain("cron", "every", "zone", "payload", "key", "headers", "content_type")
+                            .put("paused", paused));
+        }
+
+        void print(JsonNode schedule) {
+            String next = schedule.path("next")
+                    .valueStream()
+                    .map(JsonNode::asString)
+                    .collect(Collectors.joining("\n          "));
+            output.print(
+                    schedule,
+                    String.join(
+                            "\n",
+                            "Schedule: " + escaped(schedule.path("name")) + ", " + when(schedule),
+                            "Payload:  " + escaped(schedule.path("payload")),
+                            "State:    " + state(schedule),
+                            "Last job: " + lastJob(schedule),
+                            "Missed:   " + schedule.path("missed").asString("?"),
+                            "Next:     " + (next.isEmpty() ? "-" : next)));
+        }
+    }
+
+    private static String escaped(JsonNode text) {
+        return new String(Terminal.escaped(text.asString("").getBytes(UTF_8)), UTF_8);
+    }
+
+    private static String when(JsonNode schedule) {
+        return schedule.path("cron").isString()
+                ? schedule.path("cron").asString() + " ("
+                        + schedule.path("zone").asString() + ")"
+                : "every " + schedule.path("every").asString();
+    }
+
+    private static String state(JsonNode schedule) {
+        if (schedule.path("paused").asBoolean()) {
+            return "paused";
+        }
+        return schedule.path("problem").isString() ? escaped(schedule.path("problem")) : "active";
+    }
+
+    private static String lastJob(JsonNode schedule) {
+        JsonNode job = schedule.path("last_job");
+        if (!job.isObject()) {
+            return "-";
+        }
+        String states = job.path("states")
+                .propertyStream()
+                .map(group -> group.getKey() + ": " + group.getValue().asString())
+                .collect(Collectors.joining(", "));
+        return job.path("scheduled_for").asString() + (states.isEmpty() ? "" : " (" + states + ")");
+    }
+
+    @Command(
+            name = "set",
+            description = "Creates a schedule, or replaces all its settings.",
+            footer =
+                    "Example: keptlog schedule set office reports daily --cron '0 6 * * MON-FRI' --zone Europe/Berlin --payload '{}'")
+    static final class SetOne extends OfOne {
+        @Option(
+                names = "--cron",
+                paramLabel = "EXPRESSION",
+                description = "The five fields of Unix, or a name such as @daily.")
+        private @Nullable String cron;
+
+        @Option(names = "--every", paramLabel = "DURATION", description = "An interval from 1s up, in place of --cron.")
+        private @Nullable String every;
+
+        @Option(names = "--zone", paramLabel = "ZONE", description = "The time zone of --cron. Default: UTC.")
+        private @Nullable String zone;
+
+        @Option(names = "--payload", paramLabel = "TEXT", required = true, description = "The text of each job.")
+        private String payload = "";
+
+        @Option(names = "--key", paramLabel = "KEY", description = "The key of each job.")
+        private @Nullable String key;
+
+        @Option(names = "--header", paramLabel = "NAME=VALUE", description = "A header of each job. Can be repeated.")
+        private Map<String, String> headers = new LinkedHashMap<>();
+
+        @Option(
+                names = "--content-type",
+                paramLabel = "TYPE",
+                description = "Default: application/json for valid JSON, and otherwise text/plain.")
+        private @Nullable String contentType;
+
+        @Option(names = "--paused", description = "Makes no jobs until the schedule is resumed.")
+        private boolean paused;
+
+        @Override
+        protected void run(ServerClient client) throws IOException, InterruptedException {
+            ObjectNode body = Output.JSON
+                    .createObjectNode()
+                    .put("cron", cron)
+                    .put("every", every)
+                    .put("zone", zone)
+                    .put("payload", payload)
+                    .put("key", key)
+                    .put("content_type", contentType)
+                    .put("paused", paused);
+            headers.forEach(body.putObject("headers")::put);
+            put(client, body);
+        }
+    }
+
+    @Command(name = "list", aliases = "ls", description = "Lists the schedules of a topic.")
+    static final class ListAll extends Subcommand {
+        private static final Table TABLE = new Table("NAME", "WHEN", "NEXT", "LAST JOB", "MISSED", "STATE");
+
+        @Override
+        protected void run(ServerClient client) throws IOException {
+            output.print(
+                    client.get(topic.path() + SCHEDULES),
+                    TABLE,
+                    one -> List.of(
+                            escaped(one.path("name")),
+                            when(one),
+                            one.path("next").path(0).asString("-"),
+                            lastJob(one),
+                            one.path("missed").asString("?"),
+                            state(one)));
+        }
+    }
+
+    @Command(
+            name = "get",
+            description = "Shows a schedule with its next five times, its last job and its missed times.")
+    static final class Get extends OfOne {
+        @Override
+        protected void run(ServerClient client) throws IOException {
+            print(client.get(path()));
+        }
+    }
+
+    @Command(name = "run", description = "Makes one extra job now, even if the schedule is paused.")
+    static final class Run extends OfOne {
+        @Override
+        protected void run(ServerClient client) throws IOException, InterruptedException {
+            topic.requireUnambiguous(client);
+            JsonNode job = client.json("POST", path() + "/run", Output.JSON.createObjectNode());
+            output.print(
+                    job,
+                    "Stored a job at offset " + job.path("offset") + " of partition " + job.path("partition_id") + ".");
+        }
+    }
+
+    @Command(name = "pause", description = "Stops making jobs. The times of a pause don't count as missed.")
+    static final class Pause extends OfOne {
+        @Override
+        protected void run(ServerClient client) throws IOException, InterruptedException {
+            setPaused(client, true);
+        }
+    }
+
+    @Command(name = "resume", description = "Goes on with the schedule's next time.")
+    static final class Resume extends OfOne {
+        @Override
+        protected void run(ServerClient client) throws IOException, InterruptedException {
+            setPaused(client, false);
+        }
+    }
+
+    @Command(name = "delete", description = "Deletes a schedule. The jobs that it has made stay.")
+    static final class Delete extends OfOne {
+        @Override
+        protected void run(ServerClient client) throws IOException, InterruptedException {
+            topic.requireUnambiguous(client);
+            client.delete(path());
+            output.printDone("deleted", name, "Deleted schedule " + name + " of " + topic + ".");
+        }
+    }
+}

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.schedules;
+
+import io.keptlog.access.AccessControl;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.ScheduleEntry.Settings;
+import io.keptlog.http.ResourceAccess;
+import io.keptlog.http.ResourceAccess.Topic;
+import io.keptlog.http.edge.ApiPaths;
+import io.keptlog.http.extras.StrictBody;
+import io.keptlog.service.schedules.ScheduleRules;
+import io.keptlog.service.schedules.ScheduleService;
+import io.swagger.v3.oas.annotations.Operation;
+import io.swagger.v3.oas.annotations.Parameter;
+import io.swagger.v3.oas.annotations.media.Content;
+import io.swagger.v3.oas.annotations.media.Schema;
+import io.swagger.v3.oas.annotations.parameters.RequestBody;
+import io.swagger.v3.oas.annotations.tags.Tag;
+import jakarta.servlet.http.HttpServletRequest;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.springframework.http.HttpStatus;
+import org.springframework.web.bind.annotation.DeleteMapping;
+import org.springframework.web.bind.annotation.GetMapping;
+import org.springframework.web.bind.annotation.PathVariable;
+import org.springframework.web.bind.annotation.PostMapping;
+import org.springframework.web.bind.annotation.PutMapping;
+import org.springframework.web.bind.annotation.RequestMapping;
+import org.springframework.web.bind.annotation.ResponseStatus;
+import org.springframework.web.bind.annotation.RestController;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Manages the schedules of a topic. */
+@Tag(name = "Schedules")
+@RestController
+@RequestMapping(ApiPaths.TOPIC + "/schedules")
+class ScheduleController {
+    private static final List<String> MEMBERS =
+            List.of("cron", "every", "zone", "payload", "key", "headers", "content_type", "paused");
+
+    private final ScheduleService schedules;
+    private final ResourceAccess resources;
+    private final AccessControl access;
+    private final JsonMapper json;
+
+    ScheduleController(ScheduleService schedules, ResourceAccess resources, AccessControl access, JsonMapper json) {
+        this.schedules = schedules;
+        this.resources = resources;
+        this.access = access;
+        this.json = json;
+    }
+
+    @Operation(summary = "List the schedules of a topic", description = "Needs manage_topic.")
+    @GetMapping
+    List<ScheduleInfo> listSchedules(HttpServletRequest http) {
+        Topic at = resources.topic(http, AccessControl::manageTopic);
+        return schedules.list(at.stream(), at.topic()).stream()
+                .map(ScheduleInfo::of)
+                .toList();
+    }
+
+    @Operation(summary = "Get a schedule", description = "Needs manage_topic.")
+    @GetMapping("/{name}")
+    ScheduleInfo getSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name) {
+        Topic at = resources.topic(http, AccessControl::manageTopic);
+        return ScheduleInfo.of(schedules.get(at.stream(), at.topic(), name));
+    }
+
+    @Operation(
+            summary = "Set a schedule",
+            description =
+                    "Needs manage_topic and send_messages. Creates the schedule or replaces all its settings. It then sends"
+                            + " with your permissions, and makes no job for the past. The same settings again are no change.",
+            requestBody =
+                    @RequestBody(
+                            required = true,
+                            content =
+                                    @Content(
+                                            mediaType = "application/json",
+                                            schema = @Schema(implementation = SetSchedule.class))))
+    @PutMapping("/{name}")
+    ScheduleInfo setSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
+            throws IOException {
+        Topic at = resources.topic(http, ScheduleController::manageAndSend);
+        SetSchedule request = StrictBody.read(http, json, SetSchedule.class, MEMBERS, List::of);
+        return ScheduleInfo.of(schedules.set(
+                at.stream(),
+                at.topic(),
+                name,
+                request.written(),
+                access.caller().userId()));
+    }
+
+    @Operation(
+            summary = "Run a schedule now",
+            description =
+                    "Needs manage_topic and send_messages. Stores one extra job, even if the schedule is paused. The"
+                            + " schedule's next, last_job and missed stay as they are.")
+    @PostMapping("/{name}/run")
+    ScheduleJob runSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
+            throws IOException {
+        Topic at = resources.topic(http, ScheduleController::manageAndSend);
+        var unused = StrictBody.object(http, json, List.of(), List::of);
+        return ScheduleJob.of(schedules.runNow(at.stream(), at.topic(), name));
+    }
+
+    @Operation(summary = "Delete a schedule", description = "Needs manage_topic. The jobs that it has made stay.")
+    @DeleteMapping("/{name}")
+    @ResponseStatus(HttpStatus.NO_CONTENT)
+    void deleteSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name) {
+        Topic at = resources.topic(http, AccessControl::manageTopic);
+        schedules.delete(at.stream(), at.topic(), name);
+    }
+
+    private static void manageAndSend(AccessControl access, int streamId, int topicId) {
+        access.manageTopic(streamId, topicId);
+        access.sendMessages(streamId, topicId);
+    }
+
+    @Schema(example = "{\"cron\": \"0 6 * * MON-FRI\", \"zone\": \"Europe/Berlin\", \"payload\": \"daily report\"}")
+    record SetSchedule(
+            @Nullable @Schema(description = "The five fields of Unix, or a name such as @daily. Give this or every.")
+                    String cron,
+            @Nullable @Schema(description = "A duration from 1s up. The times are its multiples since 1970 in UTC.")
+                    String every,
+            @Nullable @Schema(description = "The time zone of cron. The default is UTC.") String zone,
+            @Nullable
+                    @Schema(
+                            description = "The text of each job.",
+                            example = "daily report",
+                            requiredMode = Schema.RequiredMode.REQUIRED)
+                    String payload,
+            @Nullable @Schema(description = "The key of each job. Without one, the jobs go to partition 0.") String key,
+            @Nullable Map<String, String> headers,
+            @Nullable @Schema(description = "The default is application/json for valid JSON, and otherwise text/plain.")
+                    String contentType,
+            @Nullable @Schema(description = "The default is false. Paused times don't count as missed.")
+                    Boolean paused) {
+        ScheduleRules.Written written() {
+            Map<String, String> given = Objects.requireNonNullElse(headers, Map.of());
+            if (given.values().stream().anyMatch(Objects::isNull)) {
+                throw new KeptlogException(
+                        ErrorCode.BAD_REQUEST, "The value of a header must be a string, not null.", "headers");
+            }
+            return new ScheduleRules.Written(
+                    cron, every, zone, payload, key, given, contentType, Boolean.TRUE.equals(paused));
+        }
+    }
+
+    record ScheduleInfo(
+            String name,
+            @Nullable String cron,
+            @Nullable String every,
+            String zone,
+            String payload,
+            @Nullable String key,
+            Map<String, String> headers,
+            @Nullable String contentType,
+            boolean paused,
+            @Nullable @Schema(description = "The user with whose permissions it sends; null if that user was deleted.")
+                    String setBy,
+            @Schema(description = "The next five times in ISO 8601; empty while it is paused.") List<String> next,
+            @Nullable ScheduleJob lastJob,
+            @Nullable
+                    @Schema(description = "How many times have made no job; null while the partition does not answer.")
+                    Long missed,
+            @Nullable @Schema(description = "Why it cannot send, or why its last job is not known.") String problem) {
+        static ScheduleInfo of(ScheduleService.View view) {
+            Settings settings = view.entry().settings();
+            ScheduleService.Job last = view.last();
+            return new ScheduleInfo(
+                    view.entry().name(),
+                    settings.cron(),
+                    ScheduleRules.every(settings),
+                    settings.zone(),
+                    settings.payload(),
+                    settings.key(),
+                    settings.headers(),
+                    settings.contentType(),
+                    settings.paused(),
+                    view.user(),
+                    view.next(),
+                    last == null ? null : ScheduleJob.of(last),
+                    view.missed(),
+                    view.problem());
+        }
+    }
+
+    @Schema(description = "A job that a schedule has made.")
+    record ScheduleJob(
+            @Schema(description = "The value of its header keptlog-scheduled-for.") String scheduledFor,
+            int partitionId,
+            long offset,
+            @Schema(description = "The job's state in each group that is known to have it, by the group's name.")
+                    Map<String, String> states) {
+        static ScheduleJob of(ScheduleService.Job job) {
+            return new ScheduleJob(job.scheduledFor(), job.partitionId(), job.offset(), job.states());
+        }
+    }
+}

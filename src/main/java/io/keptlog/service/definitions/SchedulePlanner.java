@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.definitions;
+
+import com.google.common.base.Strings;
+import io.keptlog.domain.Flags;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.ScheduleEntry;
+import io.keptlog.domain.catalog.ScheduleEntry.Settings;
+import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.service.definitions.Outcome.Resource;
+import io.keptlog.service.schedules.ScheduleRules;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+
+/** Drafts the schedules of a file. Those of a queue belong to its topic. */
+public final class SchedulePlanner {
+    private static final String CRON = "cron";
+    private static final String EVERY = "every";
+    private static final String ZONE = "zone";
+    private static final String PAYLOAD = "payload";
+    private static final String KEY = "key";
+    private static final String CONTENT_TYPE = "content_type";
+    private static final String PAUSED = "paused";
+    private static final String HEADERS = "headers";
+
+    static final Shape SHAPE = new Shape.Members()
+            .and(List.of(CRON, EVERY, ZONE, PAYLOAD, KEY, CONTENT_TYPE, PAUSED), Shape.Value.TEXT)
+            .and(HEADERS, new Shape.Named(Shape.Value.TEXT));
+
+    private final ScheduleRules rules;
+
+    public SchedulePlanner(ScheduleRules rules) {
+        this.rules = rules;
+    }
+
+    void plan(Entry file, Draft draft) {
+        CatalogState state = draft.state();
+        var seen = new HashSet<List<String>>();
+        for (Entry declared : file.each(Shape.STREAMS)) {
+            StreamEntry stream = Draft.requireStream(state, declared, declared.name());
+            for (Entry topic : declared.each(Shape.TOPICS)) {
+                plan(topic, stream, Draft.requireTopic(stream, topic, topic.name()), seen, draft);
+            }
+            for (Entry queue : declared.each(Shape.QUEUES)) {
+                if (queue.has(Shape.SCHEDULES)) {
+                    plan(
+                            queue,
+                            stream,
+                            Objects.requireNonNull(stream.queues().get(queue.name()))
+                                    .topic(),
+                            seen,
+                            draft);
+                }
+            }
+        }
+    }
+
+    private void plan(Entry parent, StreamEntry stream, TopicEntry topic, Set<List<String>> seen, Draft draft) {
+        for (Entry declared : parent.each(Shape.SCHEDULES)) {
+            if (!seen.add(List.of(stream.name(), topic.name(), declared.name()))) {
+                throw declared.invalid(
+                        "The file declares this schedule twice, because a queue has the schedules of its topic. Remove one of the two.");
+            }
+            Resource resource =
+                    Resource.stream(stream.name()).topic(topic.name()).schedule(declared.name());
+            schedule(declared, draft.declare(resource), draft.latest(topic), draft);
+        }
+    }
+
+    private void schedule(Entry declared, Resource resource, TopicEntry topic, Draft draft) {
+        var held = draft.held.on(topic.streamId(), topic.id());
+        declared.requirePermission(held.manageTopic(), "manage_topic");
+        ScheduleEntry old = topic.schedules().get(declared.name());
+        Map<String, String> present = old == null ? Map.of() : texts(old.settings());
+        Map<String, String> headers = old == null ? Map.of() : old.settings().headers();
+        Settings settings = settings(declared, present, headers);
+        if (old == null || !old.settings().equals(settings)) {
+            declared.requirePermission(held.sendMessages(), "send_messages");
+            draft.put(topic.with(declared.located(
+                    () -> rules.entry(draft.before, topic, declared.name(), settings, draft.userId()))));
+            draft.report(resource, old == null, differences(present, headers, settings, old == null));
+        }
+        var named = new HashSet<>(texts(settings).keySet());
+        if (!settings.headers().isEmpty()) {
+            named.add(HEADERS);
+        }
+        draft.leaves(resource, named, declared.members().keySet());
+        draft.takeover.schedule(resource, topic, declared.name());
+    }
+
+    /** A payload, a key or a header may have the value of a variable, so the report only names them. */
+    private static List<String> differences(
+            Map<String, String> present, Map<String, String> headers, Settings settings, boolean isNew) {
+        var before = new TreeMap<>(present);
+        Map<String, String> after = texts(settings);
+        var hidden = new ArrayList<String>();
+        for (String key : List.of(PAYLOAD, KEY)) {
+            if (!Objects.equals(before.remove(key), after.remove(key)) && !isNew) {
+                hidden.add("new " + key);
+            }
+        }
+        if (!headers.equals(settings.headers()) && !isNew) {
+            hidden.add("new " + HEADERS);
+        }
+        List<String> differences = Draft.differences(before, after);
+        differences.addAll(hidden);
+        return differences;
+    }
+
+    /** What the file does not name stays, and an empty text removes a setting. Naming cron or every removes the other. */
+    private Settings settings(Entry declared, Map<String, String> present, Map<String, String> headers) {
+        var texts = new TreeMap<>(present);
+        if (!Strings.isNullOrEmpty(declared.text(CRON))) {
+            texts.remove(EVERY);
+        } else if (!Strings.isNullOrEmpty(declared.text(EVERY))) {
+            texts.keySet().removeAll(Set.of(CRON, ZONE));
+        }
+        texts.putAll(declared.texts());
+        texts.values().removeIf(String::isEmpty);
+        boolean paused = Flags.parse(texts.getOrDefault(PAUSED, "false"))
+                .orElseThrow(() -> declared.get(PAUSED).invalid("'paused' must be true or false."));
+        return declared.located(() -> rules.check(new ScheduleRules.Written(
+                texts.get(CRON),
+                texts.get(EVERY),
+                texts.get(ZONE),
+                texts.get(PAYLOAD),
+                texts.get(KEY),
+                declared.has(HEADERS) ? declared.get(HEADERS).texts() : headers,
+                texts.get(CONTENT_TYPE),
+                paused)));
+    }
+
+    private static Map<String, String> texts(Settings settings) {
+        var texts = new TreeMap<>(Map.of(
+                CRON, Strings.nullToEmpty(settings.cron()),
+                EVERY, Strings.nullToEmpty(ScheduleRules.every(settings)),
+                ZONE, settings.zone().equals(ScheduleRules.UTC) ? "" : settings.zone(),
+                PAYLOAD, settings.payload(),
+                KEY, Strings.nullToEmpty(settings.key()),
+                CONTENT_TYPE, Strings.nullToEmpty(settings.contentType()),
+                PAUSED, settings.paused() ? "true" : ""));
+        texts.values().removeIf(String::isEmpty);
+        return texts;
+    }
+
+    /** Leaves out the pause, as for groups: a file that was exported earlier must not undo what an operator has done since. */
+    static Tree written(Settings settings) {
+        Map<String, String> texts = texts(settings);
+        texts.remove(PAUSED);
+        return Tree.of(texts).section(HEADERS, Tree.of(settings.headers()));
+    }
+}

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.schedules;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.domain.Durability;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.ScheduleEntry;
+import io.keptlog.domain.catalog.ScheduleEntry.Settings;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.message.BatchBuilder;
+import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.EventAttributes.Header;
+import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.service.send.ProduceService.Route;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Builds the message that a schedule sends. */
+final class JobMessage {
+    private static final String SCHEDULE = "keptlog-schedule";
+    private static final String SCHEDULED_FOR = "keptlog-scheduled-for";
+
+    private JobMessage() {}
+
+    /** The job is synced whatever the topic's durability is. */
+    static Route route(TopicEntry topic, PartitionSpec partition) {
+        return new Route(
+                partition,
+                topic.options().durability(),
+                Durability.PERSISTED,
+                false,
+                topic.options().storedCompression());
+    }
+
+    static MessageBatch of(ScheduleEntry schedule, long timeMillis, long nowMillis) {
+        byte[] payload = schedule.settings().payload().getBytes(UTF_8);
+        UUID id = UUID.randomUUID();
+        try (var batch = new BatchBuilder(BufferPool.UNPOOLED, payload.length)) {
+            batch.attributes(attributes(schedule.name(), schedule.settings(), timeMillis));
+            batch.begin();
+            batch.payload(payload, 0, payload.length);
+            batch.end(
+                    id.getMostSignificantBits(),
+                    id.getLeastSignificantBits(),
+                    TimeUnit.MILLISECONDS.toMicros(nowMillis));
+            return batch.build().copy();
+        }
+    }
+
+    static EventAttributes attributes(String name, Settings settings, long timeMillis) {
+        var headers = new ArrayList<Header>();
+        headers.add(header(SCHEDULE, name));
+        headers.add(header(SCHEDULED_FOR, written(settings, timeMillis)));
+        settings.headers().forEach((key, value) -> headers.add(header(key, value)));
+        String key = settings.key();
+        return new EventAttributes(key == null ? null : key.getBytes(UTF_8), contentType(settings), headers);
+    }
+
+    /** A time in ISO 8601 with the offset of the schedule's zone, so that it begins with the local date. */
+    static String written(Settings settings, long timeMillis) {
+        return DateTimeFormatter.ISO_OFFSET_DATE_TIME.format(
+                Instant.ofEpochMilli(timeMillis).atZone(ZoneId.of(settings.zone())));
+    }
+
+    private static Header header(String name, String value) {
+        return new Header(name.getBytes(UTF_8), value.getBytes(UTF_8));
+    }
+
+    private static String contentType(Settings settings) {
+        String given = settings.contentType();
+        return given != null ? given : isJson(settings.payload()) ? "application/json" : "text/plain";
+    }
+
+    private static boolean isJson(String text) {
+        try {
+            return !JsonMapper.shared().readTree(text).isMissingNode();
+        } catch (JacksonException notJson) {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.schedules;
+
+import com.google.common.util.concurrent.Striped;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.ScheduleEntry;
+import io.keptlog.domain.catalog.ScheduleEntry.Place;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.ScheduleStamp;
+import io.keptlog.domain.message.ScheduledJob;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.service.Senders;
+import io.keptlog.service.send.ProduceService;
+import io.keptlog.service.send.ProduceService.Pending;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.PartitionOwners;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.locks.Lock;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Appends the jobs of schedules, and finds their last ones. A partition refuses a second job for the same time by
+ * itself. This class adds what is needed when a schedule moves to another partition: the former one is asked for its last
+ * job, and takes no further job after it has answered. Thread-safe.
+ */
+public final class JobStore {
+    private static final Duration ANSWER_MAX = Duration.ofSeconds(5);
+
+    private final Catalog catalog;
+    private final OpenLogs openLogs;
+    private final ProduceService produce;
+    private final PartitionOwners.OwnerCall<Question, ScheduledJob[]> owners;
+    /** One for each slot of a partition. It is held from the last look at the catalog until the job is appended. */
+    private final Striped<Lock> appending = Striped.lazyWeakLock(1 << 20);
+
+    public JobStore(Catalog catalog, OpenLogs openLogs, ProduceService produce, Optional<PartitionOwners> owners) {
+        this.catalog = catalog;
+        this.openLogs = openLogs;
+        this.produce = produce;
+        this.owners = owners.orElse(PartitionOwners.ONLY_THIS)
+                .register("scheduled-jobs", Question.class, ScheduledJob[].class, this::answer);
+    }
+
+    /**
+     * Travels between brokers as JSON, so the names must not change.
+     *
+     * @param moved whether the schedules have left this partition, and the answer must be final
+     */
+    record Question(PartitionRef partition, long incarnation, List<Long> ids, boolean moved) {}
+
+    record LastJob(PartitionSpec partition, ScheduledJob job) {}
+
+    private ScheduledJob[] answer(Question question) {
+        Deadline deadline = Deadline.in(ANSWER_MAX);
+        // From here on, an append that takes its lock sees that its schedule has moved.
+        CatalogState state = question.moved ? catalog.latest() : catalog.current();
+        PartitionSpec spec = state.findPartition(question.partition);
+        if (spec == null || spec.incarnation() != question.incarnation) {
+            throw new KeptlogException(ErrorCode.PARTITION_NOT_FOUND, "The partition has just been deleted or purged.");
+        }
+        PartitionLog log = openLogs.require(spec, deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
+        var found = new ArrayList<ScheduledJob>();
+        for (long id : question.ids) {
+            ScheduledJob job = question.moved
+                    ? locked(spec.ref(), id, deadline, () -> Optional.ofNullable(log.lastScheduled(id, deadline)))
+                            .orElse(null)
+                    : log.lastScheduled(id, deadline);
+            if (job != null) {
+                if (question.moved) {
+                    var unused = log.syncTarget().awaitPersisted(job.offset() + 1, deadline);
+                }
+                found.add(job);
+            }
+        }
+        return found.toArray(ScheduledJob[]::new);
+    }
+
+    /** The last job of a schedule whose partition this server owns, as the base for its next one. */
+    @Nullable
+    ScheduleStamp lastBeforeAppend(TopicEntry topic, ScheduleEntry schedule, PartitionLog own, Deadline deadline) {
+        ScheduledJob here = own.lastScheduled(schedule.newestId(), deadline);
+        if (here != null) {
+            return here.stamp();
+        }
+        for (Place former :
+                schedule.places().reversed().subList(1, schedule.places().size())) {
+            ScheduledJob[] found =
+                    ask(CatalogLookup.partition(topic, former.partitionId()), List.of(former.id()), true, deadline);
+            if (found.length > 0) {
+                return found[0].stamp();
+            }
+        }
+        return null;
+    }
+
+    /** The last jobs of these schedules by their names. Each partition's owner is asked once. */
+    Map<String, LastJob> lastJobs(TopicEntry topic, Collection<ScheduleEntry> schedules) {
+        var idsByPartition = new HashMap<Integer, List<Long>>();
+        schedules.stream().flatMap(schedule -> schedule.places().stream()).forEach(place -> idsByPartition
+                .computeIfAbsent(place.partitionId(), id -> new ArrayList<>())
+                .add(place.id()));
+        Deadline deadline = Deadline.in(ANSWER_MAX);
+        var byId = new HashMap<Long, LastJob>();
+        idsByPartition.forEach((partitionId, ids) -> {
+            PartitionSpec partition = CatalogLookup.partition(topic, partitionId);
+            for (ScheduledJob job : ask(partition, ids, false, deadline)) {
+                byId.put(job.stamp().id(), new LastJob(partition, job));
+            }
+        });
+        var byName = new HashMap<String, LastJob>();
+        for (ScheduleEntry schedule : schedules) {
+            schedule.places()
+                    .reversed()
+                    .forEach(place -> byName.computeIfAbsent(schedule.name(), name -> byId.get(place.id())));
+        }
+        return byName;
+    }
+
+    private ScheduledJob[] ask(PartitionSpec partition, List<Long> ids, boolean moved, Deadline deadline) {
+        return owners.call(partition, new Question(partition.ref(), partition.incarnation(), ids, moved), deadline);
+    }
+
+    /**
+     * Appends a job without waiting for its sync.
+     *
+     * @return null if the schedule has been changed, moved or deleted, or if its user may no longer send
+     */
+    @Nullable
+    Pending append(PartitionSpec partition, ScheduleEntry schedule, MessageBatch job, Deadline deadline) {
+        Supplier<Optional<Pending>> unlessChanged = () -> {
+            CatalogState state = catalog.current();
+            TopicEntry topic =
+                    state.findTopic(partition.ref().streamId(), partition.ref().topicId());
+            return topic != null
+                            && schedule.equals(topic.schedules().get(schedule.name()))
+                            && Senders.maySend(state, topic, schedule)
+                    ? Optional.of(produce.append(JobMessage.route(topic, partition), job))
+                    : Optional.empty();
+        };
+        return locked(partition.ref(), schedule.newestId(), deadline, unlessChanged)
+                .orElse(null);
+    }
+
+    private <T> T locked(PartitionRef partition, long id, Deadline deadline, Supplier<T> work) {
+        Lock lock = appending.get(List.of(partition, ScheduleStamp.slotOf(id)));
+        if (!deadline.tryLock(lock)) {
+            throw KeptlogException.retryable(
+                    ErrorCode.TRANSIENT_NOT_ACCEPTED, "An earlier job is still being stored.", 1);
+        }
+        try {
+            return work.get();
+        } finally {
+            lock.unlock();
+        }
+    }
+}

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.schedules;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Quantities;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.ScheduleEntry;
+import io.keptlog.domain.catalog.ScheduleEntry.Moment;
+import io.keptlog.domain.catalog.ScheduleEntry.Settings;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.message.ScheduleStamp;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.FormatGate;
+import io.keptlog.service.Senders;
+import io.keptlog.storage.Format;
+import java.nio.charset.StandardCharsets;
+import java.time.DateTimeException;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.time.ZoneId;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Checks the settings of schedules and makes their entries, for the API and for definitions files. It stores nothing. */
+public final class ScheduleRules {
+    public static final String UTC = "UTC";
+    /** Each needs one of the {@link ScheduleStamp#SLOTS}. */
+    public static final int SCHEDULES_PER_TOPIC_MAX = 1_000;
+    /** For the payload, key, headers and content type of one schedule. */
+    public static final int JOB_MAX_CHARS = 32 << 10;
+    /** The same for all schedules of a topic. Every server has them in its catalog. */
+    public static final int JOBS_PER_TOPIC_MAX_CHARS = 1 << 20;
+
+    private static final int HEADERS_MAX = 100;
+    private static final Duration EVERY_MIN = Duration.ofSeconds(1);
+    private static final Duration EVERY_MAX = Duration.ofDays(3_650);
+
+    private final FormatGate format;
+    private final InstantSource clock;
+
+    public ScheduleRules(FormatGate format, InstantSource clock) {
+        this.format = format;
+        this.clock = clock;
+    }
+
+    /** Settings as a user has written them. */
+    public record Written(
+            @Nullable String cron,
+            @Nullable String every,
+            @Nullable String zone,
+            @Nullable String payload,
+            @Nullable String key,
+            Map<String, String> headers,
+            @Nullable String contentType,
+            boolean paused) {}
+
+    /** @throws KeptlogException BAD_REQUEST, or the error of a send with such a key or header */
+    public Settings check(Written written) {
+        String cron = written.cron;
+        if ((cron == null) == (written.every == null)) {
+            throw invalid("A schedule needs either 'cron' or 'every', but not both.", cron == null ? "cron" : "every");
+        }
+        String zone = Objects.requireNonNullElse(written.zone, UTC);
+        requireZone(zone, cron != null);
+        if (written.payload == null || written.payload.isEmpty()) {
+            throw invalid("A schedule needs a 'payload', which must not be empty.", "payload");
+        }
+        var settings = new Settings(
+                cron == null ? null : cron.strip().replaceAll("\\s+", " "),
+                written.every == null ? 0 : everyMillis(written.every),
+                zone,
+                written.payload,
+                written.key,
+                new TreeMap<>(written.headers),
+                written.contentType,
+                written.paused);
+        requireSendable(settings);
+        if (cron != null
+                && new CronTimetable(CronFields.parse(cron), ZoneId.of(zone).getRules())
+                        .next(clock.millis())
+                        .isEmpty()) {
+            throw invalid("'cron' never fires, because none of its months has such a day.", "cron");
+        }
+        return settings;
+    }
+
+    private static void requireZone(String zone, boolean hasCron) {
+        if (!hasCron && !zone.equals(UTC)) {
+            throw invalid("'zone' works only with 'cron', because 'every' does not follow local time.", "zone");
+        }
+        try {
+            var unused = ZoneId.of(zone);
+        } catch (DateTimeException unknown) {
+            throw invalid("'zone' must be the name of a time zone, such as UTC or Europe/Berlin.", "zone");
+        }
+    }
+
+    private static long everyMillis(String text) {
+        return Quantities.duration(text)
+                .filter(every -> every.compareTo(EVERY_MIN) >= 0 && every.compareTo(EVERY_MAX) <= 0)
+                .filter(every -> every.equals(Duration.ofMillis(every.toMillis())))
+                .orElseThrow(() -> invalid(
+                        "'every' must be a duration with a unit, such as 30s or 1h, from 1s to " + EVERY_MAX.toDays()
+                                + "d and in whole milliseconds.",
+                        "every"))
+                .toMillis();
+    }
+
+    /** The interval as {@link #check} takes it; null if the schedule has a cron expression. */
+    public static @Nullable String every(Settings settings) {
+        return settings.cron() != null
+                ? null
+                : Quantities.writtenMicros(TimeUnit.MILLISECONDS.toMicros(settings.everyMillis()));
+    }
+
+    private static void requireSendable(Settings settings) {
+        if (chars(settings) > JOB_MAX_CHARS) {
+            throw invalid(
+                    "The payload, key, headers and content type of a schedule can have at most " + JOB_MAX_CHARS
+                            + " characters together.",
+                    "payload");
+        }
+        if (settings.headers().size() > HEADERS_MAX) {
+            throw invalid("A schedule can have at most " + HEADERS_MAX + " headers.", "headers");
+        }
+        requireText(settings.payload(), "payload");
+        requireText(settings.key(), "key");
+        requireText(settings.contentType(), "content_type");
+        settings.headers().forEach((name, value) -> {
+            if (name.isEmpty() || name.toLowerCase(Locale.ROOT).startsWith("keptlog-")) {
+                throw invalid("The name of a header must not be empty or begin with 'keptlog-'.", "headers");
+            }
+            requireText(name + ":" + value, "headers");
+        });
+        var unused = JobMessage.attributes("", settings, 0);
+    }
+
+    private static void requireText(@Nullable String text, String field) {
+        if (text != null
+                && (text.isEmpty() || !StandardCharsets.UTF_8.newEncoder().canEncode(text))) {
+            throw invalid("'" + field + "' must not be empty or contain an unpaired surrogate.", field);
+        }
+    }
+
+    private static long chars(Settings settings) {
+        return settings.headers().entrySet().stream()
+                        .mapToLong(header ->
+                                header.getKey().length() + header.getValue().length())
+                        .sum()
+                + settings.payload().length()
+                + Objects.toString(settings.key(), "").length()
+                + Objects.toString(settings.contentType(), "").length();
+    }
+
+    /**
+     * The entry that a user's settings lead to. The same settings change nothing, except that the user takes over a
+     * schedule whose own user may no longer send.
+     */
+    public ScheduleEntry entry(CatalogState state, TopicEntry topic, String name, Settings settings, int userId) {
+        ScheduleEntry old = topic.schedules().get(name);
+        if (old != null && old.settings().equals(settings)) {
+            return Senders.maySend(state, topic, old) ? old : old.withUser(userId);
+        }
+        format.require(Format.JOB_HISTORY, "Schedules");
+        requireRoom(topic.withoutSchedule(name), settings);
+        long now = clock.millis();
+        if (old == null) {
+            requireName(name);
+            return new ScheduleEntry(name, settings, userId, new Moment(now, 0), null, newId(topic), List.of());
+        }
+        Moment lost = old.lost();
+        if (lost != null && lost.millis() > old.since().millis()) {
+            lost = Standing.at(old, lost.millis());
+        }
+        return new ScheduleEntry(name, settings, userId, Standing.at(old, now), lost, old.newestId(), old.places());
+    }
+
+    private static void requireName(String name) {
+        CatalogLookup.requireName(name, ErrorCode.BAD_REQUEST);
+        if (name.equals(".") || name.equals("..")) {
+            throw invalid("The name must not be '.' or '..', which no path can contain.", "name");
+        }
+    }
+
+    private static void requireRoom(TopicEntry topic, Settings settings) {
+        if (topic.schedules().size() >= SCHEDULES_PER_TOPIC_MAX) {
+            throw invalid(
+                    "A topic can have at most " + SCHEDULES_PER_TOPIC_MAX + " schedules; delete one first.", "name");
+        }
+        long others = topic.schedules().values().stream()
+                .mapToLong(one -> chars(one.settings()))
+                .sum();
+        if (others + chars(settings) > JOBS_PER_TOPIC_MAX_CHARS) {
+            throw invalid(
+                    "The payloads, keys, headers and content types of a topic's schedules can have at most "
+                            + JOBS_PER_TOPIC_MAX_CHARS + " characters together.",
+                    "payload");
+        }
+    }
+
+    /** A random id in the first free slot. */
+    private static long newId(TopicEntry topic) {
+        var taken = new BitSet();
+        topic.schedules().values().forEach(one -> taken.set(one.slot()));
+        return ThreadLocalRandom.current().nextLong(1L << 52) * ScheduleStamp.SLOTS + taken.nextClearBit(0);
+    }
+
+    private static KeptlogException invalid(String reason, String field) {
+        return new KeptlogException(ErrorCode.BAD_REQUEST, reason, field);
+    }
+}

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.schedules;
+
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Secrets;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.ScheduleEntry;
+import io.keptlog.domain.catalog.ScheduleEntry.Settings;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.CatalogLookup.Missing;
+import io.keptlog.service.Senders;
+import io.keptlog.service.groups.JobLookup;
+import io.keptlog.service.schedules.JobStore.LastJob;
+import io.keptlog.service.send.ProduceService;
+import io.keptlog.storage.Catalog;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Sets, shows, runs and deletes the schedules of a topic. Thread-safe. */
+public final class ScheduleService {
+    private static final Logger LOG = LoggerFactory.getLogger(ScheduleService.class);
+    private static final int NEXT_TIMES = 5;
+    /** A list of many schedules leaves out the states that it has not found in this time. */
+    private static final Duration STATES_MAX = Duration.ofSeconds(3);
+
+    private final Catalog catalog;
+    private final ScheduleRules rules;
+    private final JobStore store;
+    private final Scheduler scheduler;
+    private final ProduceService produce;
+    private final JobLookup lookup;
+    private final InstantSource clock;
+
+    public ScheduleService(
+            Catalog catalog,
+            ScheduleRules rules,
+            JobStore store,
+            Scheduler scheduler,
+            ProduceService produce,
+            JobLookup lookup,
+            InstantSource clock) {
+        this.catalog = catalog;
+        this.rules = rules;
+        this.store = store;
+        this.scheduler = scheduler;
+        this.produce = produce;
+        this.lookup = lookup;
+        this.clock = clock;
+    }
+
+    /**
+     * Times are in ISO 8601, with the offset of the schedule's zone.
+     *
+     * @param user null if that user was deleted
+     * @param missed null, like {@code last}, while a partition does not answer
+     * @param problem why the schedule cannot send, or why its last job is unknown
+     */
+    public record View(
+            ScheduleEntry entry,
+            @Nullable String user,
+            List<String> next,
+            @Nullable Job last,
+            @Nullable Long missed,
+            @Nullable String problem) {}
+
+    /** @param states by the names of the groups that have been given the job */
+    public record Job(String scheduledFor, int partitionId, long offset, Map<String, String> states) {}
+
+    /** Sorted by name. */
+    public List<View> list(Identifier stream, Identifier topic) {
+        CatalogState state = catalog.state();
+        TopicEntry found = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+        return found.schedules().isEmpty()
+                ? List.of()
+                : views(state, found, found.schedules().values());
+    }
+
+    public View get(Identifier stream, Identifier topic, String name) {
+        CatalogState state = catalog.state();
+        TopicEntry found = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+        return views(state, found, List.of(require(found, name))).getFirst();
+    }
+
+    /** Creates or replaces a schedule. The caller has checked that this user may send to the topic. */
+    public View set(Identifier stream, Identifier topic, String name, ScheduleRules.Written written, int userId) {
+        Settings settings = rules.check(written);
+        CatalogState state = catalog.state();
+        TopicEntry present = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+        if (!rules.entry(state, present, name, settings, userId)
+                .equals(present.schedules().get(name))) {
+            catalog.change(latest -> {
+                TopicEntry parent = CatalogLookup.topic(latest, stream, topic, Missing.SPECIFIC);
+                return new CatalogChange.ScheduleSaved(
+                        parent.streamId(), parent.id(), rules.entry(latest, parent, name, settings, userId));
+            });
+        }
+        return get(stream, topic, name);
+    }
+
+    public void delete(Identifier stream, Identifier topic, String name) {
+        catalog.change(state -> {
+            TopicEntry parent = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+            return new CatalogChange.ScheduleDeleted(
+                    parent.streamId(), parent.id(), require(parent, name).name());
+        });
+    }
+
+    /** Stores an extra job for this moment, even if the schedule is paused. Its times, its last job and its count stay as they are. */
+    public Job runNow(Identifier stream, Identifier topic, String name) {
+        TopicEntry found = CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC);
+        ScheduleEntry schedule = require(found, name);
+        ScheduleEntry.Place place = schedule.place();
+        int partitionId = place == null ? 0 : place.partitionId();
+        long now = clock.millis();
+        ProduceService.Receipt receipt = produce.await(produce.append(
+                JobMessage.route(found, CatalogLookup.partition(found, partitionId)),
+                JobMessage.of(schedule, now, now)));
+        return new Job(JobMessage.written(schedule.settings(), now), partitionId, receipt.baseOffset(), Map.of());
+    }
+
+    private static ScheduleEntry require(TopicEntry topic, String name) {
+        ScheduleEntry schedule = topic.schedules().get(name);
+        if (schedule == null) {
+            throw new KeptlogException(
+                    ErrorCode.RESOURCE_NOT_FOUND,
+                    "The topic has no schedule named '" + Secrets.hidden(name) + "'.",
+                    "name");
+        }
+        return schedule;
+    }
+
+    private List<View> views(CatalogState state, TopicEntry topic, Collection<ScheduleEntry> schedules) {
+        // The clock is read first, so that a job that is stored meanwhile does not count as missed.
+        long now = clock.millis();
+        Map<String, LastJob> lastJobs = Map.of();
+        String unknown = null;
+        try {
+            lastJobs = store.lastJobs(topic, schedules);
+        } catch (KeptlogException e) {
+            unknown = "The last job is not known now. " + e.reason();
+        }
+        var reasons = new ScheduleAttention.Reasons(scheduler.failures());
+        Deadline forStates = Deadline.in(STATES_MAX);
+        var views = new ArrayList<View>();
+        for (ScheduleEntry schedule : schedules) {
+            LastJob last = lastJobs.get(schedule.name());
+            Standing standing =
+                    Standing.of(schedule, last == null ? null : last.job().stamp(), now);
+            UserEntry user = state.users().get(schedule.userId());
+            String problem = Senders.maySend(state, topic, schedule)
+                    ? reasons.of(topic, schedule)
+                    : "Its user was deleted or deactivated, or may no longer send to the topic. Set the schedule again to take it over.";
+            views.add(new View(
+                    schedule,
+                    user == null ? null : user.username(),
+                    next(schedule.settings(), standing.nextAfter()),
+                    last == null ? null : job(topic, schedule, last, forStates),
+                    unknown == null ? standing.missed() : null,
+                    problem == null ? unknown : problem));
+        }
+        return views;
+    }
+
+    private Job job(TopicEntry topic, ScheduleEntry schedule, LastJob last, Deadline forStates) {
+        var states = new TreeMap<String, String>();
+        try {
+            if (!forStates.passed()) {
+                lookup.ofMessage(topic, last.partition(), last.job().offset())
+                        .forEach(found -> states.put(found.group().name(), found.stateName()));
+            }
+        } catch (KeptlogException e) { // The schedule is worth showing without them.
+            LOG.debug("The states of a schedule's last job are not known: {}", e.reason());
+        }
+
+        return new Job(
+                JobMessage.written(schedule.settings(), last.job().stamp().timeMillis()),
+                last.partition().ref().partitionId(),
+                last.job().offset(),
+                states);
+    }
+
+    private static List<String> next(Settings settings, long after) {
+        Timetable timetable = Timetable.of(settings);
+        var times = new ArrayList<String>();
+        for (OptionalLong time = timetable.next(after);
+                time.isPresent() && times.size() < NEXT_TIMES;
+                time = timetable.next(time.getAsLong())) {
+            times.add(JobMessage.written(settings, time.getAsLong()));
+        }
+        return times;
+    }
+}

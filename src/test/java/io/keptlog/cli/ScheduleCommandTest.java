@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.http.ServerTest;
+import io.keptlog.system.harness.Client;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.web.server.LocalServerPort;
+
+@ServerTest
+class ScheduleCommandTest {
+    @Autowired
+    private Client root;
+
+    @LocalServerPort
+    private int port;
+
+    @Test
+    void setsPausesRunsAndDeletes(@TempDir Path directory) throws IOException {
+        CommandUser user = CommandUser.of(root, port, directory);
+        String topic = root.newTopic(1);
+        String names = CommandUser.names(topic);
+        CommandRun set = user.run("schedule set " + names
+                + " report --cron @yearly --zone Asia/Tokyo --payload go --key k --header a=b --content-type text/csv");
+        assertThat(set.out()).as(set.err()).contains("@yearly (Asia/Tokyo)", "-01-01T00:00:00+09:00");
+        assertThat(user.run("schedule pause " + names + " report").out()).contains("paused");
+        root.get(topic + "/schedules/report")
+                .has("/paused", true)
+                .has("/key", "k")
+                .has("/headers/a", "b")
+                .has("/content_type", "text/csv");
+        assertThat(user.run("schedule run " + names + " report").out()).contains("offset 0");
+        assertThat(user.run("schedule resume " + names + " report").out()).contains("active");
+        assertThat(user.run("schedule list " + names).out()).containsPattern("report +@yearly .* 0 +active");
+        assertThat(user.run("schedule set " + names + " report --every 1ms --payload go")
+                        .err())
+                .contains("from 1s");
+        assertThat(user.run("schedule delete " + names + " report -o json").out())
+                .isEqualTo("{\"deleted\":\"report\"}\n");
+        assertThat(user.run("schedule get " + names + " report").exitCode()).isOne();
+    }
+}

@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.model;
+
+import java.time.Duration;
+import java.time.OffsetDateTime;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import tools.jackson.databind.JsonNode;
+
+/**
+ * The schedules of a history. They have a topic of their own, because all jobs of a schedule have the same payload. Each
+ * expression that is tried has a fixed interval, so the model needs no calendar.
+ */
+final class Schedules {
+    private static final String TOPIC = "cron";
+    private static final Map<String, Long> INTERVALS = new TreeMap<>(
+            Map.of("1s", 1_000L, "7s", 7_000L, "*/5 * * * *", 300_000L, "1h", 3_600_000L, "@daily", 86_400_000L));
+    private static final int LOOKS_MAX = 30;
+
+    private final Model model;
+    private final SortedMap<String, Schedule> all = new TreeMap<>();
+    /** The id of the message that was seen for each payload and time. */
+    private final Map<String, String> seen = new HashMap<>();
+
+    private final Set<String> ranNow = new HashSet<>();
+    private boolean hasTopic;
+
+    Schedules(Model model) {
+        this.model = model;
+    }
+
+    /** Settings that began to hold at some moment from the first time to the second. The interval of a pause is 0. */
+    private record Period(Map<String, ?> settings, long interval, long earliest, long latest) {}
+
+    private static final class Schedule {
+        private final String payload;
+        private final List<Period> periods = new ArrayList<>();
+        /** False once jobs or their count may be gone with an excuse. */
+        private boolean addsUp = true;
+        /** After a restore, or after the clock went back by more than five minutes. */
+        private boolean mayRepeat;
+
+        private boolean clockWentBack;
+
+        Schedule(String payload) {
+            this.payload = payload;
+        }
+
+        /** The fewest or the most times that it can have had after one moment and up to another. */
+        long times(long after, long upTo, boolean most) {
+            long times = 0;
+            for (int i = 0; i < periods.size(); i++) {
+                Period period = periods.get(i);
+                Period next = i + 1 < periods.size() ? periods.get(i + 1) : null;
+                long from = Math.max(after, most ? period.earliest : period.latest);
+                long to = next == null ? upTo : Math.min(upTo, most ? next.latest : next.earliest);
+                times += period.interval == 0 ? 0 : Math.max(0, to / period.interval - from / period.interval);
+            }
+            return times;
+        }
+    }
+
+    private String path() {
+        return model.stream + "/topics/" + TOPIC;
+    }
+
+    static void act(Model model, Dice dice) {
+        Schedules schedules = model.schedules;
+        switch (schedules.all.isEmpty() ? 0 : dice.below(10)) {
+            case 0, 1, 2, 3 -> schedules.set(dice);
+            case 4 -> schedules.runNow(dice);
+            case 5 -> schedules.resize(dice);
+            case 6 -> schedules.delete(dice);
+            default -> schedules.check();
+        }
+    }
+
+    private void set(Dice dice) {
+        if (!hasTopic) {
+            model.api
+                    .http(
+                            "POST",
+                            model.stream + "/topics",
+                            Map.of("name", TOPIC, "partitions_count", 1 + dice.below(2)))
+                    .insist();
+            hasTopic = true;
+        }
+        String name = dice.of("a", "b");
+        Schedule schedule = all.computeIfAbsent(name, same -> new Schedule("schedule-" + model.step));
+        String when = dice.pick(INTERVALS.keySet().stream());
+        boolean isCron = !Character.isDigit(when.charAt(0));
+        boolean paused = dice.oneIn(4);
+        Map<String, ?> settings = !schedule.periods.isEmpty() && dice.oneIn(4)
+                ? schedule.periods.getLast().settings
+                : new TreeMap<>(Map.of(
+                        isCron ? "cron" : "every",
+                        when,
+                        "zone",
+                        "UTC",
+                        "payload",
+                        schedule.payload,
+                        "key",
+                        dice.of("a", "b", "c"),
+                        "headers",
+                        Map.of("from", "model"),
+                        "content_type",
+                        "text/plain",
+                        "paused",
+                        paused));
+        long earliest = model.now();
+        if (dice.oneIn(3)) {
+            String stream = model.stream.replace("/streams/", "");
+            String file = Api.text(Map.of(
+                    "streams",
+                    Map.of(stream, Map.of("topics", Map.of(TOPIC, Map.of("schedules", Map.of(name, settings)))))));
+            model.api.http("POST", "/definitions", Map.of("text", file)).insist();
+        } else {
+            model.api.http("PUT", path() + "/schedules/" + name, settings).insist();
+        }
+        if (schedule.periods.isEmpty() || !schedule.periods.getLast().settings.equals(settings)) {
+            schedule.periods.add(new Period(settings, paused ? 0 : INTERVALS.get(when), earliest, model.now()));
+        }
+    }
+
+    private void runNow(Dice dice) {
+        String name = dice.pick(all.keySet().stream());
+        model.calm();
+        var reply = model.api
+                .http("POST", path() + "/schedules/" + name + "/run", "")
+                .once();
+        if (Api.isDone(reply)) {
+            ranNow.add(reply.at("/partition_id") + "/" + reply.at("/offset") + "/" + reply.text("/scheduled_for"));
+        } else {
+            // Its job may be there, and looks like any other.
+            delete(name);
+        }
+    }
+
+    private void resize(Dice dice) {
+        if (model.api.get(path()).path("partitions_count").asInt() == 1 || dice.oneIn(2)) {
+            model.api
+                    .http("POST", path() + "/partitions", Map.of("partitions_count", 1))
+                    .once();
+        } else {
+            model.api
+                    .http("DELETE", path() + "/partitions?partitions_count=1", "")
+                    .once();
+            purged();
+        }
+    }
+
+    private void delete(Dice dice) {
+        delete(dice.pick(all.keySet().stream()));
+    }
+
+    private void delete(String name) {
+        model.api.http("DELETE", path() + "/schedules/" + name, "").insist();
+        all.remove(name);
+    }
+
+    void purged() {
+        all.values().forEach(schedule -> schedule.addsUp = false);
+    }
+
+    void restored() {
+        purged();
+        all.values().forEach(schedule -> schedule.mayRepeat = true);
+    }
+
+    void clockWentBack(long latestMillis) {
+        purged();
+        for (Schedule schedule : all.values()) {
+            schedule.clockWentBack = true;
+            schedule.mayRepeat |=
+                    latestMillis - model.now() > Duration.ofMinutes(5).toMillis();
+        }
+    }
+
+    private void check() {
+        model.calm();
+        all.forEach(this::check);
+    }
+
+    /** Looks again while the latest job may still be on its way. */
+    private void check(String name, Schedule schedule) {
+        for (int look = 1; ; look++) {
+            long before = model.now();
+            JsonNode shown = model.api.get(path() + "/schedules/" + name);
+            long after = model.now();
+            long last = shown.path("last_job").isObject()
+                    ? millis(shown.at("/last_job/scheduled_for").asString())
+                    : 0;
+            long jobs =
+                    timesOfJobs(schedule).stream().filter(time -> time <= last).count();
+            long counted = jobs + shown.path("missed").asLong();
+            long fewest = schedule.times(0, before, false);
+            long most = schedule.times(0, after, true);
+            long since = Math.max(schedule.periods.getLast().latest, before - Model.SETTLED.toMillis() / 2);
+            boolean isOnTime = schedule.clockWentBack || schedule.times(Math.max(since, last), before, false) == 0;
+            if (!shown.path("missed").isNull()
+                    && isOnTime
+                    && (!schedule.addsUp || (counted >= fewest && counted <= most))) {
+                return;
+            }
+            Rule.EACH_TIME_ONCE.require(
+                    look < LOOKS_MAX,
+                    "the schedule has had %s to %s times, but has %s jobs and shows %s",
+                    fewest,
+                    most,
+                    jobs,
+                    shown);
+            model.idle(Duration.ofMillis(170));
+        }
+    }
+
+    private List<Long> timesOfJobs(Schedule schedule) {
+        var times = new ArrayList<Long>();
+        String events = path() + "/events?limit=1000";
+        for (JsonNode page = model.api.get(events);
+                !page.path("events").isEmpty();
+                page = model.api.get(events + "&cursor=" + page.path("cursor").asString())) {
+            for (JsonNode event : page.path("events")) {
+                String written =
+                        event.path("headers").path("keptlog-scheduled-for").asString();
+                if (Message.payloadOf(event).equals(schedule.payload)
+                        && !ranNow.contains(event.path("partition_id") + "/" + event.path("offset") + "/" + written)) {
+                    long time = millis(written);
+                    String id = event.required("id").asString();
+                    String first = seen.computeIfAbsent(schedule.payload + " " + time, same -> id);
+                    Rule.EACH_TIME_ONCE.require(
+                            schedule.mayRepeat || first.equals(id), "%s has made a second job", written);
+                    Rule.EACH_TIME_ONCE.require(
+                            schedule.clockWentBack || schedule.times(time - 1, time, true) > 0,
+                            "%s is no time of the schedule",
+                            written);
+                    times.add(time);
+                }
+            }
+        }
+        return times;
+    }
+
+    private static long millis(String time) {
+        return OffsetDateTime.parse(time).toInstant().toEpochMilli();
+    }
+
+    /** The last check. The topic then goes, so that the disk can come to rest. */
+    void end() {
+        if (hasTopic) {
+            check();
+            model.api.http("DELETE", path(), "").insist();
+        }
+    }
+}

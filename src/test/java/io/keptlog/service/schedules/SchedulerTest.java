@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.schedules;
+
+import static io.keptlog.service.ServiceFixture.id;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Finding;
+import io.keptlog.domain.catalog.ScheduleEntry;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.domain.message.ScheduleStamp;
+import io.keptlog.domain.message.Slice;
+import io.keptlog.service.FormatGate;
+import io.keptlog.service.ServiceFixture;
+import io.keptlog.service.groups.JobLookup;
+import io.keptlog.service.users.UserService;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.StoreNode;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** The clock begins at 10:00 on November 30, 2026. */
+class SchedulerTest {
+    private final ServiceFixture server = new ServiceFixture();
+    private final JobStore store = new JobStore(server.catalogStore, server.openLogs, server.produce, Optional.empty());
+    private Scheduler scheduler = newScheduler();
+
+    @BeforeEach
+    void createTopic() {
+        new UserService(server.catalogStore, ServiceFixture.NO_HASHING, server.clock)
+                .createRoot("root", "a long password");
+        server.aTopic(1, Map.of());
+    }
+
+    @AfterEach
+    void close() {
+        server.close();
+    }
+
+    private Scheduler newScheduler() {
+        return new Scheduler(
+                server.catalogStore, server.openLogs, server.produce, store, server.clock, Optional.empty());
+    }
+
+    private ScheduleService service() {
+        var withoutGroups = new JobLookup(server.catalogStore, server.openLogs, null, null);
+        var rules = new ScheduleRules(new FormatGate(server.catalogStore), server.clock);
+        return new ScheduleService(
+                server.catalogStore, rules, store, scheduler, server.produce, withoutGroups, server.clock);
+    }
+
+    private void set(String every, @Nullable String key, boolean paused) {
+        service()
+                .set(
+                        id(0),
+                        id(0),
+                        "tick",
+                        new ScheduleRules.Written(null, every, null, "x", key, Map.of(), null, paused),
+                        UserEntry.ROOT_ID);
+    }
+
+    private void runAfter(String time) {
+        server.passes(Duration.parse(time));
+        scheduler.round();
+        scheduler.awaitPasses(Deadline.in(ServiceFixture.TIMEOUT));
+    }
+
+    private TopicEntry topic() {
+        return server.catalog.entry(id(0), id(0));
+    }
+
+    private long jobs() {
+        return IntStream.range(0, topic().partitions().size())
+                .mapToLong(partition -> server.log(partition).status().endOffset())
+                .sum();
+    }
+
+    private @Nullable Long missed() {
+        return service().get(id(0), id(0), "tick").missed();
+    }
+
+    private static String keyOfSecondPartition() {
+        return IntStream.range(0, 100)
+                .mapToObj(i -> "k" + i)
+                .filter(key -> (ConsumerKey.hash(key.getBytes(StandardCharsets.UTF_8)) & 1) == 1)
+                .findFirst()
+                .orElseThrow();
+    }
+
+    @Test
+    void anOutageMakesTheLatestJobAndCountsTheOthers() {
+        set("1h", null, false);
+        runAfter("PT59M");
+        assertThat(jobs()).isZero();
+        runAfter("PT1M");
+        assertThat(jobs()).isOne();
+        assertThat(server.log(0).status().persistedEnd())
+                .as("synced on a replicated topic")
+                .isOne();
+        runAfter("PT4H30M");
+        assertThat(jobs()).isEqualTo(2);
+        assertThat(missed()).isEqualTo(3);
+        assertThat(service().get(id(0), id(0), "tick").last().scheduledFor()).isEqualTo("2026-11-30T15:00:00Z");
+    }
+
+    @Test
+    void theCountSurvivesChangesAndLeavesOutPauses() {
+        set("1h", null, false);
+        runAfter("PT1H");
+        server.passes(Duration.ofHours(2));
+        set("1h", null, true);
+        assertThat(missed()).isEqualTo(2);
+        runAfter("PT10H");
+        set("2h", null, false);
+        runAfter("PT1M");
+        assertThat(jobs()).as("no job for the past").isOne();
+        server.passes(Duration.ofHours(3));
+        set("2h", null, false);
+        runAfter("PT0S");
+        assertThat(jobs()).as("the same settings are no change").isEqualTo(2);
+        assertThat(missed()).isEqualTo(3);
+    }
+
+    @Test
+    void theLastTimeOutlastsItsMessageAPowerCutAndAYear() {
+        set("1h", null, false);
+        runAfter("PT3H");
+        PartitionLog log = server.log(0);
+        log.sealActive(Deadline.in(ServiceFixture.TIMEOUT));
+        assertThat(log.deleteSegments(1, Slice.Gap.Reason.RETENTION)).hasSize(1);
+        server.passes(Duration.ofDays(366));
+        ScheduleEntry schedule = topic().schedules().get("tick");
+        try (StoreNode next = StoreNode.simulated(server.disk.powerCut(new Random(1)), server.clock)) {
+            PartitionLog recovered = next.store.find(log.spec().ref());
+            Deadline deadline = Deadline.in(ServiceFixture.TIMEOUT);
+            ScheduleStamp last =
+                    recovered.lastScheduled(schedule.newestId(), deadline).stamp();
+            assertThat(last.missed()).isEqualTo(2);
+            assertThat(recovered
+                            .append(ServiceFixture.batch("again").scheduled(last), deadline)
+                            .duplicate())
+                    .isTrue();
+            assertThat(recovered.status().endOffset()).isOne();
+        }
+    }
+
+    @Test
+    void aScheduleFollowsItsKeyWithoutRepeatingATime() {
+        set("1h", keyOfSecondPartition(), false);
+        runAfter("PT2H");
+        server.catalog.addPartitions(id(0), id(0), 1);
+        scheduler = newScheduler();
+        runAfter("PT1M");
+        assertThat(jobs()).isOne();
+        runAfter("PT1H");
+        assertThat(server.log(1).status().endOffset()).isOne();
+        assertThat(missed()).isOne();
+
+        server.catalog.removePartitions(id(0), id(0), 1);
+        scheduler = newScheduler();
+        runAfter("PT1M");
+        assertThat(jobs()).as("the time of the removed job is not repeated").isOne();
+        runAfter("PT1H");
+        assertThat(jobs()).isEqualTo(2);
+    }
+
+    @Test
+    void aPurgeRepeatsNoTimeAndInventsNoMissedOnes() {
+        set("1h", null, false);
+        runAfter("PT5H");
+        server.catalog.purgeTopic(id(0), id(0));
+        scheduler = newScheduler();
+        runAfter("PT1M");
+        assertThat(jobs()).isZero();
+        set("2h", null, false);
+        runAfter("PT1H");
+        assertThat(jobs()).isOne();
+        assertThat(missed()).isZero();
+    }
+
+    @Test
+    void aClockThatGoesBackALittleRepeatsNothingButACorrectedOneSilencesNothing() {
+        set("1m", null, false);
+        runAfter("PT1H");
+        runAfter("-PT4M");
+        runAfter("PT4M");
+        assertThat(jobs()).isOne();
+        // The clock now shows a time before the schedule was set.
+        runAfter("-PT3H");
+        runAfter("PT1M");
+        assertThat(jobs()).isEqualTo(3);
+        assertThat(missed()).isEqualTo(59);
+    }
+
+    @Test
+    void aNewScheduleOfTheSameNameBeginsAfresh() {
+        set("1h", null, false);
+        runAfter("PT3H");
+        service().delete(id(0), id(0), "tick");
+        set("1h", null, false);
+        assertThat(service().get(id(0), id(0), "tick").last()).isNull();
+        runAfter("PT1H");
+        assertThat(jobs()).isEqualTo(2);
+        assertThat(missed()).isZero();
+    }
+
+    @Test
+    void aScheduleThatCannotStoreItsJobSaysWhy() {
+        set("1h", null, false);
+        server.fence(0);
+        runAfter("PT3H");
+        assertThat(new ScheduleAttention(server.catalogStore, scheduler).known())
+                .extracting(Finding::text)
+                .singleElement()
+                .asString()
+                .contains("orders/events/tick", "fsync");
+        assertThat(missed()).isEqualTo(2);
+    }
+}
