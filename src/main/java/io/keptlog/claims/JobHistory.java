@@ -8,6 +8,7 @@ import com.google.common.collect.TreeRangeMap;
 import io.keptlog.domain.claims.JobEnd;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
 /**
  * How the finished jobs of one group in one partition have ended. Most jobs are done, so the history has only the
@@ -80,7 +81,8 @@ final class JobHistory {
         int excess = ranges.asMapOfRanges().size() - rangesMax;
         return excess <= 0
                 ? 0
-                : Iterables.get(ranges.asMapOfRanges().keySet(), excess - 1).upperEndpoint();
+                : Objects.requireNonNull(Iterables.get(ranges.asMapOfRanges().keySet(), excess - 1))
+                        .upperEndpoint();
     }
 
     /** Returns whether {@link #dropDeleted} has anything to drop. */

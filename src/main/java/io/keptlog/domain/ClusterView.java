@@ -2,6 +2,7 @@
 package io.keptlog.domain;
 
 import io.keptlog.domain.DepthReport.KeptDepth;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -281,4 +282,7 @@ public final class ClusterView {
             }
         }
     }
+
+    /** @param age how old the list is, or null if it is current */
+    public record KnownBookies(List<BookieView> bookies, @Nullable Duration age) {}
 }

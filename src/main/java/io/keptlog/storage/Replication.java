@@ -5,6 +5,7 @@ import io.keptlog.domain.ClusterView.BookieView;
 import io.keptlog.domain.ClusterView.BrokerCopies;
 import io.keptlog.domain.ClusterView.BrokerView;
 import io.keptlog.domain.ClusterView.DecommissionReport;
+import io.keptlog.domain.ClusterView.KnownBookies;
 import io.keptlog.domain.ClusterView.PartitionOwner;
 import io.keptlog.domain.ClusterView.PartitionReplication;
 import io.keptlog.domain.ClusterView.Removal;
@@ -17,7 +18,6 @@ import io.keptlog.domain.DepthReport.StreamDepth;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
@@ -42,9 +42,6 @@ public interface Replication {
     default KnownBookies knownBookies() {
         return new KnownBookies(bookies(), null);
     }
-
-    /** @param age how old the list is, or null if it is current */
-    record KnownBookies(List<BookieView> bookies, @Nullable Duration age) {}
 
     /** The ZooKeeper servers in this broker's settings. Works without a session. */
     List<ZooKeeperView> zooKeeperServers();

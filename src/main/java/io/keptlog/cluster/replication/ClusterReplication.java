@@ -10,6 +10,7 @@ import io.keptlog.domain.ClusterView.BookieView;
 import io.keptlog.domain.ClusterView.BrokerCopies;
 import io.keptlog.domain.ClusterView.BrokerView;
 import io.keptlog.domain.ClusterView.DecommissionReport;
+import io.keptlog.domain.ClusterView.KnownBookies;
 import io.keptlog.domain.ClusterView.PartitionOwner;
 import io.keptlog.domain.ClusterView.PartitionReplication;
 import io.keptlog.domain.ClusterView.Removal;

@@ -4,6 +4,7 @@ package io.keptlog.service.status;
 import io.keptlog.domain.ClusterView.BookieView;
 import io.keptlog.domain.ClusterView.BrokerView;
 import io.keptlog.domain.ClusterView.DecommissionReport;
+import io.keptlog.domain.ClusterView.KnownBookies;
 import io.keptlog.domain.ClusterView.PartitionOwner;
 import io.keptlog.domain.ClusterView.PartitionReplication;
 import io.keptlog.domain.ClusterView.Removal;
@@ -89,7 +90,7 @@ public final class ClusterService {
     }
 
     /** Also answers without ZooKeeper. */
-    public Replication.KnownBookies knownBookies() {
+    public KnownBookies knownBookies() {
         return cluster().knownBookies();
     }
 
