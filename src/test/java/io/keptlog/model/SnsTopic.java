@@ -188,6 +188,17 @@ final class SnsTopic {
             message.addressTo(queues);
             Sends.record(message, Api.isDone(last), false);
         });
+        if (Api.isDone(last) && !model.disturbed && model.swarm.has("search after a publish")) {
+            String message = entries.getFirst().name;
+            States.requirePublished(
+                    model,
+                    idsOf(last, byRoute).getFirst(),
+                    message,
+                    recipients.keySet().stream()
+                            .filter(one -> one.name.equals(message))
+                            .flatMap(Message::jobs)
+                            .toList());
+        }
         return last;
     }
 

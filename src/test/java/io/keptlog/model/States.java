@@ -203,30 +203,60 @@ final class States {
     /** The search for a message's id finds this job, and only jobs of the same message. */
     private void search(JsonNode event, Job job) {
         int crashes = model.crashes;
-        var found = new ArrayList<JsonNode>();
-        JsonNode page = null;
-        while (page == null || page.has("cursor")) {
-            page = model.api.get(model.stream + "/jobs?id=" + event.path("id").asString() + "&cursor="
-                    + (page == null ? "" : page.path("cursor").asString()));
-            page.path("jobs").forEach(found::add);
-        }
+        Found found = find(model, event.path("id").asString());
         Rule.STATE_IS_NO_GUESS.require(
-                found.stream().allMatch(one -> !one.has("id") || one.path("id").equals(event.path("id"))),
+                found.jobs.stream()
+                        .allMatch(one -> !one.has("id") || one.path("id").equals(event.path("id"))),
                 "the search for %s finds other messages",
                 job);
-        long times = found.stream()
-                .filter(one -> one.path("topic").asString().equals(group.topic.name)
-                        && one.path("group").asString().equals(group.name)
-                        && place(one).equals(place(event)))
+        long times = found.jobs.stream()
+                .filter(one -> isOf(group, one) && place(one).equals(place(event)))
                 .count();
         Rule.STATE_IS_NO_GUESS.require(
                 times == 1
                         || model.crashes > crashes
-                        || !page.path("complete").asBoolean()
+                        || !found.complete
                         || group.topic.events().stream().noneMatch(event::equals),
                 "the search finds %s %s times",
                 job,
                 times);
+    }
+
+    /** The id that Publish has returned finds the copy of each queue that is owed one, and no other message. */
+    static void requirePublished(Model model, String id, String message, List<Job> jobs) {
+        int crashes = model.crashes;
+        Found found = find(model, id);
+        Rule.STATE_IS_NO_GUESS.require(
+                found.jobs.stream()
+                        .allMatch(one -> !one.has("time")
+                                || SnsTopic.unwrap(Message.payloadOf(one)).equals(message)),
+                "the id of %s finds other messages",
+                message);
+        List<Job> missing = jobs.stream()
+                .filter(job -> job.isOwed() && found.jobs.stream().noneMatch(one -> isOf(job.group, one)))
+                .toList();
+        Rule.STATE_IS_NO_GUESS.require(
+                missing.isEmpty() || !found.complete || model.crashes > crashes,
+                "the id of their Publish does not find %s",
+                missing);
+    }
+
+    private record Found(List<JsonNode> jobs, boolean complete) {}
+
+    private static Found find(Model model, String id) {
+        var jobs = new ArrayList<JsonNode>();
+        JsonNode page = null;
+        while (page == null || page.has("cursor")) {
+            page = model.api.get(model.stream + "/jobs?id=" + id + "&cursor="
+                    + (page == null ? "" : page.path("cursor").asString()));
+            page.path("jobs").forEach(jobs::add);
+        }
+        return new Found(jobs, page.path("complete").asBoolean());
+    }
+
+    private static boolean isOf(Group group, JsonNode job) {
+        return job.path("topic").asString().equals(group.topic.name)
+                && job.path("group").asString().equals(group.name);
     }
 
     private static String place(JsonNode event) {
