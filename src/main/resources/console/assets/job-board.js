@@ -1,26 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-// The jobs that a group has not finished: a tab for each state, with a search, pages, and what can be decided.
+// A group's jobs: a tab for each open state and one for the finished jobs, with a search, pages, and what can be decided.
 import * as format from './format.js';
 import {get} from './api.js';
 import {h, refill, update} from './dom.js';
 import {ICONS} from './icons.js';
 import {decideAll, decideSelected, forLetters, verbsFor} from './job-decisions.js';
 import {jobRows} from './job-rows.js';
+import {searchAddress} from './job-search.js';
+import {ENDINGS, hasEnded, OPEN_STATES, STATES} from './job-states.js';
 import {go} from './router.js';
 import {button, card, errorBox, field, form, input} from './ui.js';
+import {spaced} from './words.js';
 
 const PAGE_JOBS = 25;
 /** The server may answer a search with a short page. After so many of them, the user decides whether to go on. */
 const CALLS_PER_PAGE_MAX = 10;
-/** `count` is the member of the group. */
-const STATES = {
-  ready: {title: 'Ready', count: 'ready', text: 'These jobs wait for a worker.'},
-  running: {title: 'Running', count: 'claimed', text: 'A worker has a lease on these jobs.'},
-  retrying: {title: 'Retrying', count: 'retrying', text: 'These jobs have failed, and come again by themselves.', hasReason: true},
-  scheduled: {title: 'Scheduled', count: 'scheduled', text: 'The time of these jobs has not come yet.'},
-  held: {title: 'Held', count: 'held', text: 'These jobs wait behind a dead or retrying job of their key.'},
-  dead: {title: 'Dead', count: 'dead', text: 'These jobs wait until you retry or skip them.', hasReason: true},
-};
 const READY_LETTERS = 'These letters have failed in their source. No worker of the source gets them until you send them back.';
 const MOST_URGENT_FIRST = ['dead', 'retrying', 'running', 'ready', 'scheduled', 'held'];
 
@@ -35,7 +29,7 @@ function choiceOf(query, group) {
 
 const queryOf = (members) => new URLSearchParams(Object.entries(members).filter(([, value]) => value !== undefined && value !== ''));
 
-/** Up to a page of jobs, and the cursor behind them if there may be more. An ID is looked for in all states. */
+/** Up to a page of jobs, and the cursor behind them if there may be more. An ID is looked for in all open states. */
 async function readPage(at, choice, from, signal) {
   const jobs = [];
   let cursor = from;
@@ -62,11 +56,14 @@ export function jobBoard({frame, at, group, query, signal, hasLetters}, changed)
   const readsMessages = byId || choice.task !== undefined;
   const searching = choice.key !== undefined || choice.task !== undefined || choice.reason !== undefined;
   const address = (other) => `${location.hash.split('?')[0]}?${queryOf({...choice, id: undefined, ...other})}`;
-  const verbs = verbsFor(choice.state, frame.allows('manage_topics'));
+  const finished = hasEnded(choice.state);
+  const pageLink = (job) => `${location.hash.split('?')[0]}/jobs/${job.partition_id}/${job.offset}`;
+  const verbs = finished ? [] : verbsFor(choice.state, frame.allows('manage_topics'));
   const explained = (verb) => (hasLetters() ? forLetters(verb) : verb);
   const isQueue = Boolean(group.options.queue?.value);
   const hint = h('p', {class: 'hint'});
   const tabs = h('nav', {class: 'tabs', 'aria-label': 'Jobs'});
+  const endings = h('nav', {class: 'segments endings', 'aria-label': 'How the jobs ended', hidden: !finished});
   const list = h('div', {});
   const pager = h('div', {class: 'list-head pager'});
   /** Where each page up to the present one begins. */
@@ -105,8 +102,9 @@ export function jobBoard({frame, at, group, query, signal, hasLetters}, changed)
   }
 
   function show({jobs, cursor}, forced) {
-    const next = jobs.length === 0 ? null : jobRows(frame, choice.state, jobs, {at, isQueue, keyLink: (key) => address({key}), taskLink: (task) => address({task}), selectable: verbs.length > 0});
-    const none = byId ? 'No unfinished job has this ID.' : `No ${choice.state} jobs${searching ? ' match' : ''}.`;
+    const next = jobs.length === 0 ? null : jobRows(frame, choice.state, jobs, {at, isQueue, pageLink, keyLink: (key) => address({key}), taskLink: (task) => address({task}), selectable: verbs.length > 0});
+    const kind = choice.state === 'finished' ? 'such' : spaced(choice.state);
+    const none = byId ? ['No unfinished job has this ID. ', h('a', {href: searchAddress(choice.id)}, 'Search the finished jobs too')] : `No ${kind} jobs${searching ? ' match' : ''}.`;
     const nothing = cursor !== undefined ? 'Nothing found so far. The next page goes on searching.' : none;
     const content = next?.element ?? h('p', {class: 'no-jobs'}, nothing);
     const listed = JSON.stringify(jobs.map((job) => ({...job, base64: job.base64?.length})));
@@ -156,17 +154,25 @@ export function jobBoard({frame, at, group, query, signal, hasLetters}, changed)
       field(isQueue ? 'Message or task ID' : 'Message ID', input('message', {type: 'search', value: choice.id})),
     ],
     'Search',
-    ({key, task, reason, message}) => go(address({key, task: task?.trim(), reason: reason?.trim(), id: message.trim()})),
+    ({key, task, reason, message}) => {
+      const id = message.trim();
+      go(finished && id !== '' ? searchAddress(id) : address({key, task: task?.trim(), reason: reason?.trim(), id}));
+    },
     {kind: 'small', label: 'Search jobs'},
   );
-  const node = h('div', {class: 'board'}, tabs, card(null, h('div', {class: 'board-head'}, search, decisions), list, pager, hint));
+  const node = h('div', {class: 'board'}, tabs, card(null, endings, h('div', {class: 'board-head'}, search, decisions), list, pager, hint));
 
   const tab = (now, [state, {title, count}]) =>
     h('li', {}, h('a', {href: address({state}), 'aria-current': state === choice.state ? 'page' : null}, title, ' ', h('span', {class: `badge ${now[count] > 0 ? state : ''}`}, format.count(now[count]))));
+  const finishedTab = ({balance}) =>
+    h('li', {}, h('a', {href: address({state: 'done'}), 'aria-current': finished ? 'page' : null}, 'Finished', balance && [' ', h('span', {class: 'badge'}, format.count(balance.given - balance.open))]));
+  const ending = ({balance}, [state, {title}]) =>
+    h('a', {class: 'button small', href: address({state}), 'aria-current': state === choice.state ? 'page' : null}, title, balance?.[state] !== undefined && ` ${format.count(balance[state])}`);
   return {
     node,
     refresh(now) {
-      update(tabs, h('ul', {}, Object.entries(STATES).map((one) => tab(now, one))));
+      update(tabs, h('ul', {}, Object.entries(OPEN_STATES).map((one) => tab(now, one)), finishedTab(now)));
+      update(endings, Object.entries(ENDINGS).map((one) => ending(now, one)));
       update(hint, hasLetters() && choice.state === 'ready' ? READY_LETTERS : STATES[choice.state].text, ' The list stands still while a job is selected or open.');
       return load(false);
     },

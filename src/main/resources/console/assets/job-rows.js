@@ -22,7 +22,7 @@ function moment(iso, past = (span) => `${span} ago`) {
 }
 
 const REASON = ['Reason', (job) => h('span', {class: 'cut reason-text'}, job.reason ?? '')];
-const TRIES = ['Tries', (job) => format.count(job.delivery_count), {number: true}];
+const TRIES = ['Tries', (job) => format.count(job.delivery_count ?? '–'), {number: true}];
 const DUE = ['Due', (job) => moment(job.due, () => 'now'), {number: true}];
 const STORED = ['Stored', (job) => moment(job.time), {number: true}];
 /** Python writes empty ones as () and {}. */
@@ -32,9 +32,11 @@ const ARGUMENTS = ['Arguments', (job) => h('span', {class: 'cut verbatim'}, argu
 const hasOutlivedLease = (job) => [job.reason, job.headers?.['keptlog-reason']].includes('the lease ran out');
 const MESSAGE_ID = ['MessageId', (job) => h('span', {class: 'cut verbatim', title: job.message_id}, job.message_id ?? '')];
 const SOURCE = ['Source', (job) => h('span', {class: 'cut verbatim', title: job.source_queue}, job.source_queue ?? '')];
+const WORKER = ['Worker', (job) => h('span', {class: 'cut'}, job.user ?? '–')];
+const FINISHED = [WORKER, TRIES, ['Ended', (job) => moment(job.ended), {number: true}]];
 const OF_STATE = {
   ready: [STORED],
-  running: [['Worker', (job) => h('span', {class: 'cut'}, job.user ?? '–')], TRIES, STORED],
+  running: [WORKER, TRIES, STORED],
   retrying: [REASON, TRIES, DUE],
   scheduled: [STORED, DUE],
   held: [STORED],
@@ -44,18 +46,19 @@ const OF_STATE = {
 /**
  * @param options.at the group's path
  * @param options.isQueue whether SQS clients use the group
+ * @param options.pageLink gives the address of a job's own page
  * @param options.keyLink gives the address of the jobs with a key
  * @param options.taskLink gives the address of the jobs of a task
  * @param options.selectable whether the jobs have check boxes
  * @returns the table, the selected jobs, and whether the user has selected or opened any
  */
-export function jobRows(frame, state, jobs, {at, isQueue, keyLink, taskLink, selectable}) {
+export function jobRows(frame, state, jobs, {at, isQueue, pageLink, keyLink, taskLink, selectable}) {
   const boxes = new Map(jobs.map((job) => [job, h('input', {type: 'checkbox', 'aria-label': `Select job ${place(job)}`})]));
   const selected = () => jobs.filter((job) => boxes.get(job).checked);
   const all = h('input', {type: 'checkbox', 'aria-label': 'Select all jobs of this page', on: {change: () => boxes.forEach((box) => (box.checked = all.checked))}});
   const key = ({key: value}) => (typeof value === 'string' && value !== '' ? h('a', {class: 'cut verbatim', href: keyLink(value)}, value) : h('span', {class: 'cut verbatim'}, valueText(value ?? '')));
   const columns = [
-    ['Job', (job) => h('span', {class: 'job-name'}, selectable && boxes.get(job), opener(job, () => details(frame, at, job, isQueue)))],
+    ['Job', (job) => h('span', {class: 'job-name'}, selectable && boxes.get(job), opener(job, () => details(frame, at, job, isQueue, pageLink(job))))],
     isQueue && MESSAGE_ID,
     jobs.some((job) => job.source_queue !== undefined) && SOURCE,
     (!isQueue || jobs.some((job) => job.key !== undefined)) && ['Key', key],
@@ -63,7 +66,7 @@ export function jobRows(frame, state, jobs, {at, isQueue, keyLink, taskLink, sel
     jobs.some((job) => job.task_args !== undefined) && ARGUMENTS,
     // The beginning of a framework's payload says nothing.
     jobs.some((job) => job.task === undefined) && ['Payload', (job) => (job.base64 === undefined ? h('span', {class: 'quiet'}, 'deleted') : h('span', {class: 'cut verbatim'}, previewOf(job.base64)))],
-    ...OF_STATE[state],
+    ...(OF_STATE[state] ?? FINISHED),
   ].filter(Boolean);
   const element = table(`${state} jobs`, columns, jobs);
   element.classList.add('job-table');
@@ -101,19 +104,31 @@ function leaseAdvice(job) {
   return h('p', {class: 'lease-advice'}, `The worker did not delete this message before its lease ran out. Usually the task raised an error, or the worker does not know it. It may also have been slower than the lease, or the worker died. SQS clients send no reason, so look in the worker’s log for ${id}.`);
 }
 
-function details(frame, at, job, isQueue) {
-  const content = job.base64 === undefined ? null : bytes.fromBase64(job.base64);
-  const message = `#${frame.at}?partition=${job.partition_id}&from=offset&value=${job.offset}`;
+function details(frame, at, job, isQueue, page) {
   return h(
     'div',
     {class: 'message-body'},
     job.reason && h('p', {class: 'whole-reason verbatim'}, job.reason),
     isQueue && hasOutlivedLease(job) && leaseAdvice(job),
     (job.reason || job.delivery_count > 0) && jobFailures(at, job),
+    jobMessage(frame.at, job, h('a', {class: 'button small', href: page}, 'Open the job’s page')),
+  );
+}
+
+/**
+ * A job's task, payload and headers.
+ *
+ * @param topic the topic's path
+ * @param links are shown beside the payload's buttons
+ */
+export function jobMessage(topic, job, ...links) {
+  const content = job.base64 === undefined ? null : bytes.fromBase64(job.base64);
+  const message = `#${topic}?partition=${job.partition_id}&from=offset&value=${job.offset}`;
+  return [
     job.task !== undefined && facts([['Task', job.task], ['Task ID', job.task_id], ['Arguments', job.task_args], ['Keyword arguments', job.task_kwargs]].map(([name, text]) => text !== undefined && [name, h('span', {class: 'verbatim'}, text)])),
     content === null
-      ? h('p', {class: 'hint'}, 'Its message was deleted or is damaged.')
-      : [job.task_args === undefined ? payloadView(content) : h('details', {}, h('summary', {}, 'The encoded message'), payloadView(content)), h('div', {class: 'actions'}, copyButton('payload', () => bytes.textOf(content) ?? bytes.hex(content), 'small'), h('a', {class: 'button small', href: message}, 'Show in the topic'))],
+      ? [h('p', {class: 'hint'}, 'Its message was deleted or is damaged.'), h('div', {class: 'actions'}, links)]
+      : [job.task_args === undefined ? payloadView(content) : h('details', {}, h('summary', {}, 'The encoded message'), payloadView(content)), h('div', {class: 'actions'}, links, copyButton('payload', () => bytes.textOf(content) ?? bytes.hex(content), 'small'), h('a', {class: 'button small', href: message}, 'Show in the topic'))],
     facts([
       job.key !== undefined && ['Key', h('span', {class: 'verbatim'}, valueText(job.key))],
       job.id !== undefined && ['Message ID', h('span', {class: 'verbatim'}, job.id)],
@@ -124,5 +139,5 @@ function details(frame, at, job, isQueue) {
       job.moved && ['Moved', 'to the dead letter topic'],
     ]),
     job.headers !== undefined && userHeaders(headersOf({event: job})),
-  );
+  ];
 }

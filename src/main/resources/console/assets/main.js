@@ -5,6 +5,7 @@ import * as issuer from './issuer.js';
 import * as session from './session.js';
 import {fill, h, icon} from './dom.js';
 import {ICONS} from './icons.js';
+import {searchBox} from './job-search.js';
 import {button} from './ui.js';
 import {currentUser, may} from './permissions.js';
 import {router} from './router.js';
@@ -22,6 +23,7 @@ import {consumersPage} from './pages/consumers.js';
 import {inboxesPage} from './pages/inboxes.js';
 import {groupsPage} from './pages/groups.js';
 import {groupPage} from './pages/group.js';
+import {jobPage, jobSearchPage} from './pages/job.js';
 import {replicationPage} from './pages/replication.js';
 import {recoveryPage} from './pages/recovery.js';
 import {archivePage} from './pages/archive.js';
@@ -45,6 +47,8 @@ const ROUTES = [
   ['streams/:stream/topics/:topic/replication', replicationPage],
   ['groups', groupsPage],
   ['groups/:stream/:topic/:group', groupPage],
+  ['groups/:stream/:topic/:group/jobs/:partition/:offset', jobPage],
+  ['jobs', jobSearchPage],
   ['recovery', recoveryPage],
   ['archive', archivePage],
   ['cluster', clusterPage],
@@ -130,6 +134,7 @@ function showConsole({keepFocus = false} = {}) {
         'header',
         {class: 'top'},
         brand(),
+        searchBox(),
         h('div', {class: 'top-actions'}, h('a', {class: 'quiet-button', href: 'swagger-ui.html', 'aria-label': 'API reference'}, icon(ICONS.docs), h('span', {class: 'label'}, 'API')), themeButton(), h('a', {class: 'quiet-button who', href: '#/tokens', title: 'Your access tokens', 'aria-label': `${session.current().username}: your access tokens`}, icon(ICONS.user), h('span', {class: 'label'}, session.current().username)), button('Log out', logOut, {kind: 'quiet-button', picture: ICONS.leave, 'aria-label': 'Log out'})),
       ),
       h('nav', {class: 'side', 'aria-label': 'Main'}, list),

@@ -4,7 +4,7 @@ import {errorBox} from './ui.js';
 import {fill, h, refill} from './dom.js';
 import {loadCurrentUser} from './permissions.js';
 
-const NOUNS = {stream_id: 'Stream', topic_id: 'Topic', user_id: 'User', partition_id: 'Partition', group_id: 'Group', message: 'Message'};
+const NOUNS = {stream_id: 'Stream', topic_id: 'Topic', user_id: 'User', partition_id: 'Partition', group_id: 'Group', message: 'Message', offset: 'Job'};
 
 /** A short title for an error. The box below has the details. */
 function headline({status, field}) {

@@ -104,7 +104,10 @@ class ConsoleDeadLettersIT extends ConsoleFixture {
         client.get(stream + "/sns-topics/news").has("/published", 0);
         browser.button("dialog", "Publish");
         browser.awaitText(".publish-result", "Published as");
-        browser.button("dialog", "Close");
+        browser.click(".publish-result a");
+        browser.awaitText(".job-way h2", "Queue mails");
+        browser.awaitText(".way", "Published to the SNS topic news");
+        browser.page(stream);
         browser.awaitText("td[data-label='Delivered']", "1");
     }
 

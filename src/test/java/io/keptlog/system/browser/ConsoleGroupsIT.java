@@ -10,6 +10,7 @@ import io.keptlog.system.harness.WorkGroup;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.openqa.selenium.Keys;
 
 /** Consumer groups in the console. Names, keys and reasons look like markup, and must stay text. */
 @Tag("long")
@@ -105,6 +106,65 @@ class ConsoleGroupsIT extends ConsoleFixture {
         browser.screenshot("wide-dark-dead-letters");
     }
 
+    @Test
+    void theSearchBoxFollowsAJobFromItsSendToItsEnd() {
+        String topic = topicWith("searched", 0);
+        WorkGroup group = WorkGroup.create(client, topic, "'backoff': '10ms'").fill("key");
+        String id = client.get(group.path() + "/jobs?state=ready").text("/jobs/0/message_id");
+        logIn();
+        search(" " + id);
+        browser.find(".job-way .pill", "ready");
+        group.say(group.claim("wait=10s"), "release", "{'reason': '" + MARKUP + " reason', 'detail': 'a trace'}")
+                .expect(200);
+        group.say(group.claim("wait=10s"), "ack", "").expect(200);
+        browser.find(".job-way .pill", "done");
+        assertThat(browser.find(".way").getText())
+                .containsSubsequence("Sent", "Failed", MARKUP + " reason", "Done", "delivered 2 times");
+        assertThat(browser.all("main img")).isEmpty();
+        new Axe(browser).requireNoSeriousFault("a job's way");
+
+        browser.click(".job-way h2 a");
+        browser.find(".tabs a[aria-current]", "Finished 1");
+        browser.click(".job-table .opener");
+        new Axe(browser).requireNoSeriousFault("finished jobs");
+        browser.click("main a", "Open the job’s page");
+        browser.awaitText(".way", "A worker has acknowledged the job.");
+        search(MARKUP);
+        browser.find(".empty-title", "No job has this ID");
+
+        // This user cannot list the streams.
+        String[] ids = topic.split("/");
+        browser.openAsAStranger();
+        browser.logIn(
+                client.newUser("{'global': {}, 'streams': {'" + ids[2] + "': {'topics': {'" + ids[4]
+                        + "': {'poll_messages': true}}}}}"),
+                "a word");
+        search(id);
+        browser.find(".job-way .pill", "done");
+    }
+
+    @Test
+    void aSearchThatHasNotSeenEverythingNeverSaysNotFound() {
+        logIn();
+        browser.run(
+                """
+                const real = window.fetch;
+                window.page = {jobs: [], complete: false, cursor: 'more', searched_back_to: '2026-01-02T03:04:05Z'};
+                window.fetch = (url, options) => String(url).includes('/jobs?id=') ? Promise.resolve(Response.json(window.page)) : real(url, options);
+                """);
+        search("old");
+        browser.awaitText(".search-status .reason", "looked back to 2026-01-02 03:04:05 UTC");
+        browser.run(
+                "window.page = {jobs: [], complete: false, unsearched: [{topic: 't', partition_id: 3, reason: 'No owner.'}]}");
+        browser.button("Search further back");
+        browser.awaitText(".search-status .problems", "/t was not searched: No owner.");
+        assertThat(browser.find("main").getText()).contains("not complete").doesNotContain("No job has");
+    }
+
+    private static void search(String id) {
+        browser.type("job-id", id + Keys.ENTER);
+    }
+
     /** Whatever the white space between its cells. */
     private static void awaitRow(String text) {
         browser.awaitTrue(
@@ -145,7 +205,7 @@ class ConsoleGroupsIT extends ConsoleFixture {
         String id = client.get(group.path() + "/jobs").text("/jobs/0/message_id");
         logIn();
         browser.page(topic + "/consumers");
-        browser.click("main a", group.name());
+        browser.click("main a.strong", "tasks");
         browser.find(".tabs a[aria-current]", "Ready 3");
         awaitRow("shop.send_invoice");
         assertThat(browser.all("main img")).isEmpty();

@@ -54,6 +54,10 @@ class ConsoleJobsIT extends ConsoleFixture {
         browser.page(topic + "/consumers");
         browser.find(".consumer-lag", "stored offsets");
         assertThat(browser.find("main").getText()).doesNotContain("messages behind");
+        browser.page("/groups/webshop/orders/billing");
+        // The server remembers these jobs, so a board that has just opened has them.
+        assertThat(Integer.parseInt(browser.find(".tile-value").getText().replace(",", "")))
+                .isGreaterThanOrEqualTo(340);
         browser.page("/");
         browser.awaitTrue("return document.querySelectorAll('.plot canvas').length === 5");
         browser.awaitTrue("return parseInt(document.querySelector('.tile-value').textContent.replace(',', '')) >= 340");
