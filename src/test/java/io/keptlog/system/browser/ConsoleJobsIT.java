@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
-/** The job board on the morning after a bug in a shop's billing. It leaves {@code job-board.png}; {@code -Dboard.seconds=45} fills the plot of its rates. */
+/** The job board on the morning after a bug in a shop's billing. It leaves {@code job-board.png}; {@code -Dboard.seconds=100} fills the plot of its rates. */
 @Tag("long")
 class ConsoleJobsIT extends ConsoleFixture {
     private static final String NO_TAX_RATE =
