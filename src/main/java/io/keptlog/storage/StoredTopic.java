@@ -32,11 +32,11 @@ final class StoredTopic {
     private @Nullable SortedMap<String, InboxEntry> inboxes;
     private @Nullable SortedMap<String, ScheduleEntry> schedules;
 
-    @JsonSerialize(converter = Write.class)
-    @JsonDeserialize(converter = Read.class)
+    @JsonSerialize(converter = ToStored.class)
+    @JsonDeserialize(converter = FromStored.class)
     interface Converted {}
 
-    static final class Write extends StdConverter<TopicEntry, StoredTopic> {
+    static final class ToStored extends StdConverter<TopicEntry, StoredTopic> {
         @Override
         public StoredTopic convert(TopicEntry topic) {
             var stored = new StoredTopic();
@@ -54,7 +54,7 @@ final class StoredTopic {
         }
     }
 
-    static final class Read extends StdConverter<StoredTopic, TopicEntry> {
+    static final class FromStored extends StdConverter<StoredTopic, TopicEntry> {
         @Override
         public TopicEntry convert(StoredTopic stored) {
             return new TopicEntry(

@@ -41,7 +41,7 @@ import tools.jackson.databind.json.JsonMapper;
  */
 public final class DefinitionsService {
     private static final Logger LOG = LoggerFactory.getLogger(DefinitionsService.class);
-    private static final Duration TURN_MAX = Duration.ofSeconds(30);
+    private static final Duration LOCK_WAIT_MAX = Duration.ofSeconds(30);
 
     private final Catalog catalog;
     private final OpenLogs openLogs;
@@ -56,7 +56,7 @@ public final class DefinitionsService {
     private final UserPlanner users;
 
     /** A parsed file takes a hundred times its length in memory, so there is one at a time. */
-    private final ReentrantLock turn = new ReentrantLock(true);
+    private final ReentrantLock lock = new ReentrantLock(true);
 
     /** Each user has one place in the line for that lock. */
     private final Striped<Lock> places = Striped.lazyWeakLock(1 << 16);
@@ -88,7 +88,7 @@ public final class DefinitionsService {
 
     /** @throws KeptlogException BAD_REQUEST or UNAUTHORIZED, with the line. Nothing was changed, unless the code is SYNC_FAILED */
     public Outcome apply(DefinitionsFile source, Applicant applicant, boolean dryRun) {
-        return inTurn(applicant.actor().userId(), () -> {
+        return underLock(applicant.actor().userId(), () -> {
             Entry file = source.parse();
             var passwords = new Passwords(hashing);
             GroupStarts.Lookup starts = groups.lookUpStarts();
@@ -189,7 +189,7 @@ public final class DefinitionsService {
 
     /** A file with all that the user may read, in JSON or else in YAML. */
     public Export export(int userId, boolean json) {
-        return inTurn(userId, () -> {
+        return underLock(userId, () -> {
             CatalogState state = catalog.latest();
             var exporter = new Exporter(state, userId);
             Tree file = exporter.file();
@@ -218,9 +218,9 @@ public final class DefinitionsService {
         snsTopics.plan(file, draft);
     }
 
-    private <T> T inTurn(int userId, Supplier<T> work) {
-        Deadline deadline = Deadline.in(TURN_MAX);
-        return holding(places.get(userId), deadline, () -> holding(turn, deadline, work));
+    private <T> T underLock(int userId, Supplier<T> work) {
+        Deadline deadline = Deadline.in(LOCK_WAIT_MAX);
+        return holding(places.get(userId), deadline, () -> holding(lock, deadline, work));
     }
 
     private static <T> T holding(Lock lock, Deadline deadline, Supplier<T> work) {
