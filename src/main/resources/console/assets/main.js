@@ -21,6 +21,7 @@ import {messagesPage} from './pages/messages.js';
 import {producePage} from './pages/produce.js';
 import {consumersPage} from './pages/consumers.js';
 import {inboxesPage} from './pages/inboxes.js';
+import {schedulesPage} from './pages/schedules.js';
 import {groupsPage} from './pages/groups.js';
 import {groupPage} from './pages/group.js';
 import {jobPage, jobSearchPage} from './pages/job.js';
@@ -42,6 +43,7 @@ const ROUTES = [
   ['streams/:stream/topics/:topic/produce', producePage],
   ['streams/:stream/topics/:topic/consumers', consumersPage],
   ['streams/:stream/topics/:topic/inboxes', inboxesPage],
+  ['streams/:stream/topics/:topic/schedules', schedulesPage],
   ['streams/:stream/topics/:topic/durability', durabilityPage],
   ['streams/:stream/topics/:topic/settings', settingsPage],
   ['streams/:stream/topics/:topic/replication', replicationPage],

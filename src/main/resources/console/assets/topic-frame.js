@@ -11,6 +11,7 @@ const TABS = [
   ['', 'Messages'],
   ['/produce', 'Produce', 'send_messages'],
   ['/inboxes', 'Inboxes', 'manage_topics'],
+  ['/schedules', 'Schedules', 'manage_topics'],
   ['/consumers', 'Consumers'],
   ['/durability', 'Durability'],
   ['/settings', 'Settings'],

@@ -10,6 +10,7 @@ import {balance, FIGURES, lag, nameOf, nounOf, state} from '../groups.js';
 import {jobBoard} from '../job-board.js';
 import {jobFigures} from '../job-figures.js';
 import {deadLetterLink, queueCard, readQueue} from '../queue.js';
+import {schedulesCard} from '../schedules.js';
 import {feedersCard} from '../sns.js';
 import {repeat} from '../repeat.js';
 import {readTopic} from '../topic-frame.js';
@@ -106,7 +107,7 @@ export async function groupPage({params, query, signal}) {
   await show(first);
   repeat(signal, REFRESH_EVERY_MILLIS, refresh);
   const title = `${nounOf(first) === 'queue' ? 'Queue' : 'Group'} ${nameOf(first)}`;
-  const node = h('div', {}, heading(title, {crumbs: [['Queues', '#/groups']], actions, note}), stale, trouble, letters, figures.node, sum, board.node, workersCard(frame, at, signal), keys, partitions, feeders, queue, options);
+  const node = h('div', {}, heading(title, {crumbs: [['Queues', '#/groups']], actions, note}), stale, trouble, letters, figures.node, sum, board.node, workersCard(frame, at, signal), keys, partitions, feeders, manages && schedulesCard(frame.at, signal), queue, options);
   return {title, node};
 }
 

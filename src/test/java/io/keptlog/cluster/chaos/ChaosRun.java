@@ -62,7 +62,7 @@ final class ChaosRun {
         }
         List<Client> brokers = cluster.clients();
         createTopics(brokers.getFirst(), plan);
-        var scheduled = new ScheduledJobs(brokers.getFirst(), known, plan.limps());
+        var scheduled = new ScheduledJobs(brokers.getFirst(), known, plan);
         Jobs jobs = nodes == null ? null : new Jobs(plan, cluster);
         var pauses = new Pauses(Math.max(0, plan.bookies() - plan.ensembleSize()), System::nanoTime);
         var clients = new Clients(brokers, known, file, pauses, plan.runsInTheBuild());
@@ -129,13 +129,18 @@ final class ChaosRun {
         }
     }
 
-    static void createTopics(Client broker, ChaosPlan plan) {
+    static void createStream(Client broker, String name, ChaosPlan plan) {
         created(() -> broker.post(
                 "/streams",
-                "{'name': 'chaos', 'options': {'ensemble_size': '%d', 'write_quorum': '%d', 'ack_quorum': '%d'}}",
+                "{'name': '%s', 'options': {'ensemble_size': '%d', 'write_quorum': '%d', 'ack_quorum': '%d'}}",
+                name,
                 plan.ensembleSize(),
                 plan.writeQuorum(),
                 plan.ackQuorum()));
+    }
+
+    static void createTopics(Client broker, ChaosPlan plan) {
+        createStream(broker, "chaos", plan);
         for (int topic = 0; topic < ChaosPlan.TOPICS; topic++) {
             String level = topic == 0 ? "persisted" : "replicated";
             // The smallest segment size, so that ledgers roll all the time.

@@ -11,19 +11,21 @@ import tools.jackson.databind.JsonNode;
 
 /** A schedule that is due every second throughout a run. Each of its times must have one job, or count as missed. */
 final class ScheduledJobs {
-    private static final String TOPIC = Client.topic("chaos", "scheduled");
+    private static final String TOPIC = Client.topic("scheduled", "scheduled");
     private static final String SCHEDULE = TOPIC + "/schedules/second";
 
     private final History known;
+    /** Whether a clock may be more than five minutes ahead, after which a time may run twice. */
     private final boolean clocksJump;
+
     private final JsonNode first;
 
-    /** @param clocksJump whether a clock may be more than five minutes ahead, after which a time may run twice */
-    ScheduledJobs(Client broker, History known, boolean clocksJump) {
+    ScheduledJobs(Client broker, History known, ChaosPlan plan) {
         this.known = known;
-        this.clocksJump = clocksJump;
-        ChaosRun.created(
-                () -> broker.post("/streams/chaos/topics", Client.topicJson("scheduled", 1, "segment_size", "1 MiB")));
+        this.clocksJump = plan.limps();
+        ChaosRun.createStream(broker, "scheduled", plan);
+        ChaosRun.created(() ->
+                broker.post("/streams/scheduled/topics", Client.topicJson("scheduled", 1, "segment_size", "1 MiB")));
         ChaosRun.created(() -> broker.put(SCHEDULE, "{'every': '1s', 'payload': 'tick'}"));
         // From the first job on, the run knows how many times there must be.
         first = awaitJobAfter(broker, Long.MIN_VALUE);

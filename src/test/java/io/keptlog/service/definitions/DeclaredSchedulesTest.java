@@ -4,6 +4,7 @@ package io.keptlog.service.definitions;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.SqsClient;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -72,5 +73,16 @@ class DeclaredSchedulesTest extends DefinitionsFixture {
                         .text())
                 .contains("Line 6 (cron)", "day of the week");
         root.get("/streams/" + shop).refused(404);
+    }
+
+    @Test
+    void anSqsClientReceivesTheJobsOfBothKindsOfQueue() {
+        apply(FILE);
+        for (String queue : List.of("mails", "steps.fifo")) {
+            apply("streams: {shop: {queues: {%s: {schedules: {s: {cron: '@yearly', payload: go}}}}}}".formatted(queue));
+            root.post(Client.topic(shop, queue) + "/schedules/s/run", "{}").expect(200);
+            var received = SqsClient.of("http://127.0.0.1:" + port, root, shop).receive(queue, "'WaitTimeSeconds': 20");
+            assertThat(received.text()).contains("\"go\"", "keptlog-scheduled-for");
+        }
     }
 }

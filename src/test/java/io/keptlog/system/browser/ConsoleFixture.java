@@ -103,6 +103,7 @@ abstract class ConsoleFixture {
                 topic,
                 topic + "/produce",
                 topic + "/inboxes",
+                topic + "/schedules",
                 topic + "/consumers",
                 topic + "/durability",
                 topic + "/settings",

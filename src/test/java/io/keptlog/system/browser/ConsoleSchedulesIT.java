@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.system.browser;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("long")
+class ConsoleSchedulesIT extends ConsoleFixture {
+    @Test
+    void aScheduleIsCreatedOnItsTopicAndManagedOnItsGroup() {
+        String topic = topicWith("reports", 0);
+        client.post(topic + "/consumer-groups", "{'name': 'reporting'}").expect(200, 201);
+        logIn();
+        browser.page(topic);
+        browser.click(".tabs a", "Schedules");
+        browser.button("Create schedule");
+        browser.type("name", "<b>leap/day</b>");
+        browser.type("cron", "0 6 30 2 *");
+        browser.type("zone", "Europe/Berlin");
+        browser.type("payload", "report");
+        browser.type("headers", "team=a=b");
+        browser.button("dialog", "Create");
+        browser.awaitText("dialog", "never fires");
+        browser.type("cron", "0 6 29 2 *");
+        browser.button("dialog", "Create");
+        browser.awaitText("main", "-02-29 06:00:00 +01:00");
+        assertThat(browser.find("table").getText()).contains("<b>leap/day</b>", "Europe/Berlin");
+        new Browser.Axe(browser).requireNoSeriousFault("schedules");
+        browser.screenshot("schedules");
+
+        browser.page(topic.replace("/streams/", "/groups/").replace("/topics/", "/") + "/reporting");
+        browser.button("td", "Pause");
+        browser.awaitText("td", "Resume");
+        browser.button("td", "Run now");
+        browser.awaitText("body", "has made an extra job");
+        client.get(topic + "/events").has("/events/0/headers/team", "a=b");
+        browser.button("td", "Edit");
+        browser.type("cron", "@yearly");
+        browser.button("dialog", "Save");
+        browser.awaitText("main", "@yearly");
+        client.get(topic + "/schedules")
+                .has("/0/paused", true)
+                .has("/0/payload", "report")
+                .has("/0/headers/team", "a=b");
+        browser.button("td", "Delete");
+        browser.type("confirm", "<b>leap/day</b>");
+        browser.button("dialog", "Delete");
+        browser.awaitText("main", "No schedules");
+    }
+}
