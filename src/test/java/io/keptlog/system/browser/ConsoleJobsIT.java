@@ -54,6 +54,15 @@ class ConsoleJobsIT extends ConsoleFixture {
         browser.page(topic + "/consumers");
         browser.find(".consumer-lag", "stored offsets");
         assertThat(browser.find("main").getText()).doesNotContain("messages behind");
+        Await.until(
+                "the first jobs are counted",
+                Duration.ofMinutes(1),
+                () -> client.get(group + "/rates")
+                                .at("/done")
+                                .valueStream()
+                                .mapToLong(JsonNode::asLong)
+                                .sum()
+                        >= 340);
         browser.page("/groups/webshop/orders/billing");
         // The server remembers these jobs, so a board that has just opened has them.
         assertThat(Integer.parseInt(browser.find(".tile-value").getText().replace(",", "")))
