@@ -18,9 +18,9 @@ import org.springframework.context.SmartLifecycle;
 
 /** The order in which {@link ServerLifecycle} starts and stops background work. */
 class StagesTest {
-    private static final Runnable FAILS = () -> {
+    private static void fail() {
         throw new IllegalStateException("broken");
-    };
+    }
 
     private final List<String> events = new ArrayList<>();
 
@@ -60,7 +60,9 @@ class StagesTest {
     @Test
     void aFailedStartStopsOnlyWhatHasStarted() {
         ServerLifecycle lifecycle = lifecycle(
-                work(Stage.ARCHIVE), new BackgroundWork("file", Stage.DEFINITIONS, FAILS, FAILS), work(Stage.CLAIMS));
+                work(Stage.ARCHIVE),
+                new BackgroundWork("file", Stage.DEFINITIONS, StagesTest::fail, StagesTest::fail),
+                work(Stage.CLAIMS));
 
         assertThatThrownBy(lifecycle::start).hasMessage("broken");
         assertThat(lifecycle.isRunning()).isTrue();
@@ -72,7 +74,8 @@ class StagesTest {
     @ParameterizedTest
     @CsvSource({"CLAIMS, false", "HOUSEKEEPING, true"})
     void theStoreClosesAlthoughWorkFailsToStop(Stage stage, boolean failed) {
-        ServerLifecycle lifecycle = lifecycle(work(Stage.ARCHIVE), BackgroundWork.atStop("work", stage, FAILS));
+        ServerLifecycle lifecycle =
+                lifecycle(work(Stage.ARCHIVE), BackgroundWork.atStop("work", stage, StagesTest::fail));
 
         lifecycle.start();
         lifecycle.stop();
