@@ -13,7 +13,7 @@ import java.util.function.Supplier;
  * it asks the groups, and is given up if one has moved since. So a move waits only for the deletion itself. Thread-safe.
  */
 public final class RewindLock {
-    static final int DELETION_WAIT_MILLIS = 5_000;
+    public static final int DELETION_WAIT_MILLIS = 5_000;
 
     private final ReentrantLock lock = new ReentrantLock(true);
     /** Held during a deletion, which takes no lock of a group. A move does, so a group must not wait for the other. */

@@ -53,6 +53,16 @@ public interface PartitionLog {
         throw new KeptlogException(ErrorCode.PARTITION_FENCED, "Partition " + spec().ref() + " takes no writes now.");
     }
 
+    /**
+     * Appends a batch that makes something else unreadable, and so must not rely on an outdated decision. Fails like {@link #append}.
+     *
+     * @param stillWanted is asked once the partition is open on this server
+     * @return null if nothing was stored, because the batch is no longer wanted or another broker owns the partition
+     */
+    default @Nullable Appended appendIf(MessageBatch batch, Deadline deadline, BooleanSupplier stillWanted) {
+        return stillWanted.getAsBoolean() ? append(batch, deadline) : null;
+    }
+
     /** Waits for everything before an offset. For one batch, use the result of {@link #append}. */
     SyncTarget syncTarget();
 

@@ -33,6 +33,7 @@ import io.keptlog.storage.SyncTarget;
 import io.keptlog.storage.TailWatch;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
@@ -139,6 +140,19 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
             throw ClusterErrors.notPrimary();
         }
         return owned;
+    }
+
+    /** Another owner cannot ask {@code stillWanted}, so the batch is never forwarded. */
+    @Override
+    public @Nullable Appended appendIf(MessageBatch batch, Deadline deadline, BooleanSupplier stillWanted) {
+        return router.<Optional<Appended>>callOwner(
+                        spec,
+                        deadline,
+                        owned -> stillWanted.getAsBoolean()
+                                ? Optional.of(ownership.append(owned, batch, deadline))
+                                : Optional.empty(),
+                        address -> Optional.empty())
+                .orElse(null);
     }
 
     private Appended append(MessageBatch batch, long lookedUpAt, Deadline deadline) {

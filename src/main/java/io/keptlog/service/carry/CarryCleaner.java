@@ -264,7 +264,8 @@ public final class CarryCleaner implements AutoCloseable {
             guard.requireNoDoubt(log.spec());
             List<Entry> kept = needed(log, carry, from, page, first);
             // A page that is left as it is keeps its segment until the next pass.
-            writer.onlyWhile(() -> needs.latestTopic(log.spec()).keepsMessagesLike(topic));
+            writer.onlyWhile(
+                    () -> needs.latestTopic(log.spec()).keepsMessagesLike(topic), RewindLock.DELETION_WAIT_MILLIS);
             stamp.ifValid(() -> write(writer, log, page, kept, new long[0]));
             from = page.endOffset();
         }

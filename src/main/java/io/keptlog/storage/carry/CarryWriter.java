@@ -9,6 +9,7 @@ import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.carry.CarryLog.Entry;
@@ -41,7 +42,8 @@ public final class CarryWriter {
     private final List<Entry> entries = new ArrayList<>();
     private final List<byte[]> records = new ArrayList<>();
     private @Nullable CarryLog target;
-    private BooleanSupplier stillWanted = () -> true;
+    private @Nullable BooleanSupplier stillWanted;
+    private int writeMaxMillis = WRITE_MAX_MILLIS;
     private long fromOffset;
     private int bytes;
 
@@ -63,9 +65,14 @@ public final class CarryWriter {
         this.fromOffset = fromOffset;
     }
 
-    /** Makes each append ask the condition first, and fail if it no longer holds. A batch drops what it does not list. */
-    public void onlyWhile(BooleanSupplier condition) {
+    /**
+     * Makes each append ask the condition first, and fail if it no longer holds. A batch drops what it does not list.
+     *
+     * @param validMillis how long a change that ends the condition waits for a writer. No append begins later than that after it has asked
+     */
+    public void onlyWhile(BooleanSupplier condition, int validMillis) {
         stillWanted = condition;
+        writeMaxMillis = validMillis;
     }
 
     /** The most that these messages take in a carry log after one writer has written them, before compression. */
@@ -99,7 +106,7 @@ public final class CarryWriter {
     private void writeUpTo(long toOffset) {
         CarryLog carry = target == null ? create.get() : target;
         target = carry;
-        var deadline = Deadline.inMillis(WRITE_MAX_MILLIS);
+        var deadline = Deadline.inMillis(writeMaxMillis);
         while (!tryAppend(carry, toOffset, deadline)) {
             if (deadline.passed()) {
                 throw overtaken();
@@ -116,14 +123,20 @@ public final class CarryWriter {
     /** Returns false if another writer has appended meanwhile. */
     private boolean tryAppend(CarryLog carry, long toOffset, Deadline deadline) {
         long position = carry.index().endPosition();
-        if (carry.firstWrittenSince(beganAtPosition, fromOffset, toOffset) < toOffset || !stillWanted.getAsBoolean()) {
+        if (carry.firstWrittenSince(beganAtPosition, fromOffset, toOffset) < toOffset) {
             throw overtaken();
         }
         try (var batch = new BatchBuilder(pool, bytes + BATCH_OVERHEAD_BYTES + ENTRY_BYTES * entries.size())) {
             new BatchDirectory(fromOffset, toOffset, entries)
                     .addTo(batch, carry.log().spec().incarnation(), position);
             records.forEach(batch::copy);
-            carry.log().append(batch.build().at(position).storedWith(options.storedCompression()), deadline);
+            MessageBatch built = batch.build().at(position).storedWith(options.storedCompression());
+            if (stillWanted == null) {
+                carry.log().append(built, deadline);
+            } else if (carry.log().appendIf(built, deadline, stillWanted) == null) {
+                throw KeptlogException.retryable(
+                        ErrorCode.TRANSIENT_NOT_ACCEPTED, "The topic or the partition's owner has just changed.", 1);
+            }
             return true;
         } catch (KeptlogException e) {
             if (e.code() != ErrorCode.OFFSET_MISMATCH) {

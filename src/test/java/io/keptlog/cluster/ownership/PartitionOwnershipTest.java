@@ -31,6 +31,8 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.domain.message.BatchBuilder;
+import io.keptlog.domain.message.BufferPool;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.TailWatch;
@@ -230,6 +232,31 @@ class PartitionOwnershipTest {
                         .as("the snapshot's only entry")
                         .isZero();
             }
+        }
+    }
+
+    /** The cleaner of carried messages relies on this, because a topic's expiry can be raised while the partition moves. */
+    @Test
+    void aConditionalAppendAsksOnTheOwnerAfterItsWaitForThePartition() throws Exception {
+        try (var cluster = new LocalCluster(directory, 2);
+                BookKeeperStore first = cluster.openBroker("first");
+                BookKeeperStore second = cluster.openBroker("second");
+                var builder = new BatchBuilder(new BufferPool(), 0)) {
+            LocalCluster.awaitEachOther(first, second);
+            PartitionRef topic = createTopic(first, 1, Map.of());
+            PartitionLog owned = log(first, topic);
+            builder.begin();
+            builder.end(0, 1, 0);
+            var deadline = Deadline.inMillis(120_000);
+            first.ownership().drop(first.ownership().acquire(owned.spec()));
+
+            assertThat(owned.appendIf(builder.build(), deadline, owned::isOwnedHere))
+                    .isNotNull();
+            assertThat(owned.appendIf(builder.build(), deadline, () -> false)).isNull();
+            assertThat(log(second, topic).appendIf(builder.build(), deadline, () -> true))
+                    .isNull();
+
+            assertThat(owned.status().endOffset()).isOne();
         }
     }
 
