@@ -7,6 +7,8 @@ import io.keptlog.cluster.ClusterProcesses;
 import io.keptlog.system.browser.Browser.Axe;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.Reply;
+import io.keptlog.system.harness.WorkGroup;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -14,6 +16,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /** The console of a real cluster, in Chromium: brokers, bookies, quorums, ledgers, and the copies that there really are. */
 @Tag("release")
@@ -28,12 +31,33 @@ class ConsoleClusterIT {
                 Browser browser =
                         Browser.open(URI.create(cluster.addresses.getFirst()).getPort())) {
             shows(browser, cluster.brokers.getFirst());
+            countsTheJobsOfAllBrokers(browser, cluster.brokers);
 
             // Nobody reloads the page.
             cluster.signal("broker-2", "TERM");
             browser.awaitText("main", "There is no second broker.");
             browser.awaitTrue("return document.querySelector('table.data').tBodies[0].rows.length === 1");
         }
+    }
+
+    /** Only one of the brokers owns the partition, but both have its counts. */
+    private static void countsTheJobsOfAllBrokers(Browser browser, List<Client> brokers) {
+        WorkGroup group = WorkGroup.create(brokers.getFirst(), Client.topic("copied", "orders"), "'lease': '1h'");
+        group.say(group.claim("max_messages=1&wait=30s"), "ack", "").expect(200);
+        for (Client broker : brokers) {
+            Await.until("the job is counted", Duration.ofMinutes(1), () -> {
+                Reply rates = broker.get(group.path() + "/rates").expect(200);
+                return rates.at("/complete").asBoolean()
+                        && rates.at("/done")
+                                        .valueStream()
+                                        .mapToLong(JsonNode::asLong)
+                                        .sum()
+                                == 1;
+            });
+        }
+        browser.page("/");
+        browser.find(".job-figures .tile-value", "1");
+        browser.page("/cluster");
     }
 
     private static void shows(Browser browser, Client client) {
