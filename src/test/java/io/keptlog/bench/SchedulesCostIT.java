@@ -15,11 +15,13 @@ import java.time.temporal.ChronoUnit;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -64,6 +66,7 @@ class SchedulesCostIT {
     }
 
     @Test
+    @Timeout(value = 20, unit = TimeUnit.MINUTES)
     void idleSchedulesCostLittleAndDueOnesAreStoredSoon() {
         try (ServerProcess with = ServerProcess.startForMeasuring(directory.resolve("with"));
                 ServerProcess without = ServerProcess.startForMeasuring(directory.resolve("without"))) {
@@ -83,12 +86,12 @@ class SchedulesCostIT {
             double basePercent =
                     100.0 * processorTime(without).minus(baseBefore).toMillis() / MEASURED.toMillis();
 
-            Duration late = latenessOfAThousand(with);
             System.out.printf(
                     Locale.ROOT,
                     "idle: %.2f %% of a core with 10,000 schedules, %.2f %% without%n",
                     percent,
                     basePercent);
+            Duration late = latenessOfAThousand(with);
             assertThat(percent - basePercent).isLessThan(0.2);
             assertThat(late).isLessThan(Duration.ofSeconds(5));
         }

@@ -61,16 +61,18 @@ final class ScheduledJobs {
         long jobs = last.at("/last_job/offset").asLong() - from;
         long missed = last.path("missed").asLong() - first.path("missed").asLong();
         long times = lastSecond(last) - lastSecond(first);
-        if (!clocksJump && jobs + missed != times) {
-            known.violation(
-                    "the schedule has had " + times + " times, but has " + jobs + " jobs and " + missed + " missed");
-        }
         List<Long> seconds = readAll(broker, last.at("/last_job/offset").asLong() + 1);
+        boolean wentBack = false;
         for (int i = 1; i < seconds.size(); i++) {
             long step = seconds.get(i) - seconds.get(i - 1);
+            wentBack |= step <= 0;
             if (step <= 0 && !(clocksJump && step < -300)) {
                 known.violation("the scheduled job at offset " + i + " is not for a later time than the one before it");
             }
+        }
+        if (!wentBack && jobs + missed != times) {
+            known.violation(
+                    "the schedule has had " + times + " times, but has " + jobs + " jobs and " + missed + " missed");
         }
         // The archive can catch up only with a cluster that is at rest.
         ChaosRun.created(() -> broker.put(SCHEDULE, "{'every': '1s', 'payload': 'tick', 'paused': true}"));

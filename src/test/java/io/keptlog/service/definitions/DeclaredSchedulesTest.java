@@ -4,7 +4,6 @@ package io.keptlog.service.definitions;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.harness.Client;
-import io.keptlog.system.harness.SqsClient;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -77,11 +76,11 @@ class DeclaredSchedulesTest extends DefinitionsFixture {
 
     @Test
     void anSqsClientReceivesTheJobsOfBothKindsOfQueue() {
-        apply(FILE);
+        apply(FILE.replace("send_messages: true,", "send_messages: true, poll_messages: true,"));
         for (String queue : List.of("mails", "steps.fifo")) {
             apply("streams: {shop: {queues: {%s: {schedules: {s: {cron: '@yearly', payload: go}}}}}}".formatted(queue));
             root.post(Client.topic(shop, queue) + "/schedules/s/run", "{}").expect(200);
-            var received = SqsClient.of("http://127.0.0.1:" + port, root, shop).receive(queue, "'WaitTimeSeconds': 20");
+            var received = sqs().receive(queue, "'WaitTimeSeconds': 20");
             assertThat(received.text()).contains("\"go\"", "keptlog-scheduled-for");
         }
     }
