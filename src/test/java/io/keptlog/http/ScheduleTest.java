@@ -71,6 +71,7 @@ class ScheduleTest {
         String settings = "{'cron': '@yearly', 'payload': 'go'}";
         String user = root.newUser("{'global': {'manage_streams': true}}");
         root.login(user, "a word").put(path, settings).expect(200);
+        root.put(path, "{'cron': '@yearly', 'payload': 'go', 'paused': true}").has("/set_by", user);
         root.put(path, settings).has("/set_by", user);
         assertThat(root.delete("/users/" + user).header("Keptlog-Warning")).contains(name);
         assertThat(root.get(path).text("/problem")).contains("Its user was deleted");

@@ -55,6 +55,10 @@ public record ScheduleEntry(
         public Settings {
             headers = Collections.unmodifiableSortedMap(new TreeMap<>(headers));
         }
+
+        public Settings withPaused(boolean isPaused) {
+            return new Settings(cron, everyMillis, zone, payload, key, headers, contentType, isPaused);
+        }
     }
 
     /**

@@ -13,6 +13,7 @@ import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.EventAttributes.Header;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.TimedIds;
 import io.keptlog.service.send.ProduceService.Route;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -40,9 +41,9 @@ final class JobMessage {
                 topic.options().storedCompression());
     }
 
-    static MessageBatch of(ScheduleEntry schedule, long timeMillis, long nowMillis) {
+    static MessageBatch of(TopicEntry topic, ScheduleEntry schedule, long timeMillis, long nowMillis) {
         byte[] payload = schedule.settings().payload().getBytes(UTF_8);
-        UUID id = UUID.randomUUID();
+        UUID id = TimedIds.next(Instant.ofEpochMilli(nowMillis), topic.id());
         try (var batch = new BatchBuilder(BufferPool.UNPOOLED, payload.length)) {
             batch.attributes(attributes(schedule.name(), schedule.settings(), timeMillis));
             batch.begin();

@@ -54,6 +54,9 @@ final class PartitionTimers {
         private long dueAt;
         /** The last job that this server has appended. */
         private @Nullable ScheduleStamp sent;
+
+        /** Whether the sync of that job has failed or timed out, so that the next pass must wait for it again. */
+        private boolean unconfirmed;
     }
 
     PartitionTimers(Plan plan, OpenLogs openLogs, ProduceService produce, JobStore store, InstantSource clock) {
@@ -138,7 +141,7 @@ final class PartitionTimers {
         return List.copyOf(next.values());
     }
 
-    private record Sent(ScheduleEntry schedule, Pending pending) {}
+    private record Sent(ScheduleEntry schedule, Timer timer, Pending pending) {}
 
     private void sendDueJobs(Plan present, Map<String, String> failed) {
         // The clock is read before the log. So a server that pauses in between asks for no time after its successor's.
@@ -157,7 +160,7 @@ final class PartitionTimers {
             try {
                 Pending pending = send(present, schedule, timer, now, deadline);
                 if (pending != null) {
-                    sent.add(new Sent(schedule, pending));
+                    sent.add(new Sent(schedule, timer, pending));
                 }
             } catch (KeptlogException e) {
                 failed.put(schedule.name(), e.reason());
@@ -168,7 +171,11 @@ final class PartitionTimers {
             try {
                 var unused = produce.await(sent.get(i).pending);
             } catch (KeptlogException e) {
-                sent.subList(i, sent.size()).forEach(one -> failed.put(one.schedule.name(), e.reason()));
+                for (Sent one : sent.subList(i, sent.size())) {
+                    failed.put(one.schedule.name(), e.reason());
+                    one.timer.unconfirmed = true;
+                    one.timer.dueAt = now + RETRY_MILLIS;
+                }
                 return;
             }
         }
@@ -176,6 +183,10 @@ final class PartitionTimers {
 
     private @Nullable Pending send(Plan present, ScheduleEntry schedule, Timer timer, long now, Deadline deadline) {
         PartitionLog log = openLogs.require(present.partition, deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
+        if (timer.unconfirmed) {
+            var unused = log.syncTarget().awaitPersisted(log.status().endOffset(), deadline);
+            timer.unconfirmed = false;
+        }
         ScheduleStamp last = store.lastBeforeAppend(present.topic, schedule, log, deadline);
         ScheduleStamp sent = timer.sent;
         ScheduleEntry.Moment lost = schedule.lost();
@@ -187,7 +198,8 @@ final class PartitionTimers {
         ScheduleStamp due = standing.due();
         Pending pending = null;
         if (due != null) {
-            MessageBatch job = JobMessage.of(schedule, due.timeMillis(), now).scheduled(due);
+            MessageBatch job = JobMessage.of(present.topic, schedule, due.timeMillis(), now)
+                    .scheduled(due);
             pending = store.append(present.partition, schedule, job, deadline);
             if (pending == null) {
                 timer.dueAt = now + RETRY_MILLIS;

@@ -180,7 +180,17 @@ public final class ScheduleRules {
         if (lost != null && lost.millis() > old.since().millis()) {
             lost = Standing.at(old, lost.millis());
         }
-        return new ScheduleEntry(name, settings, userId, Standing.at(old, now), lost, old.newestId(), old.places());
+        // Whoever pauses a schedule during an incident must not become the user on whom it depends from then on.
+        boolean keepsUser =
+                old.settings().withPaused(settings.paused()).equals(settings) && Senders.maySend(state, topic, old);
+        return new ScheduleEntry(
+                name,
+                settings,
+                keepsUser ? old.userId() : userId,
+                Standing.at(old, now),
+                lost,
+                old.newestId(),
+                old.places());
     }
 
     private static void requireName(String name) {

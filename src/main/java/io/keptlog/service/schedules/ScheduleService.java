@@ -129,7 +129,7 @@ public final class ScheduleService {
         long now = clock.millis();
         ProduceService.Receipt receipt = produce.await(produce.append(
                 JobMessage.route(found, CatalogLookup.partition(found, partitionId)),
-                JobMessage.of(schedule, now, now)));
+                JobMessage.of(found, schedule, now, now)));
         return new Job(JobMessage.written(schedule.settings(), now), partitionId, receipt.baseOffset(), Map.of());
     }
 

@@ -6,7 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Finding;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.UserEntry;
@@ -15,6 +17,7 @@ import io.keptlog.domain.message.Slice;
 import io.keptlog.service.FormatGate;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.groups.JobLookup;
+import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.users.UserService;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.StoreNode;
@@ -28,6 +31,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.mockito.Mockito;
 
 /** The clock begins at 10:00 on November 30, 2026. */
 class SchedulerTest {
@@ -225,5 +229,23 @@ class SchedulerTest {
                 .asString()
                 .contains("orders/events/tick", "fsync");
         assertThat(missed()).isEqualTo(2);
+    }
+
+    @Test
+    void aSyncThatTimedOutNeedsAttentionOnlyUntilItHasFinished() {
+        ProduceService slow = Mockito.spy(server.produce);
+        Mockito.doThrow(new KeptlogException(ErrorCode.PRODUCE_TIMEOUT, "The disk is slow."))
+                .when(slow)
+                .await(Mockito.any(ProduceService.Pending.class));
+        scheduler = new Scheduler(server.catalogStore, server.openLogs, slow, store, server.clock, Optional.empty());
+        var attention = new ScheduleAttention(server.catalogStore, scheduler);
+        set("1h", null, false);
+        runAfter("PT1H");
+        assertThat(attention.known()).hasSize(1);
+
+        runAfter("PT2S");
+
+        assertThat(attention.known()).isEmpty();
+        assertThat(server.log(0).status().persistedEnd()).isEqualTo(jobs()).isOne();
     }
 }
