@@ -78,7 +78,7 @@ class SchedulesCostIT {
                     i -> Map.of("cron", i % 60 + " " + (hour + 2 + i / 60 % 20) % 24 + " * * *", "payload", "daily"));
             declare(without.client(), "daily", 0, i -> Map.of());
             // The compilers are still busy with the start.
-            Await.pause(MEASURED.toMillis() / 2);
+            Await.pause(2 * MEASURED.toMillis());
             Duration before = processorTime(with);
             Duration baseBefore = processorTime(without);
             Await.pause(MEASURED.toMillis());

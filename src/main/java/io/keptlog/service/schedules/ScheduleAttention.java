@@ -58,6 +58,10 @@ public final class ScheduleAttention {
                     continue;
                 }
                 reasons = reasons == null ? new Reasons(failures.get()) : reasons;
+                if (reasons.byName.isEmpty() && !topic.partitions().isEmpty()) {
+                    // The gauges ask every few seconds, so a healthy server must not look at each schedule.
+                    continue;
+                }
                 for (ScheduleEntry schedule : topic.schedules().values()) {
                     String reason = reasons.of(topic, schedule);
                     if (reason != null && found.size() < LISTED_MAX) {
