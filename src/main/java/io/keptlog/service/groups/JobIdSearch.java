@@ -27,6 +27,7 @@ import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -109,6 +110,10 @@ public final class JobIdSearch {
         int partitionId() {
             return partition.ref().partitionId();
         }
+
+        Unsearched unsearched(String reason) {
+            return new Unsearched(topic.name(), partitionId(), reason);
+        }
     }
 
     private record Hit(Place place, long offset, long appendMicros) {}
@@ -120,6 +125,9 @@ public final class JobIdSearch {
         private final List<Place> places;
         private final List<FoundJob> jobs = new ArrayList<>();
         private final Map<PartitionSpec, Unsearched> unsearched = new LinkedHashMap<>();
+
+        /** The partitions whose reads have failed. This page does not wait for them again. */
+        private final Set<PartitionSpec> failed = new HashSet<>();
 
         Search(StreamEntry stream, MessageSearch id, List<Place> places) {
             this.stream = stream;
@@ -246,6 +254,12 @@ public final class JobIdSearch {
          * Returns the offset at which the next page must go on, or null if the partition is finished for this period.
          */
         private @Nullable Long scanPeriod(Place place, MessageScan scan, SearchCursor cursor, Deadline enough) {
+            if (scan.endsAtDamage()) {
+                unsearched.put(
+                        place.partition,
+                        place.unsearched(
+                                "The partition is damaged, and the messages behind the damage cannot be read."));
+            }
             long end = scan.offsetAt(periodEnd(cursor), false);
             long at = Math.max(
                     cursor.offset(),
@@ -295,12 +309,13 @@ public final class JobIdSearch {
          */
         private @Nullable Long search(Place place, Function<MessageScan, @Nullable Long> work) {
             try {
-                return unsearched.containsKey(place.partition)
+                return failed.contains(place.partition)
                         ? null
                         : work.apply(new MessageScan(
                                 lookup.open(place.partition), () -> openLogs.carryLog(catalog, place.partition)));
             } catch (KeptlogException e) {
-                unsearched.put(place.partition, new Unsearched(place.topic.name(), place.partitionId(), e.reason()));
+                failed.add(place.partition);
+                unsearched.put(place.partition, place.unsearched(e.reason()));
                 return null;
             }
         }

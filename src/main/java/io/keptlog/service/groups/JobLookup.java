@@ -147,7 +147,14 @@ public final class JobLookup {
 
     private Answer ask(Group group, PartitionLog log, long offset) {
         requireUpgraded();
-        if (offset < 0 || offset >= log.status().visibleEnd()) {
+        PartitionLog.LogStatus end = log.status();
+        if (offset < 0 || offset >= end.visibleEnd()) {
+            if (end.state() == PartitionLog.LogStatus.State.DAMAGED) {
+                throw new KeptlogException(
+                        ErrorCode.PARTITION_DAMAGED,
+                        "The partition is damaged at offset " + end.visibleEnd()
+                                + ", so later messages cannot be read.");
+            }
             return Answer.no("does not exist yet in this partition");
         }
         Predicate<RecordReader> beforeStart = GroupStart.before(group.entry(), log);

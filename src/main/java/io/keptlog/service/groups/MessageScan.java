@@ -39,6 +39,11 @@ final class MessageScan {
         return orCarried && offset <= log.status().firstOffset() ? 0 : offset;
     }
 
+    /** Returns whether the log seems to end early, because recovery has found damage there. */
+    boolean endsAtDamage() {
+        return log.status().state() == PartitionLog.LogStatus.State.DAMAGED;
+    }
+
     /**
      * Visits one batch of the messages in a range.
      *
