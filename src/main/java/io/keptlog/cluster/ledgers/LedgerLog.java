@@ -51,8 +51,8 @@ public final class LedgerLog extends OwnedLog {
     private static final Logger LOG = LoggerFactory.getLogger(LedgerLog.class);
     private static final long NEXT_LEDGER_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-    /** A drain with less time left is in a hurry, or has found the bookies or the metadata store slow. */
-    private static final long LAST_SNAPSHOT_NEEDS_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** The partition takes no sends while its last snapshot is written, so a hand-over waits only this long for it. */
+    private static final int LAST_SNAPSHOT_MAX_MILLIS = 500;
 
     private final LedgerClient client;
     private final BookieMonitor bookieMonitor;
@@ -417,10 +417,16 @@ public final class LedgerLog extends OwnedLog {
         appender.close();
         boolean idle = appender.awaitIdle(deadline);
         recordNewestLedgerIfPossible();
-        if (idle && deadline.remainingNanos() > LAST_SNAPSHOT_NEEDS_NANOS) {
-            producers.snapshotAtEnd(appender);
-        }
         return idle;
+    }
+
+    /**
+     * Call this after {@link #drain} has returned true, so that the next owner has no frame to replay. A snapshot that is
+     * finished late does no harm, because it never replaces a newer one.
+     */
+    public void snapshotAtEnd() {
+        Thread writing = Thread.ofVirtual().name("last-snapshot").start(() -> producers.snapshotAtEnd(appender));
+        boolean unused = Deadline.inMillis(LAST_SNAPSHOT_MAX_MILLIS).join(writing);
     }
 
     private void recordNewestLedgerIfPossible() {

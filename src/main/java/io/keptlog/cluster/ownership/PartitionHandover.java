@@ -45,7 +45,7 @@ public final class PartitionHandover {
     private static final int OPEN_ATTEMPTS = 5;
     private static final ConsumerKey ANY_GROUP = new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, 0);
 
-    /** With less time left, a partition is released with its ledger of offsets as it is. */
+    /** With less time left, a partition is released without new snapshots of its offsets and its producers. */
     private static final Duration SHORTEN_NEEDS = Duration.ofSeconds(2);
 
     private final Brokers brokers;
@@ -123,13 +123,14 @@ public final class PartitionHandover {
         ownership.moveBegins();
         OffsetLedger offsets = partition.offsetsIfOpen();
         boolean isBusy = isBusy(partition);
+        boolean shortens = isBusy && deadline.remainingNanos() > SHORTEN_NEEDS.toNanos();
         LedgerLog log = partition.writableLog();
         try {
-            if (offsets != null && log != null && isBusy && deadline.remainingNanos() > SHORTEN_NEEDS.toNanos()) {
+            if (offsets != null && log != null && shortens) {
                 offsets.shorten(log::canCreateLedger);
                 steps.ended("shorten");
             }
-            ownership.release(partition, Deadline.inMillis(DRAIN_MILLIS));
+            ownership.release(partition, Deadline.inMillis(DRAIN_MILLIS), shortens);
             steps.ended("release");
             Broker next = brokers.preferredOwner(partition.name());
             if (!next.equals(brokers.self())) {

@@ -292,10 +292,18 @@ public final class PartitionOwnership {
      * Gives a partition up for a handover: answers the requests in flight, closes the partition, and releases its lock.
      */
     void release(OwnedPartition partition, Deadline deadline) {
+        release(partition, deadline, /* withSnapshot= */ false);
+    }
+
+    /** @param withSnapshot whether to save the state of the producers at the end, which speeds up the next owner */
+    void release(OwnedPartition partition, Deadline deadline, boolean withSnapshot) {
         owned.leave(
                 partition,
                 () -> {
-                    partition.drain(deadline);
+                    LedgerLog log = partition.writableLog();
+                    if (partition.drain(deadline) && withSnapshot && log != null) {
+                        log.snapshotAtEnd();
+                    }
                     partition.close();
                     unlock(partition.name(), partition.spec());
                 },

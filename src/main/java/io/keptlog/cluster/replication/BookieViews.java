@@ -65,9 +65,13 @@ public final class BookieViews {
 
     /** A bookie that does not answer delays this by at most a second, and only the first time. */
     List<BookieView> bookies() {
+        return bookies(LOOKUP_MILLIS);
+    }
+
+    private List<BookieView> bookies(int lookupMillis) {
         return views(
-                client.bookies().writable(Deadline.inMillis(LOOKUP_MILLIS)),
-                client.bookies().live(Deadline.inMillis(LOOKUP_MILLIS)));
+                client.bookies().writable(Deadline.inMillis(lookupMillis)),
+                client.bookies().live(Deadline.inMillis(lookupMillis)));
     }
 
     KnownBookies knownBookies() {
@@ -77,7 +81,7 @@ public final class BookieViews {
         }
         if (brokers.leaseHolds()) {
             try {
-                return new KnownBookies(bookies(), null);
+                return new KnownBookies(bookies(FIRST_ANSWER_MILLIS), null);
             } catch (KeptlogException e) {
                 LOG.debug("the last known bookies are shown: {}", e.reason());
             }

@@ -68,7 +68,7 @@ public final class CarryWriter {
     /**
      * Makes each append ask the condition first, and fail if it no longer holds. A batch drops what it does not list.
      *
-     * @param validMillis how long a change that ends the condition waits for a writer. No append begins later than that after it has asked
+     * @param validMillis no append begins later than this after it has asked. A change that ends the condition waits so long for a writer on its own broker, but not for one on another broker
      */
     public void onlyWhile(BooleanSupplier condition, int validMillis) {
         stillWanted = condition;

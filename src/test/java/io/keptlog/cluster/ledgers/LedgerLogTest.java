@@ -50,6 +50,7 @@ import java.util.concurrent.Future;
 import java.util.stream.IntStream;
 import org.apache.bookkeeper.client.LedgerMetadataBuilder;
 import org.apache.bookkeeper.net.BookieId;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -522,11 +523,14 @@ class LedgerLogTest {
             end = log.append(IdempotentAppendContract.once("last", "body"), soon())
                     .endOffset();
             assertThat(log.drain(soon())).isTrue();
+            log.snapshotAtEnd();
         }
 
         var snapshots =
                 new ProducerSnapshots(broker.client, broker.metadata, () -> POLICY, PartitionStorage.name(spec));
-        assertThat(snapshots.read().endOffset()).isEqualTo(end);
+        Awaitility.await()
+                .atMost(Duration.ofMinutes(1))
+                .until(() -> snapshots.read().endOffset() == end);
         try (LedgerLog log = broker.reopen(spec, POLICY)) {
             assertThat(log.append(sent(frames - 1, 1), soon()).duplicate()).isTrue();
             assertThat(log.append(IdempotentAppendContract.once("last", "body"), soon())
