@@ -70,6 +70,18 @@ class HousekeepingTest {
         moments.put(machine.now.get(), contents);
     }
 
+    private void commitWithoutAReply() {
+        machine.append(1, 1);
+        store.trouble = (request, done) -> {
+            if (done && request.startsWith("PUT commits/")) {
+                store.dieAt(0);
+                throw new IOException("the reply is lost");
+            }
+        };
+        assertThat(catchThrowable(machine::commit)).isInstanceOf(IOException.class);
+        store.heal();
+    }
+
     private void requireKeptMoments() throws IOException {
         for (var moment : moments.tailMap(moments.floorKey(machine.now.get().minus(Machine.KEEP)))
                 .entrySet()) {
@@ -285,8 +297,9 @@ class HousekeepingTest {
         assertThat(store.keys(Commit.PREFIX)).hasSize(16);
     }
 
-    @Test
-    void aCleanUpThatIsOvertakenWhileItWaitsDeletesNothingThatTheHeirNeeds() throws IOException {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aCleanUpThatIsOvertakenWhileItWaitsDeletesNothingThatTheHeirNeeds(boolean afterALostReply) throws IOException {
         for (int round = 0; round < 22; round++) {
             work();
         }
@@ -295,6 +308,9 @@ class HousekeepingTest {
 
         Throwable refusal = catchThrowable(() -> machine.committer.clean(bytes -> {
             if (!once.getAndSet(true)) {
+                if (afterALostReply) {
+                    commitWithoutAReply();
+                }
                 new Restore(store, new SimulatedFiles(7), machine.clock, takeOver, Restore.Listener.NONE).run();
             }
         }));

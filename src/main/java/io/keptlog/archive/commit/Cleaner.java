@@ -118,6 +118,7 @@ public final class Cleaner {
     /** A take-over can bring back a moment that has expired, so each deletion first confirms that there was none. */
     private void delete(String key) throws IOException {
         throttle.before(0);
+        lineage.requireOpen();
         lineage.requireNoSuccessor();
         lineage.requireOpen();
         store.delete(key);

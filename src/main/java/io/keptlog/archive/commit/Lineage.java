@@ -172,13 +172,17 @@ final class Lineage implements Closeable {
      * @throws RefusedException it has
      */
     void requireNoSuccessor() throws IOException {
-        long number = Objects.requireNonNull(head).header().number() + 1;
-        Commits.Stored found = commits.readIfIntact(number);
-        // This lineage records a number before it sends the commit, so the record is read second.
-        if (found != null
-                && (!found.header().lineage().equals(id)
-                        || number > Objects.requireNonNull(persisted).sent())) {
-            throw overtaken(number, id);
+        // A commit of this lineage can be stored although its reply was lost, and a take-over can follow that commit.
+        for (long number = Objects.requireNonNull(head).header().number() + 1; ; number++) {
+            Commits.Stored found = commits.readIfIntact(number);
+            if (found == null) {
+                return;
+            }
+            // This lineage records a number before it sends the commit, so the record is read second.
+            if (!found.header().lineage().equals(id)
+                    || number > Objects.requireNonNull(persisted).sent()) {
+                throw overtaken(number, id);
+            }
         }
     }
 
