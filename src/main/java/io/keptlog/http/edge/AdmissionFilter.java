@@ -2,6 +2,7 @@
 package io.keptlog.http.edge;
 
 import io.keptlog.access.AccessControl;
+import io.keptlog.access.Authenticator;
 import io.keptlog.access.Caller;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
@@ -37,12 +38,14 @@ final class AdmissionFilter extends HttpFilter {
 
     private final HttpSettings settings;
     private final AccessControl access;
+    private final Authenticator authenticator;
     private final RequestBudget budget;
     private final Semaphore longReplies = new Semaphore(Runtime.getRuntime().availableProcessors());
 
-    AdmissionFilter(HttpSettings settings, AccessControl access, RequestBudget budget) {
+    AdmissionFilter(HttpSettings settings, AccessControl access, Authenticator authenticator, RequestBudget budget) {
         this.settings = settings;
         this.access = access;
+        this.authenticator = authenticator;
         this.budget = budget;
     }
 
@@ -159,9 +162,12 @@ final class AdmissionFilter extends HttpFilter {
             held = Math.min(3 * held, budget.largestShare());
         }
         boolean free = !produce && declared >= 0 && declared <= FREE_BODY_BYTES;
-        return new Admitted(
-                new BoundedRequest(request, new SizeAndSpeed(bounds, System::nanoTime)),
-                caller == null || free ? null : budget.take(caller.share(), held, produce));
+        var bounded = new BoundedRequest(request, new SizeAndSpeed(bounds, System::nanoTime));
+        // The handlers of messages and of secret URLs check their callers again themselves.
+        if (caller != null && caller.url() == null && !produce) {
+            bounded = new BoundedRequest(bounded, new CallerWatch(request, authenticator, access, caller));
+        }
+        return new Admitted(bounded, caller == null || free ? null : budget.take(caller.share(), held, produce));
     }
 
     private Bounds boundsOfDefinitions() {

@@ -45,6 +45,9 @@ final class BoundedRequest extends HttpServletRequestWrapper {
     @FunctionalInterface
     interface Watch {
         void arrived(byte[] buffer, int offset, int length);
+
+        /** Called when a read finds the end of the body. May throw. */
+        default void ended() {}
     }
 
     /**
@@ -172,6 +175,8 @@ final class BoundedRequest extends HttpServletRequestWrapper {
             int got = body.read(into, offset, length);
             if (got > 0) {
                 watch.arrived(into, offset, got);
+            } else if (got < 0) {
+                watch.ended();
             }
             return got;
         }

@@ -143,8 +143,9 @@ public class EdgeConfiguration implements WebMvcConfigurer {
 
     @Bean
     @FilterRegistration(order = AFTER_SECURITY)
-    AdmissionFilter admissionFilter(HttpSettings settings, AccessControl access, RequestBudget budget) {
-        return new AdmissionFilter(settings, access, budget);
+    AdmissionFilter admissionFilter(
+            HttpSettings settings, AccessControl access, Authenticator authenticator, RequestBudget budget) {
+        return new AdmissionFilter(settings, access, authenticator, budget);
     }
 
     @Bean

@@ -90,7 +90,7 @@ class PublishController {
         this.mapper = mapper;
     }
 
-    /** As a fast route, it is treated like other sends: it is not audited, and repeats its lookups after a pause of the broker. */
+    /** As a fast route, it is treated like other sends: it is not audited, and checks its caller again after the body. */
     @Operation(
             summary = "Publish a message to an SNS topic, or see which subscriptions it matches",
             description = "Needs send_messages on the whole stream. It answers when every matching queue has its copy.",
@@ -139,6 +139,9 @@ class PublishController {
                     ErrorCode.PAYLOAD_TOO_LARGE, "A request to publish can have at most " + BODY_MAX_BYTES + " bytes.");
         }
         PublishMessage body = StrictBody.readLarge(request, mapper, PublishMessage.class, MEMBERS);
+        resources
+                .asCallerOf(request, () -> access.sendMessages(streamId, CatalogService.ABSENT))
+                .run();
         Extras.refuseAll(request, new Extras.Known(Set.of(), List.of()));
         topics.requireAvailable();
         String name = variable(request, "name");
