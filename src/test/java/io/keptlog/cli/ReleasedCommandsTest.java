@@ -70,7 +70,7 @@ class ReleasedCommandsTest {
 
     private static void add(String path, String text, ArgSpec argument, Set<String> lines) {
         lines.add(path + " " + text);
-        if (argument.type().isEnum()) {
+        if (argument.completionCandidates() != null) {
             argument.completionCandidates().forEach(value -> lines.add(path + " " + text + "=" + value));
         }
     }

@@ -9,6 +9,7 @@ import io.keptlog.config.FileStoreConfiguration;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Limits;
 import io.keptlog.http.edge.ErrorWriter;
+import io.keptlog.lifecycle.ServerLifecycle;
 import io.keptlog.service.read.OffsetService;
 import io.keptlog.service.read.PollService;
 import io.keptlog.service.send.ProduceService;
@@ -47,7 +48,6 @@ import org.springframework.boot.test.context.TestConfiguration;
 import org.springframework.boot.test.web.server.LocalServerPort;
 import org.springframework.boot.webmvc.test.autoconfigure.AutoConfigureMockMvc;
 import org.springframework.boot.webmvc.test.autoconfigure.MockMvcPrint;
-import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Primary;
@@ -441,7 +441,7 @@ class FaultsOverHttpTest {
 
     @Test
     @Order(13)
-    void whoComesDuringTheStopIsToldSo(@Autowired SmartLifecycle storeLifecycle) {
+    void whoComesDuringTheStopIsToldSo(@Autowired ServerLifecycle lifecycle) {
         String topic = root.get("/streams")
                 .json()
                 .valueStream()
@@ -449,7 +449,7 @@ class FaultsOverHttpTest {
                 .filter(t -> root.get(t + "/messages").status() == 200)
                 .reduce((a, b) -> b)
                 .orElseThrow();
-        storeLifecycle.stop();
+        lifecycle.stop();
         refused(send(topic, "late"), ErrorCode.SHUTTING_DOWN, true);
     }
 
