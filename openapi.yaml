@@ -9995,7 +9995,8 @@ components:
             \ lease, in the same time."
         gets_dead_letters:
           type: boolean
-          description: Whether the group is the dead letter queue of an SQS queue.
+          description: Whether the group's topic is the dead letter topic of some
+            group or queue.
         held:
           type: integer
           format: int64
@@ -11422,6 +11423,11 @@ components:
           type: boolean
           description: "False if a broker did not answer, or if some groups were left\
             \ out."
+        counted_since:
+          type: integer
+          format: int64
+          description: "Since when every server has counted, in seconds since 1970.\
+            \ Earlier intervals may be too low."
         done:
           type: array
           description: The jobs that workers acknowledged in each interval.

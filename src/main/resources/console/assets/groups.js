@@ -15,7 +15,7 @@ export function state(group, getsDeadLetters = false) {
     return pill(first.reason.replaceAll('_', ' '), toneOf(first));
   }
   if (getsDeadLetters) {
-    return pill('dead letter queue');
+    return pill(`dead letter ${nounOf(group) === 'queue' ? 'queue' : 'topic'}`);
   }
   if (group.at_limit) {
     return pill('at its limit');
@@ -45,13 +45,16 @@ export const nameOf = (group) => group.options.queue?.value ?? group.name;
 
 export const nounOf = (group) => (group.options.queue?.value ? 'queue' : 'group');
 
+/** False for a group that only stores offsets, and for any other plain group until it is given a job. */
+export const hasJobs = (group) => nounOf(group) === 'queue' || !group.complete || Number(group.balance?.given) !== 0;
+
 export const boardOf = (group) => path`#/groups/${group.stream_id}/${group.topic_id}/${group.id}`;
 
 const figure = (text) => (text === '0' || text === '–' ? h('span', {class: 'zero'}, text) : text);
 
 /** Columns for a group, or for one of its partitions. The letters of a row with `gets_dead_letters` count as dead, and not as waiting. */
 export const FIGURES = [
-  ['Lag', (row) => (row.gets_dead_letters ? '–' : lag(row))],
+  ['Lag', (row) => (row.gets_dead_letters && hasJobs(row) ? '–' : lag(row))],
   ['Oldest', age],
   ['Ready', (row) => (row.gets_dead_letters ? '–' : format.count(row.ready))],
   ['Running', (row) => format.count(row.claimed)],

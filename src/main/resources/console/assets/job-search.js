@@ -7,6 +7,9 @@ import {currentUser, may} from './permissions.js';
 import {go} from './router.js';
 
 const STREAMS_AT_ONCE = 4;
+/** After so many pages of each stream, the user decides whether to go on. */
+const PAGES_MAX = 10;
+export const JOBS_MAX = 200;
 
 export const searchAddress = (id) => `#/jobs?${new URLSearchParams({id})}`;
 
@@ -38,43 +41,69 @@ async function visibleStreams(signal) {
 }
 
 /**
- * Begins a search. Each call of `next` reads one more page of every stream that has one.
+ * Begins a search. Each call of `goOn` reads more pages, until a stream is searched to its end and has a find.
  *
  * `jobs` has the finds, each with its `stream`. `open` has the streams that have more pages. `gaps` says in sentences what could not be searched.
  * Only a search without open streams and without gaps has seen everything.
  */
 export async function beginSearch(id, signal) {
   const {streams, all} = await visibleStreams(signal);
-  const search = {jobs: [], open: streams.map((stream) => ({stream})), gaps: new Set(all ? [] : ['You may not list all streams, so only some were searched.']), next};
+  const search = {jobs: [], open: streams.map((stream) => ({stream})), gaps: new Set(all ? [] : ['You may not list all streams, so only some were searched.']), goOn};
 
-  /** Returns the stream's next page, or null. */
-  async function read({stream, cursor}) {
+  /** Reads the stream's next page, and returns whether there is another. */
+  async function read(place, until) {
+    const {stream, cursor} = place;
     try {
-      const page = await get(`${path`/streams/${stream.id}/jobs`}?${new URLSearchParams({id, ...(cursor && {cursor}), payload: 'base64'})}`, {signal});
+      const page = await get(`${path`/streams/${stream.id}/jobs`}?${new URLSearchParams({id, ...(cursor && {cursor}), payload: 'base64'})}`, {signal: until});
       search.jobs.push(...page.jobs.map((job) => ({...job, stream})));
       page.unsearched?.forEach((one) => search.gaps.add(`Partition ${one.partition_id} of ${stream.name}/${one.topic} was not searched: ${one.reason}`));
       if (!page.cursor && !page.complete && !(page.unsearched?.length > 0)) {
         search.gaps.add(`The stream ${stream.name} was not searched completely.`);
       }
-      return page.cursor ? {stream, cursor: page.cursor, backTo: page.searched_back_to} : null;
+      Object.assign(place, {cursor: page.cursor, backTo: page.searched_back_to});
+      return Boolean(page.cursor);
     } catch (e) {
       if (signal.aborted || e.status === 400) {
         throw e;
+      }
+      if (until.aborted) {
+        return true; // The next call of goOn asks for this page again.
       }
       // A stream that is gone or forbidden has no job that this user could see.
       if (e.status !== 403 && e.code !== 'stream_id_not_found') {
         search.gaps.add(`The stream ${stream.name} was not searched completely: ${e.message}`);
       }
-      return null;
+      return false;
     }
   }
 
-  async function next() {
-    const following = [];
-    for (let i = 0; i < search.open.length; i += STREAMS_AT_ONCE) {
-      following.push(...(await Promise.all(search.open.slice(i, i + STREAMS_AT_ONCE).map(read))));
+  /** @param answered is called after each page */
+  async function goOn(answered) {
+    const stop = new AbortController();
+    const until = AbortSignal.any([signal, stop.signal]);
+    const turns = search.open.map((place) => ({place, pages: 1}));
+    const work = async () => {
+      while (turns.length > 0 && !until.aborted && search.jobs.length < JOBS_MAX) {
+        const {place, pages} = turns.shift();
+        if (!(await read(place, until))) {
+          search.open = search.open.filter((other) => other !== place);
+          if (search.jobs.some((job) => job.stream === place.stream)) {
+            stop.abort();
+          }
+        } else if (pages < PAGES_MAX) {
+          turns.push({place, pages: pages + 1});
+        }
+        answered();
+      }
+    };
+    const ends = await Promise.allSettled(Array.from({length: STREAMS_AT_ONCE}, () => work().catch((e) => {
+      stop.abort();
+      throw e;
+    })));
+    const failed = ends.find((end) => end.status === 'rejected');
+    if (failed) {
+      throw failed.reason;
     }
-    search.open = following.filter(Boolean);
   }
 
   return search;

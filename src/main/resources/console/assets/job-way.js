@@ -19,13 +19,17 @@ function when(iso, sent) {
 const step = (tone, title, time, ...more) => h('li', {class: tone}, h('p', {}, h('strong', {}, title), ' ', time), more);
 const reasonOf = (text) => text && h('p', {class: 'reason-text verbatim'}, text);
 
+/** Only `source_queue` comes from the server. Any sender can write the headers and the payload. */
 function arrival(job) {
   const reason = job.headers?.['keptlog-reason'];
-  if (job.source_queue !== undefined || reason !== undefined) {
-    return step('plain', `Arrived as a dead letter${job.source_queue === undefined ? '' : ` from ${job.source_queue}`}`, when(job.time), reasonOf(reason));
+  if (job.source_queue !== undefined) {
+    return step('plain', `Arrived as a dead letter from ${job.source_queue}`, when(job.time), reasonOf(reason));
+  }
+  if (reason !== undefined) {
+    return step('plain', 'Arrived', when(job.time), h('p', {}, 'The message says that it is a dead letter.'), reasonOf(reason));
   }
   const arn = job.base64 && envelopeOf(bytes.fromBase64(job.base64))?.TopicArn;
-  return step('plain', typeof arn === 'string' ? `Published to the SNS topic ${arn.split(':').at(-1)}` : 'Sent', when(job.time));
+  return step('plain', 'Sent', when(job.time), typeof arn === 'string' && h('p', {}, 'The message says that it was published to the SNS topic ', h('span', {class: 'verbatim'}, arn.split(':').at(-1)), '.'));
 }
 
 function failure({time, reason, detail}, job) {

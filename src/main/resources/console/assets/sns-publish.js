@@ -18,6 +18,8 @@ function attributesOf(text) {
   );
 }
 
+const newKey = () => crypto.getRandomValues(new Uint32Array(4)).join('-');
+
 function outcome({matches, queue_exists: exists}) {
   if (!matches) {
     return pill('filtered out');
@@ -53,11 +55,16 @@ export function publishDialog(at, topic, changed) {
   ];
   let dryRun = false;
   let published = false;
+  // It lasts until a publish succeeds, so a retry stores no second copy. The server takes a changed message as a new one.
+  let key = newKey();
   const submit = async ({attributes, ...typed}) => {
     fill(place);
     const given = Object.fromEntries(Object.entries(typed).filter(([, text]) => text !== ''));
-    const reply = await post(`${at}/publish`, {...given, attributes: attributesOf(attributes), dry_run: dryRun});
-    published ||= reply.message_id !== undefined;
+    const reply = await post(`${at}/publish`, {...given, attributes: attributesOf(attributes), dry_run: dryRun}, {headers: {'Idempotency-Key': key}});
+    if (reply.message_id !== undefined) {
+      published = true;
+      key = newKey();
+    }
     fill(place, result(reply));
     place.scrollIntoView({block: 'nearest'});
   };
@@ -67,6 +74,13 @@ export function publishDialog(at, topic, changed) {
     const all = form(fields, 'Publish', submit, {extra: [tryOut, button('Close', close)], label: title});
     // While it captures, this listener runs before the form's own.
     all.addEventListener('submit', ({submitter}) => (dryRun = submitter === tryOut), {capture: true});
+    // Enter in a field would press the first button, which publishes.
+    all.addEventListener('keydown', (event) => {
+      if (event.key === 'Enter' && !event.isComposing && event.target.matches('input')) {
+        event.preventDefault();
+        all.requestSubmit(tryOut);
+      }
+    });
     return all;
   });
   const page = location.hash;

@@ -6,7 +6,7 @@ import {deadLetterCard} from '../dead-letters.js';
 import {fill, h, update} from '../dom.js';
 import {valueText} from '../event.js';
 import {optionsCard} from '../group-options.js';
-import {balance, FIGURES, lag, nameOf, nounOf, state} from '../groups.js';
+import {balance, FIGURES, hasJobs, lag, nameOf, nounOf, state} from '../groups.js';
 import {jobBoard} from '../job-board.js';
 import {jobFigures} from '../job-figures.js';
 import {deadLetterLink, queueCard, readQueue} from '../queue.js';
@@ -35,7 +35,8 @@ export async function groupPage({params, query, signal}) {
   const manages = frame.allows('manage_topics');
   const [actions, note] = [h('span', {class: 'actions'}), h('span', {})];
   const [stale, trouble, letters, sum, keys, partitions, feeders, queue, options] = Array.from({length: 9}, () => h('div', {}));
-  const figures = await jobFigures(`${at}/rates`, signal);
+  let latest = first;
+  const figures = await jobFigures(`${at}/rates`, signal, () => hasJobs(latest));
   const board = jobBoard({frame, at, group: first, query, signal, hasLetters}, refresh);
   let newest = 0;
   let shownQueue;
@@ -48,6 +49,7 @@ export async function groupPage({params, query, signal}) {
   }
 
   async function show(group) {
+    latest = group;
     await showQueue(group.options.queue?.value);
     update(actions, manages && [pauseButton(group, at, refresh), button('Reset', () => reset(group, at, refresh), {kind: 'danger-quiet'})]);
     update(note, state(group, hasLetters()), whereItIs(frame, group), queueReply && deadLetterLink(frame.stream.id, queueReply));

@@ -16,6 +16,7 @@ export async function groupsPage({signal, again}) {
     groups.length === 0
       ? empty('No queues yet', 'Create one on a stream’s page, with keptlog queue create or keptlog group create, or through the API.')
       : listByName('Queues', groupColumns(PLACE), groups, (g) => `${nameOf(g)} ${placeOf(g)}`, {compact: true}),
+    groups.some((group) => group.gets_dead_letters) && h('p', {class: 'hint'}, 'A letter that was moved counts as dead both in its source and in its dead letter queue, so don’t add up that column.'),
   );
   return {title: 'Queues', node};
 }

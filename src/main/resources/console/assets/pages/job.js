@@ -4,16 +4,13 @@ import * as format from '../format.js';
 import {get, path} from '../api.js';
 import {fill, h} from '../dom.js';
 import {nameOf} from '../groups.js';
-import {beginSearch, searchAddress} from '../job-search.js';
+import {beginSearch, JOBS_MAX, searchAddress} from '../job-search.js';
 import {jobWay} from '../job-way.js';
 import {repeat} from '../repeat.js';
 import {readTopic} from '../topic-frame.js';
 import {button, empty, errorBox, heading, problemBox} from '../ui.js';
 
 const REFRESH_EVERY_MILLIS = 2_000;
-/** After so many pages of each stream, the user decides whether to go on. */
-const PAGES_MAX = 10;
-const JOBS_SHOWN_MAX = 200;
 const JOBS_REFRESHED_MAX = 20;
 
 export async function jobPage({params, signal}) {
@@ -38,17 +35,19 @@ export async function jobSearchPage({query, signal}) {
   const [cards, status] = [h('div', {}), h('div', {class: 'search-status', role: 'status'})];
   const ways = [];
 
+  function showProgress() {
+    const fresh = search.jobs.slice(ways.length, JOBS_MAX).toSorted((a, b) => Date.parse(a.time ?? 0) - Date.parse(b.time ?? 0));
+    for (const job of fresh) {
+      ways.push(jobWay(job, search.jobs.length === 1, signal));
+      cards.append(ways.at(-1).node);
+    }
+    fill(status, h('p', {class: 'hint'}, 'Searching… ', reach(search)));
+  }
+
   async function goOn() {
     try {
-      for (let pages = 0; pages < PAGES_MAX && search.open.length > 0 && search.jobs.length < JOBS_SHOWN_MAX; pages++) {
-        fill(status, h('p', {class: 'hint'}, 'Searching… ', reach(search)));
-        await search.next();
-        const fresh = search.jobs.slice(ways.length, JOBS_SHOWN_MAX).toSorted((a, b) => Date.parse(a.time ?? 0) - Date.parse(b.time ?? 0));
-        for (const job of fresh) {
-          ways.push(jobWay(job, search.jobs.length === 1, signal));
-          cards.append(ways.at(-1).node);
-        }
-      }
+      showProgress();
+      await search.goOn(showProgress);
       fill(status, outcome(search, goOn));
     } catch (e) {
       if (!signal.aborted) {
@@ -70,8 +69,8 @@ function reach({open}) {
 
 function outcome(search, goOn) {
   const {jobs, open, gaps} = search;
-  if (jobs.length >= JOBS_SHOWN_MAX) {
-    return h('p', {class: 'reason'}, `Only the first ${JOBS_SHOWN_MAX} jobs with this ID are shown.`);
+  if (jobs.length >= JOBS_MAX) {
+    return h('p', {class: 'reason'}, `Only the first ${JOBS_MAX} jobs with this ID are shown.`);
   }
   if (open.length === 0 && gaps.size === 0) {
     return jobs.length === 0 && empty('No job has this ID', 'No message that you may read has it, or no group was given that message. Retention may also have deleted it.');

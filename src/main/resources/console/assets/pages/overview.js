@@ -7,6 +7,7 @@ import {fill, h, refill, update} from '../dom.js';
 import {boardOf, groupsTable, nameOf, PLACE} from '../groups.js';
 import {samples, watch} from '../history.js';
 import {jobFigures} from '../job-figures.js';
+import {may} from '../permissions.js';
 import {library, plot} from '../plot.js';
 import {repeat} from '../repeat.js';
 import {card, empty, errorBox, facts, heading, pill, tile} from '../ui.js';
@@ -53,7 +54,8 @@ async function showJobs(place, signal) {
       }
     }
   };
-  fill(place, h('h2', {class: 'section'}, 'Jobs'), figures.node, busiest);
+  const scope = !may('read_topics') && h('p', {class: 'hint'}, 'These figures count only the queues that you may read. The permission “Read topics” covers all of them.');
+  fill(place, h('h2', {class: 'section'}, 'Jobs'), scope, figures.node, busiest);
   await refresh();
   repeat(signal, COUNTS_EVERY_MILLIS, refresh);
 }
@@ -62,9 +64,11 @@ async function showJobs(place, signal) {
 function waitingTiles(groups, complete) {
   const total = (member) => groups.reduce((sum, group) => sum + Number(group[member]), 0);
   const [slowest] = groups;
+  const atLeast = complete ? '' : '≥ ';
+  const noWait = groups.length === 0 ? 'no queue to count' : 'no job waits';
   return [
-    tile('Waiting', `${complete ? '' : '≥ '}${format.count(total('ready') + total('due_retries'))}`, 'jobs, for a worker'),
-    slowest?.ready_age_seconds > 0 ? tile('Longest wait', format.span(slowest.ready_age_seconds), ['in ', h('a', {href: boardOf(slowest)}, nameOf(slowest))]) : tile('Longest wait', '–', 'no job waits'),
+    tile('Waiting', `${atLeast}${format.count(total('ready') + total('due_retries'))}`, 'jobs, for a worker'),
+    slowest?.ready_age_seconds > 0 ? tile('Longest wait', `${atLeast}${format.span(slowest.ready_age_seconds)}`, ['in ', h('a', {href: boardOf(slowest)}, nameOf(slowest))]) : tile('Longest wait', '–', complete ? noWait : 'the counts are incomplete'),
   ];
 }
 

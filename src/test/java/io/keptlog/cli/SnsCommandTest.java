@@ -60,6 +60,12 @@ class SnsCommandTest {
         root.get("/streams/press/topics/paid/events").has("/events/0/headers/total", "1.50");
         assertThat(user.run("sns publish press news a -a total:Number=many").err())
                 .contains("not a number");
+        String retried = "sns publish press news b -a kind=paid --idempotency-key ";
+        assertThat(user.run(retried + "k").out())
+                .contains("Published")
+                .isEqualTo(user.run(retried + "k").out());
+        root.get("/streams/press/topics/paid").has("/messages_count", 2);
+        assertThat(user.run(retried + "é").err()).contains("printable ASCII");
         assertThat(user.run("sns subscribe press news typo").err()).contains("no queue named 'typo'");
         assertThat(user.run("sns subscribe press news paid -a FilterPolicy=paid")
                         .err())

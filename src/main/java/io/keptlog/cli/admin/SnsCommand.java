@@ -173,9 +173,20 @@ public final class SnsCommand {
                             description = "The deduplication id, for a FIFO topic.")
                     @Nullable
                     String deduplicationId,
+            @Option(
+                            names = "--idempotency-key",
+                            paramLabel = "KEY",
+                            description =
+                                    "Makes a retry safe: the same key and message store no second copy. A FIFO topic uses --deduplication-id instead.")
+                    @Nullable
+                    String idempotencyKey,
             @Option(names = "--dry-run", description = "Publish nothing, and only show the subscriptions.")
                     boolean dryRun)
             throws IOException, InterruptedException {
+        if (idempotencyKey != null && !idempotencyKey.matches("[!-~]+")) {
+            throw new Misuse("--idempotency-key must be printable ASCII without spaces, and not empty.");
+        }
+        Map<String, String> headers = idempotencyKey == null ? Map.of() : Map.of("Idempotency-Key", idempotencyKey);
         ObjectNode body = Output.JSON
                 .createObjectNode()
                 .put("message", message.equals("-") ? standardInput() : message)
@@ -191,7 +202,7 @@ public final class SnsCommand {
                     .put("value", value);
         });
         try (ServerClient client = server.connect()) {
-            JsonNode reply = client.json("POST", path(stream) + ServerClient.path(name, "publish"), body);
+            JsonNode reply = client.json("POST", path(stream) + ServerClient.path(name, "publish"), body, headers);
             List<JsonNode> subscriptions =
                     reply.path("subscriptions").valueStream().toList();
             output.print(

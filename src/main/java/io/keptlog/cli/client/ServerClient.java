@@ -27,6 +27,7 @@ import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -169,8 +170,14 @@ public final class ServerClient implements AutoCloseable {
     }
 
     public JsonNode json(String method, String path, Object body) throws IOException, InterruptedException {
-        byte[] bytes = Output.JSON.writeValueAsBytes(body);
-        return send(method, path, Body.of(bytes), Map.of("Content-Type", "application/json"))
+        return json(method, path, body, Map.of());
+    }
+
+    public JsonNode json(String method, String path, Object body, Map<String, String> headers)
+            throws IOException, InterruptedException {
+        var all = new HashMap<>(headers);
+        all.put("Content-Type", "application/json");
+        return send(method, path, Body.of(Output.JSON.writeValueAsBytes(body)), all)
                 .json();
     }
 

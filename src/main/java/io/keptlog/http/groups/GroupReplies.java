@@ -248,7 +248,7 @@ final class GroupReplies {
             String streamName,
             int topicId,
             String topicName,
-            @Schema(description = "Whether the group is the dead letter queue of an SQS queue.")
+            @Schema(description = "Whether the group's topic is the dead letter topic of some group or queue.")
                     boolean getsDeadLetters,
             @JsonUnwrapped GroupReply group) {
         static GroupOfTopic of(GroupLag one, Check attention, boolean getsDeadLetters) {

@@ -68,6 +68,10 @@ class RateController {
             @Schema(description = "The jobs that workers acknowledged in each interval.") List<Long> done,
             @Schema(description = "The deliveries that ended in a retry, a dead letter or an expired lease.")
                     List<Long> failed,
+            @Schema(
+                            description =
+                                    "Since when every server has counted, in seconds since 1970. Earlier intervals may be too low.")
+                    long countedSince,
             @Schema(description = "False if a broker did not answer, or if some groups were left out.")
                     boolean complete) {
         static RatesReply of(GroupRates.Rates rates, boolean hasAllGroups) {
@@ -76,6 +80,7 @@ class RateController {
                     rates.times(),
                     rates.done(),
                     rates.failed(),
+                    rates.countedSince(),
                     rates.complete() && hasAllGroups);
         }
     }

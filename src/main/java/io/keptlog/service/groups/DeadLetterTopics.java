@@ -19,7 +19,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Which topic a group may send its dead letters to, and with whose rights. */
-final class DeadLetterTopics {
+public final class DeadLetterTopics {
     private static final String KEY = GroupOption.DEAD_LETTER_TOPIC.key();
 
     private DeadLetterTopics() {}
@@ -123,7 +123,7 @@ final class DeadLetterTopics {
     }
 
     /** Null if the group has none, or if it was deleted. */
-    static @Nullable TopicEntry find(CatalogState state, int streamId, GroupEntry group) {
+    public static @Nullable TopicEntry find(CatalogState state, int streamId, GroupEntry group) {
         DeadLetterTopic named = group.options().deadLetterTopic();
         if (named == null) {
             return null;

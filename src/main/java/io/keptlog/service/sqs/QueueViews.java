@@ -8,9 +8,10 @@ import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.StreamEntry;
-import io.keptlog.domain.claims.QueueEntry;
+import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
+import io.keptlog.service.groups.DeadLetterTopics;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.groups.LagService;
 import io.keptlog.service.groups.LagService.GroupLag;
@@ -66,22 +67,20 @@ public final class QueueViews {
         return views(catalog.state(), queue.topic().streamId(), List.of(queue)).getFirst();
     }
 
-    /** Returns a test of whether a group is some queue's dead letter queue. It looks at each stream once, and is for one thread. */
+    /** Returns a test of whether a group reads some group's dead letter topic. It looks at each stream once, and is for one thread. */
     public Predicate<GroupView> deadLetterQueues() {
         CatalogState state = catalog.state();
-        var byStream = new HashMap<Integer, Set<String>>();
-        return group -> {
-            QueueEntry queue = group.entry().options().queue();
-            return queue != null
-                    && byStream.computeIfAbsent(group.topic().streamId(), id -> deadLetterQueueNames(state, id))
-                            .contains(queue.name());
-        };
+        var byStream = new HashMap<Integer, Set<Integer>>();
+        return group -> byStream.computeIfAbsent(group.topic().streamId(), id -> deadLetterTopicIds(state, id))
+                .contains(group.topic().id());
     }
 
-    private static Set<String> deadLetterQueueNames(CatalogState state, int streamId) {
-        return Queue.all(state, streamId).stream()
-                .flatMap(source -> Stream.ofNullable(QueueLifecycle.deadLetterQueue(state, source)))
-                .map(target -> target.entry().name())
+    private static Set<Integer> deadLetterTopicIds(CatalogState state, int streamId) {
+        return Stream.ofNullable(state.streams().get(streamId))
+                .flatMap(stream -> stream.topics().values().stream())
+                .flatMap(topic -> topic.groups().values().stream())
+                .flatMap(source -> Stream.ofNullable(DeadLetterTopics.find(state, streamId, source)))
+                .map(TopicEntry::id)
                 .collect(Collectors.toSet());
     }
 

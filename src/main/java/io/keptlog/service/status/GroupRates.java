@@ -42,9 +42,10 @@ public final class GroupRates {
      * Lists of the same length, oldest first. The last interval is still being counted.
      *
      * @param times when each interval ends, in seconds since 1970
+     * @param countedSince from when on all brokers that answered have counts, in seconds since 1970
      * @param complete false if some broker's counts are missing
      */
-    public record Rates(List<Long> times, List<Long> done, List<Long> failed, boolean complete) {}
+    public record Rates(List<Long> times, List<Long> done, List<Long> failed, long countedSince, boolean complete) {}
 
     static RateHistory.Group keyOf(TopicEntry topic, GroupEntry group) {
         return new RateHistory.Group(topic.streamId(), topic.id(), group.id(), group.createdAtMicros());
@@ -70,7 +71,9 @@ public final class GroupRates {
     static Rates total(List<RateHistory.Sums> brokers, boolean complete) {
         long last = brokers.stream().mapToLong(RateHistory.Sums::last).max().orElseThrow();
         long oldest = brokers.stream().mapToLong(RateHistory.Sums::first).min().orElseThrow();
-        var rates = new Rates(new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), complete);
+        long newest = brokers.stream().mapToLong(RateHistory.Sums::first).max().orElseThrow();
+        var rates =
+                new Rates(new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), newest * INTERVAL_SECONDS, complete);
         for (long interval = Math.max(oldest, last - RateHistory.INTERVALS + 1); interval <= last; interval++) {
             long done = 0;
             long failed = 0;

@@ -68,7 +68,7 @@ class RateHistoryTest {
 
         assertThat(GroupRates.total(List.of(sent, new Sums(101, List.of(10L, 20L), List.of(3L, 0L))), true))
                 .isEqualTo(new GroupRates.Rates(
-                        List.of(1_010L, 1_020L, 1_030L), List.of(1L, 12L, 20L), List.of(0L, 4L, 0L), true));
+                        List.of(1_010L, 1_020L, 1_030L), List.of(1L, 12L, 20L), List.of(0L, 4L, 0L), 1_010, true));
     }
 
     private long done(Group... groups) {

@@ -13,6 +13,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.openqa.selenium.Keys;
 
 /** The way back from a dead letter queue, whose letters are Celery's tasks. */
 @Tag("long")
@@ -99,14 +100,23 @@ class ConsoleDeadLettersIT extends ConsoleFixture {
         browser.button("dialog", "Only show matches");
         browser.awaitText(".publish-result", "filtered out");
         browser.type("attributes", "kind=<b>paid");
-        browser.button("dialog", "Only show matches");
+        browser.type("subject", "Paid" + Keys.ENTER);
         browser.awaitText(".publish-result .pill", "matches");
         client.get(stream + "/sns-topics/news").has("/published", 0);
+        browser.run(
+                """
+                const real = window.fetch;
+                window.keys = [];
+                window.fetch = (url, options) => String(url).endsWith('/publish') && window.keys.push(options.headers['Idempotency-Key']) === 1 ? Promise.reject(new TypeError()) : real(url, options);
+                """);
+        browser.button("dialog", "Publish");
+        browser.awaitText("dialog [role=alert]", "can’t be reached");
         browser.button("dialog", "Publish");
         browser.awaitText(".publish-result", "Published as");
+        browser.awaitTrue("return window.keys[0].length > 0 && window.keys[0] === window.keys[1]");
         browser.click(".publish-result a");
         browser.awaitText(".job-way h2", "Queue mails");
-        browser.awaitText(".way", "Published to the SNS topic news");
+        browser.awaitText(".way", "says that it was published to the SNS topic news");
         browser.page(stream);
         browser.awaitText("td[data-label='Delivered']", "1");
     }

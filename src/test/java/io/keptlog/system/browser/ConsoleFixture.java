@@ -108,6 +108,7 @@ abstract class ConsoleFixture {
                 topic + "/durability",
                 topic + "/settings",
                 topic + "/replication",
+                "/jobs?id=nothing",
                 "/recovery",
                 "/archive",
                 "/users",

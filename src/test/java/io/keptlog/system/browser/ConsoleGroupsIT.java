@@ -161,6 +161,28 @@ class ConsoleGroupsIT extends ConsoleFixture {
         assertThat(browser.find("main").getText()).contains("not complete").doesNotContain("No job has");
     }
 
+    @Test
+    void aSearchShowsItsFindWithoutWaitingForOtherStreams() {
+        String topic = client.newTopic(1);
+        WorkGroup group = WorkGroup.create(client, topic, "'backoff': '10ms'").fill("key");
+        String id = client.get(group.path() + "/jobs?state=ready").text("/jobs/0/message_id");
+        logIn();
+        browser.run(
+                """
+                const [real, id] = [window.fetch, arguments[0]];
+                window.fetch = (url, options) => {
+                  if (String(url).endsWith('/streams')) {
+                    return Promise.resolve(Response.json([{id: 'silent', name: 'silent'}, {id, name: 'mine'}]));
+                  }
+                  return String(url).includes('/silent/') ? new Promise((_, reject) => options.signal.addEventListener('abort', reject)) : real(url, options);
+                };
+                """,
+                topic.split("/")[2]);
+        search(id);
+        browser.find(".job-way .pill", "ready");
+        browser.find(".search-status button", "Search further back");
+    }
+
     private static void search(String id) {
         browser.type("job-id", id + Keys.ENTER);
     }
