@@ -19,7 +19,7 @@ const samplesOf = ({times, done, failed, interval_seconds: seconds}) => times.sl
 /** After a restart, the tiles count only the time for which every broker has counts. */
 function countTiles(rates, hasJobs) {
   const whole = rates.times.at(-1) - rates.counted_since >= WHOLE_HOUR_SECONDS;
-  const period = whole ? 'in the last hour' : `since ${new Date(rates.counted_since * 1000).toISOString().slice(11, 19)} UTC`;
+  const period = whole ? 'in the last hour' : `since ${new Date(rates.counted_since * 1000).toISOString().slice(11, 19)}\u00a0UTC`;
   const [done, failed] = [rates.done, rates.failed].map((counts) => sum(counts.filter((_, i) => rates.times[i] > rates.counted_since)));
   if (!hasJobs && done + failed === 0) {
     return [tile('Done', '–', 'only claimed jobs count'), tile('Failed', '–', 'only claimed jobs count')];

@@ -34,7 +34,7 @@ const SETTINGS = ['cron', 'every', 'zone', 'payload', 'key', 'headers', 'content
  */
 export function schedulesCard(topic, signal) {
   const at = `${topic}/schedules`;
-  const list = h('div', {});
+  const list = h('div', {class: 'schedules'});
   /** @type {Schedule[]} */
   let schedules = [];
 
