@@ -58,8 +58,9 @@ class JobStatesTest {
     @EnumSource
     void theConsoleHasATabColumnsAndActionsForEveryState(JobState state) throws IOException {
         String name = state.wireName();
+        assertThat(Files.readString(CONSOLE.resolve("job-states.js")))
+                .containsPattern(name + ": \\{title: .* count: '" + state.countMember() + "'");
         assertThat(Files.readString(CONSOLE.resolve("job-board.js")))
-                .containsPattern(name + ": \\{title: .* count: '" + state.countMember() + "'")
                 .containsPattern("MOST_URGENT_FIRST = .*'" + name + "'");
         assertThat(Files.readString(CONSOLE.resolve("job-rows.js"))).contains(name + ": [");
         assertThat(Files.readString(CONSOLE.resolve("job-decisions.js"))).contains(name + ": [");
