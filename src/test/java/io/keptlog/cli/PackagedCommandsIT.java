@@ -37,6 +37,11 @@ class PackagedCommandsIT {
             new Case("consume", "keptlog consume shop orders --consumer anna --count 1", "apples"),
             new Case("offset", "keptlog offset set shop orders last --consumer anna -o json", "\"stored_offset\":1"),
             new Case("work", "keptlog work shop orders --group billing --until-empty -- tr a-z A-Z", "PEARS"),
+            new Case(
+                    "job",
+                    "keptlog job $(keptlog group jobs shop orders billing --state done -o json"
+                            + " | grep -om1 '\"message_id\":\"[^\"]*' | sed -n '1s/.*\"//p')",
+                    "Group billing of shop/orders"),
             new Case("group", "keptlog group list shop", "billing"),
             new Case("status", "keptlog group pause shop orders billing && keptlog status", "paused"),
             new Case("cluster", "keptlog cluster status --wait || test $? = 1", "is a single node"),
