@@ -112,6 +112,25 @@ class BinaryFormPropertyTest {
         });
     }
 
+    /** The server copies a record that has an id, and encodes one with an idempotency key anew. */
+    @Test
+    void aFlippedBitInARecordIsNamedAsDamageAlsoIfTheBodysChecksumMatches() {
+        Message copied = Message.text("precious").withKey("k");
+        for (Message second : List.of(copied, copied.withIdempotencyKey("once"))) {
+            byte[] sent = bytes(() -> new BatchBody(pending(List.of(copied, second))));
+            int checksumOfSecond = 8 + Records.littleEndian(sent).getInt(8) + Records.CRC;
+            for (int at = checksumOfSecond; at < sent.length - Integer.BYTES; at++) {
+                byte[] damaged = sent.clone();
+                damaged[at] ^= 1;
+                assertThatThrownBy(() -> store(sealed(damaged), Split.RECORDS))
+                        .isInstanceOfSatisfying(io.keptlog.domain.KeptlogException.class, e -> {
+                            assertThat(e.code()).isEqualTo(ErrorCode.CHECKSUM_MISMATCH);
+                            assertThat(e.field()).isEqualTo("events[1]");
+                        });
+            }
+        }
+    }
+
     @Test
     void aReadGivesWhatJsonGives() {
         Seeds.check(CASES, random -> {
@@ -273,8 +292,9 @@ class BinaryFormPropertyTest {
             boolean isRecord;
 
             @Override
-            public void nextIsRecord() {
+            public boolean nextIsRecord() {
                 isRecord = true;
+                return true;
             }
 
             @Override

@@ -171,8 +171,11 @@ public final class BatchBuilder implements AutoCloseable {
         int stamped = checksumOfLast(copy);
         LittleEndian.putLong(bytes, timestamp, 0);
         if (checksumOfLast(copy) != LittleEndian.getInt(bytes, copy + RecordLayout.CRC)) {
+            end = copy;
+            completedEnd = copy;
+            count--;
             throw new KeptlogException(
-                    ErrorCode.CHECKSUM_MISMATCH, "A record no longer matches its checksum in the server's memory.");
+                    ErrorCode.CHECKSUM_MISMATCH, "A record does not match its checksum in the server's memory.");
         }
         LittleEndian.putLong(bytes, timestamp, originTimestampMicros);
         LittleEndian.putInt(bytes, copy + RecordLayout.CRC, stamped);

@@ -169,15 +169,16 @@ final class EventSplitter {
         new RecordsParser(body, to, id, this::addRecord).parse(from, count);
     }
 
-    private void addRecord(EventAttributes sent, byte[] payload, int from, int length) {
+    private void addRecord(EventAttributes sent, byte[] payload, int from, int length, Runnable requireChecksum) {
         EventAttributes attributes;
         try {
             attributes = sent.with(form.shared());
         } catch (KeptlogException e) {
             throw at("events[" + events + "]", new KeptlogException(e.code(), e.reason()));
         }
-        if (attributes.equals(sent) && form.keyFrom() == null && !id.isZero()) {
-            sink.nextIsRecord();
+        boolean unchanged = attributes.equals(sent) && form.keyFrom() == null && !id.isZero();
+        if (!(unchanged && sink.nextIsRecord())) {
+            requireChecksum.run();
         }
         addParsed(attributes, payload, from, length);
     }

@@ -34,8 +34,8 @@ final class RecordsParser {
     private int attributesTo;
 
     interface Receiver {
-
-        void record(EventAttributes attributes, byte[] payload, int from, int length);
+        /** @param requireChecksum must run before the event is used, unless the receiver checks the record itself */
+        void record(EventAttributes attributes, byte[] payload, int from, int length, Runnable requireChecksum);
     }
 
     /**
@@ -108,10 +108,17 @@ final class RecordsParser {
             throw place.refuse(ErrorCode.INVALID_FORMAT, "A record of " + length + " bytes does not fit the body.");
         }
         int next = at + (int) length;
-        int checksum = numbers.getInt(at + RecordLayout.CRC);
-        if (checksum(at + RecordLayout.ID_LOW, next) != checksum) {
-            throw place.refuse(ErrorCode.CHECKSUM_MISMATCH, "The record does not match its checksum.");
+        try {
+            receive(at, next);
+        } catch (KeptlogException e) {
+            // Damage can look like any other fault, so it is named first.
+            requireChecksum(at, next);
+            throw e;
         }
+        return next;
+    }
+
+    private void receive(int at, int next) {
         if (numbers.getLong(at + RecordLayout.ORIGIN_TIMESTAMP) != 0
                 || numbers.getInt(at + RecordLayout.HEADERS_LENGTH) != 0
                 || body[at + RecordLayout.HEADERS_FORM] != RecordLayout.FORM_NONE) {
@@ -121,14 +128,13 @@ final class RecordsParser {
         }
         long payloadLength = u32(at + RecordLayout.PAYLOAD_LENGTH);
         long attributesLength = u32(at + RecordLayout.HEADERS_FORM) >>> Byte.SIZE;
-        if (HEADER_BYTES + payloadLength + attributesLength != length) {
+        if (HEADER_BYTES + payloadLength + attributesLength != next - at) {
             throw place.refuse(
                     ErrorCode.INVALID_FORMAT, "The lengths of the payload and the attributes do not fill the record.");
         }
         id.set(numbers.getLong(at + RecordLayout.ID_HIGH), numbers.getLong(at + RecordLayout.ID_LOW));
         readAttributes(next - (int) attributesLength, next);
-        receiver.record(attributes, body, at + HEADER_BYTES, (int) payloadLength);
-        return next;
+        receiver.record(attributes, body, at + HEADER_BYTES, (int) payloadLength, () -> requireChecksum(at, next));
     }
 
     private void readAttributes(int from, int to) {
@@ -148,9 +154,11 @@ final class RecordsParser {
         return Integer.toUnsignedLong(numbers.getInt(at));
     }
 
-    private int checksum(int from, int to) {
+    private void requireChecksum(int at, int next) {
         crc.reset();
-        crc.update(body, from, to - from);
-        return (int) crc.getValue();
+        crc.update(body, at + RecordLayout.ID_LOW, next - at - RecordLayout.ID_LOW);
+        if ((int) crc.getValue() != numbers.getInt(at + RecordLayout.CRC)) {
+            throw place.refuse(ErrorCode.CHECKSUM_MISMATCH, "The record does not match its checksum.");
+        }
     }
 }

@@ -139,8 +139,9 @@ public final class EventBatches implements EventSink, AutoCloseable {
     }
 
     @Override
-    public void nextIsRecord() {
+    public boolean nextIsRecord() {
         nextIsRecord = request.deliveryTime() == null;
+        return nextIsRecord;
     }
 
     /** The bytes that an inbox puts before its ids are hashed into stored keys, so they must never change. */

@@ -11,8 +11,14 @@ public interface EventSink {
     /** The next event is stored only if no other was stored with this id. */
     default void nextOnce(byte[] id) {}
 
-    /** The next event's payload lies inside a valid record, which has its id and its attributes. */
-    default void nextIsRecord() {}
+    /**
+     * Says that the next event's payload lies inside a well-formed record, which has its id and its attributes.
+     *
+     * @return true if the sink copies that record and checks the copy against the record's checksum
+     */
+    default boolean nextIsRecord() {
+        return false;
+    }
 
     /** The server has drawn the next event's id, so a repeat has another. */
     default void nextIdIsRandom() {}
