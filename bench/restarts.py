@@ -2,13 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures what workers notice when one of three nodes restarts or is killed, and how long a node with many queues takes to stop.
 
-  bench/restarts.py BUILD [--baseline BUILD] [--only restart,kill,stop]
+  bench/restarts.py BUILD [--baseline BUILD] [--only restart,kill,stop,memory]
 
 A build is an unpacked tar.gz or a jar. The first build's Java client is used for both. JAVA_OPTS reaches all servers.
 
   restart   the longest wait for a handler on twenty queues with 50 jobs a second, while ZooKeeper's leader or a follower stops and starts
   kill      the same while a follower is killed and starts
   stop      the time from SIGTERM to the exit of a follower, with 1,000 quiet queues
+  memory    what the three nodes keep after a busy past and a quiet minute
 
 Each figure gets a new cluster, and the builds take turns. Queues with a busy past have had 64 senders. For those with none, the senders have
 used other queues, so that the nodes are just as warm. What the stopped node has logged about its stop goes to standard error.
@@ -33,7 +34,7 @@ import queues
 import run
 import zookeeper
 
-GROUPS = ("restart", "kill", "stop")
+GROUPS = ("restart", "kill", "stop", "memory")
 SECONDS_BEFORE_SIGNAL = 3
 STOP_LINES = ("handed over", "Stop finished")
 
@@ -103,11 +104,18 @@ def quiet_stop(cluster: Cluster, options: argparse.Namespace) -> queues.Figures:
     return {"seconds": cluster.stop(cluster.node("follower"), signal.SIGTERM)}
 
 
+def memory(cluster: Cluster, options: argparse.Namespace) -> queues.Figures:
+    load = cluster.load()
+    load.ask(queues.QUEUES, queues.SENDERS, options.past)
+    return load.idle()
+
+
 def rows(options: argparse.Namespace) -> dict[str, typing.Callable[[Cluster, argparse.Namespace], queues.Figures]]:
     """Each title begins with the name of its group."""
     faults = [("restart", signal.SIGTERM, "leader"), ("restart", signal.SIGTERM, "follower"), ("kill", signal.SIGKILL, "follower")]
     found = {f"{name} of a {role}, {'busy' if has_past else 'no'} past": functools.partial(waits, how, role, has_past)
-             for name, how, role in faults for has_past in (True, False)} | {f"stop with {options.quiet:,} quiet queues": quiet_stop}
+             for name, how, role in faults for has_past in (True, False)}
+    found |= {f"stop with {options.quiet:,} quiet queues": quiet_stop, "memory after a quiet minute": memory}
     return {title: row for title, row in found.items() if title.split()[0] in options.only and options.matching in title}
 
 
