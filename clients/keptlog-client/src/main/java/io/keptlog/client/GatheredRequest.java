@@ -25,6 +25,10 @@ final class GatheredRequest {
         return attempts.isEmpty();
     }
 
+    int batches() {
+        return attempts.size();
+    }
+
     int messages() {
         return messages;
     }
