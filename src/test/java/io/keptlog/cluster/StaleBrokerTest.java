@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.model.server.TwoBrokers;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.RawSocket;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.SnsClient;
 import io.keptlog.system.harness.SqsClient;
 import io.keptlog.system.harness.WorkGroup;
 import java.lang.reflect.Constructor;
+import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -172,6 +174,29 @@ class StaleBrokerTest {
         send(healthy, topic, "secret").expect(201);
 
         isAnswered(paused.askAndReconnect(waiting::join), 401);
+    }
+
+    @Test
+    void aRequestWhoseBodyEndsAfterTheRevocationDoesNothing() {
+        String user = healthy.newUser("{'global': {'manage_streams': true}}");
+        String body = Client.json("{'name': 'late'}");
+        try (var socket = new RawSocket(URI.create(paused.url()).getPort())) {
+            socket.send(RawSocket.head(
+                    "POST",
+                    "/streams",
+                    "Expect: 100-continue",
+                    "Content-Length: " + body.length(),
+                    "Content-Type: application/json",
+                    "Authorization: " + tokenOf(user) + "\r\n"));
+            // The server sends this when it begins to read the body.
+            assertThat(socket.read().status()).isEqualTo(100);
+
+            paused.cutOff();
+            healthy.delete("/users/" + user + "/personal-access-tokens/laptop").expect(204);
+
+            isAnswered(paused.askAndReconnect(() -> socket.send(body).read()), 401);
+        }
+        healthy.get("/streams/late").expect(404);
     }
 
     @Test

@@ -6,6 +6,7 @@ import io.keptlog.access.Authenticator;
 import io.keptlog.access.Caller;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.http.edge.BoundedRequest.Bounds;
 import io.keptlog.http.edge.BoundedRequest.LineLength;
 import io.keptlog.http.edge.BoundedRequest.SizeAndSpeed;
@@ -39,13 +40,20 @@ final class AdmissionFilter extends HttpFilter {
     private final HttpSettings settings;
     private final AccessControl access;
     private final Authenticator authenticator;
+    private final CatalogLease lease;
     private final RequestBudget budget;
     private final Semaphore longReplies = new Semaphore(Runtime.getRuntime().availableProcessors());
 
-    AdmissionFilter(HttpSettings settings, AccessControl access, Authenticator authenticator, RequestBudget budget) {
+    AdmissionFilter(
+            HttpSettings settings,
+            AccessControl access,
+            Authenticator authenticator,
+            CatalogLease lease,
+            RequestBudget budget) {
         this.settings = settings;
         this.access = access;
         this.authenticator = authenticator;
+        this.lease = lease;
         this.budget = budget;
     }
 
@@ -165,7 +173,8 @@ final class AdmissionFilter extends HttpFilter {
         var bounded = new BoundedRequest(request, new SizeAndSpeed(bounds, System::nanoTime));
         // The handlers of messages and of secret URLs check their callers again themselves.
         if (caller != null && caller.url() == null && !produce) {
-            bounded = new BoundedRequest(bounded, new CallerWatch(request, authenticator, access, caller));
+            CatalogLease needed = CatalogUse.of(request) == CatalogUse.IN_OUTAGE ? CatalogLease.OF_ONE_NODE : lease;
+            bounded = new BoundedRequest(bounded, new CallerWatch(request, authenticator, access, needed, caller));
         }
         return new Admitted(bounded, caller == null || free ? null : budget.take(caller.share(), held, produce));
     }

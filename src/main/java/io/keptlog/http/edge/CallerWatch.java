@@ -7,6 +7,7 @@ import io.keptlog.access.Caller;
 import io.keptlog.access.OutsideLogins;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.domain.catalog.Permissions;
 import jakarta.servlet.http.HttpServletRequest;
 import java.util.concurrent.TimeUnit;
@@ -17,20 +18,29 @@ import org.springframework.http.HttpHeaders;
  * many handlers also check their permission first. Used by one thread.
  */
 final class CallerWatch implements BoundedRequest.Watch {
-    /** A body that arrives faster costs no second check. */
+    /** A body that arrives faster costs no second check, unless the catalog has changed. */
     private static final long FRESH_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final HttpServletRequest request;
     private final Authenticator authenticator;
     private final AccessControl access;
+    private final CatalogLease lease;
     private final int userId;
     private final Permissions permissions;
     private long checkedNanos = System.nanoTime();
+    private long checkedRevision;
 
-    CallerWatch(HttpServletRequest request, Authenticator authenticator, AccessControl access, Caller caller) {
+    CallerWatch(
+            HttpServletRequest request,
+            Authenticator authenticator,
+            AccessControl access,
+            CatalogLease lease,
+            Caller caller) {
         this.request = request;
         this.authenticator = authenticator;
         this.access = access;
+        this.lease = lease;
+        checkedRevision = lease.require();
         userId = caller.userId();
         permissions = access.permissionsOf(caller);
     }
@@ -47,7 +57,9 @@ final class CallerWatch implements BoundedRequest.Watch {
     }
 
     private void checkIfOld() {
-        if (System.nanoTime() - checkedNanos < FRESH_NANOS) {
+        // This broker may have been paused, or cut off from ZooKeeper, since the request began.
+        long revision = lease.require();
+        if (revision == checkedRevision && System.nanoTime() - checkedNanos < FRESH_NANOS) {
             return;
         }
         Caller now = authenticator.authenticate(
@@ -62,5 +74,6 @@ final class CallerWatch implements BoundedRequest.Watch {
                     1);
         }
         checkedNanos = System.nanoTime();
+        checkedRevision = revision;
     }
 }

@@ -144,8 +144,12 @@ public class EdgeConfiguration implements WebMvcConfigurer {
     @Bean
     @FilterRegistration(order = AFTER_SECURITY)
     AdmissionFilter admissionFilter(
-            HttpSettings settings, AccessControl access, Authenticator authenticator, RequestBudget budget) {
-        return new AdmissionFilter(settings, access, authenticator, budget);
+            HttpSettings settings,
+            AccessControl access,
+            Authenticator authenticator,
+            CatalogLease lease,
+            RequestBudget budget) {
+        return new AdmissionFilter(settings, access, authenticator, lease, budget);
     }
 
     @Bean
