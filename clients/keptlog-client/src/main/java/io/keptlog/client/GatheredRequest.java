@@ -25,10 +25,6 @@ final class GatheredRequest {
         return attempts.isEmpty();
     }
 
-    int batches() {
-        return attempts.size();
-    }
-
     int messages() {
         return messages;
     }

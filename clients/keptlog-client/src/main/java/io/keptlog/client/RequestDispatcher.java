@@ -42,7 +42,6 @@ final class RequestDispatcher {
 
     private final SenderThreads threads;
     private final SharedRequests shared;
-    private final Linger linger;
     private final int owner;
     private final BooleanSupplier canCombine;
     private final Set<PartitionSender> ready = new LinkedHashSet<>();
@@ -92,7 +91,6 @@ final class RequestDispatcher {
         this.thresholds = producer.thresholds();
         this.threads = producer.threads();
         this.shared = producer.client().sharedRequests();
-        this.linger = new Linger(producer);
         this.canCombine = canCombine;
     }
 
@@ -180,7 +178,8 @@ final class RequestDispatcher {
             recent += request.sentNanos - slowBeforeNanos > 0 ? 1 : 0;
             messages += request.messages;
         }
-        return messages * owners < thresholds.fewMessages || recent < (hasBacklog() ? FULL_REQUESTS_MAX : 1);
+        return messages * owners < thresholds.fewMessages
+                || recent < (hasFullBatch || overflow != null ? FULL_REQUESTS_MAX : 1);
     }
 
     /** On average, so that many stalled topics do not make the others wait longer than one does. */
@@ -228,14 +227,7 @@ final class RequestDispatcher {
                 start();
                 return;
             }
-            if (!hasBacklog()) {
-                linger.after(gathered.batches(), request.messages, request.sentNanos);
-            }
         }
-    }
-
-    private synchronized boolean hasBacklog() {
-        return hasFullBatch || overflow != null;
     }
 
     private void send(GatheredRequest gathered, InFlightRequest request) {
