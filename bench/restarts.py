@@ -110,11 +110,14 @@ def memory(cluster: Cluster, options: argparse.Namespace) -> queues.Figures:
     return load.idle()
 
 
-def rows(options: argparse.Namespace) -> dict[str, typing.Callable[[Cluster, argparse.Namespace], queues.Figures]]:
+Row = typing.Callable[[Cluster, argparse.Namespace], queues.Figures]
+
+
+def rows(options: argparse.Namespace) -> dict[str, Row]:
     """Each title begins with the name of its group."""
     faults = [("restart", signal.SIGTERM, "leader"), ("restart", signal.SIGTERM, "follower"), ("kill", signal.SIGKILL, "follower")]
-    found = {f"{name} of a {role}, {'busy' if has_past else 'no'} past": functools.partial(waits, how, role, has_past)
-             for name, how, role in faults for has_past in (True, False)}
+    found: dict[str, Row] = {f"{name} of a {role}, {'busy' if has_past else 'no'} past": functools.partial(waits, how, role, has_past)
+                             for name, how, role in faults for has_past in (True, False)}
     found |= {f"stop with {options.quiet:,} quiet queues": quiet_stop, "memory after a quiet minute": memory}
     return {title: row for title, row in found.items() if title.split()[0] in options.only and options.matching in title}
 

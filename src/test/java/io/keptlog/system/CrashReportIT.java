@@ -26,13 +26,15 @@ class CrashReportIT {
         try (ServerProcess server = start(logs, "first.log")) {
             server.signal("SEGV");
             server.awaitExit(Duration.ofMinutes(2));
+            assertThat(logs.toFile().listFiles())
+                    .as(server::tail)
+                    .singleElement()
+                    .satisfies(report -> assertThat(report).content().contains("SIGSEGV", "Command Line:"));
         }
         try (ServerProcess server = start(logs, "second.log")) {
             Await.until("a warning", Duration.ofMinutes(2), () -> server.log().contains("The Java runtime crashed"));
-            assertThat(logs.toFile().listFiles()).singleElement().satisfies(report -> {
-                assertThat(report).content().contains("SIGSEGV");
-                assertThat(server.log()).contains("report=" + report + " frame=\"C ");
-            });
+            assertThat(logs.toFile().listFiles()).singleElement().satisfies(report -> assertThat(server.log())
+                    .contains("report=" + report + " frame=\"C "));
         }
     }
 
@@ -45,7 +47,9 @@ class CrashReportIT {
                 "--server.port=0",
                 ServerProcess.SHOW_PORT,
                 "--keptlog.data-dir=" + directory.resolve("data"));
-        return ServerProcess.spawn(command, environment, directory.resolve(output))
-                .awaitPort();
+        ServerProcess server = ServerProcess.spawn(command, environment, directory.resolve(output));
+        // A signal to the process can reach any thread that is just starting, so the test lets the start end first.
+        server.awaitReady();
+        return server;
     }
 }
