@@ -13,6 +13,7 @@ import io.keptlog.service.sqs.SqsException;
 import io.keptlog.service.users.AccessKeyService;
 import io.keptlog.service.users.AccessKeyService.AccessKey;
 import java.time.InstantSource;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -121,7 +122,19 @@ public final class SignatureCheck {
         if (temporary != null) {
             var unused = temporaryKeys.require(temporary.id(), temporary.sessionToken());
         } else if (!signer.isUnchecked()) {
-            var unused = activeKey(signer.signature().keyId());
+            requireSame(signer.key(), activeKey(signer.signature().keyId()));
+        }
+    }
+
+    /** A definitions file can give a key's id another secret, user or stream. */
+    private void requireSame(AccessKey signed, AccessKey current) {
+        if (signed.user().id() != current.user().id()
+                || signed.stream().id() != current.stream().id()
+                || !(signed.entry().equals(current.entry())
+                        || Objects.equals(keys.secret(signed.entry()), keys.secret(current.entry())))) {
+            throw new SqsException(
+                    SqsError.SIGNATURE_DOES_NOT_MATCH,
+                    "This access key was replaced after the request began. Sign the request with its new secret.");
         }
     }
 

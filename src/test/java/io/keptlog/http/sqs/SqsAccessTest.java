@@ -100,6 +100,29 @@ class SqsAccessTest extends SqsFixture {
     }
 
     @Test
+    void aSecretThatIsReplacedWhileTheBodyArrivesIsRefused() {
+        String id = "REPLACED000000000001";
+        String file =
+                "{'text': 'users: {rotates: {permissions: {global: {manage_streams: true}}, access_keys: {main: {stream: %s, id: %s, secret: \\\"${S}\\\"}}}}', 'variables': {'S': '%s'}}";
+        String name = root.get(stream).text("/name");
+        root.post("/definitions", file, name, id, "first".repeat(8)).expect(200);
+        var old = new SqsClient(server(), root.as(null), "main", id, "first".repeat(8), sqs.account());
+        String[] request = old.raw("ListQueues", "{}").split("\r\n\r\n");
+
+        try (var socket = new RawSocket(port)) {
+            // The server sends this status when it has found the key, and begins to read the body.
+            assertThat(socket.send(request[0] + "\r\nExpect: 100-continue\r\n\r\n")
+                            .read()
+                            .status())
+                    .isEqualTo(100);
+            root.post("/definitions", file, name, id, "other".repeat(8)).expect(200);
+
+            refused(socket.send(request[1]).read(), 403, "SignatureDoesNotMatch");
+        }
+        old.withSecret("other".repeat(8)).call("ListQueues", "{}").expect(200);
+    }
+
+    @Test
     @Tag("long")
     void wrongSignaturesAreThrottledButNeverLockOutARightOne() {
         Function<SqsClient, Reply> list = client -> {
