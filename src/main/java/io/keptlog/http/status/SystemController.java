@@ -6,6 +6,7 @@ import com.google.common.collect.Lists;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ClusterView.BrokerView;
 import io.keptlog.domain.HostPort;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.StatsHistory;
 import io.keptlog.domain.StatsHistory.Latency;
 import io.keptlog.domain.StatsHistory.Point;
@@ -33,6 +34,8 @@ import java.util.Map;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.http.MediaType;
 import org.springframework.http.ResponseEntity;
 import org.springframework.web.bind.annotation.GetMapping;
@@ -44,6 +47,7 @@ import org.springframework.web.bind.annotation.RestController;
 @Tag(name = "System")
 @RestController
 class SystemController {
+    private static final Logger LOG = LoggerFactory.getLogger(SystemController.class);
     private static final String OPEN_METRICS = "application/openmetrics-text;version=1.0.0;charset=utf-8";
 
     private final StatsService stats;
@@ -120,13 +124,18 @@ class SystemController {
                             content = @Content(mediaType = OPEN_METRICS, schema = @Schema(type = "string"))))
     @GetMapping("/metrics")
     ResponseEntity<String> getMetrics() {
-        StatsService.Counts counts = stats.counts();
+        StatsService.Counts counts = stats.countsWithoutLogs();
         var text = new StringBuilder(512);
         gauge(text, "streams", "Streams", counts.streams());
         gauge(text, "topics", "Topics", counts.topics());
         gauge(text, "partitions", "Partitions", counts.partitions());
-        gauge(text, "segments", "Segments", counts.segments());
-        gauge(text, "messages", "Messages that are kept", counts.messages());
+        try {
+            StatsService.Counts withLogs = stats.counts();
+            gauge(text, "segments", "Segments", withLogs.segments());
+            gauge(text, "messages", "Messages that are kept", withLogs.messages());
+        } catch (KeptlogException e) {
+            LOG.debug("The metrics lack the segments and the messages: {}", e.reason());
+        }
         gauge(text, "users", "Users", counts.users());
         gauge(text, "clients", "Clients of the last minutes", counts.clients());
         text.append("# HELP http_requests HTTP requests answered.\n# TYPE http_requests counter\nhttp_requests_total ")

@@ -8,6 +8,8 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog.LogStatus;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** Statistics about the server: the size of its data, and its host and process. */
 public final class StatsService {
@@ -45,7 +47,17 @@ public final class StatsService {
         return new Stats(host.snapshot(), counts());
     }
 
+    /** @throws io.keptlog.domain.KeptlogException if the owner of a partition cannot be asked */
     public Counts counts() {
+        return counts(openLogs::statusNow);
+    }
+
+    /** The counts for which no partition has to be asked. The segments, the messages and their bytes are 0. */
+    public Counts countsWithoutLogs() {
+        return counts(spec -> null);
+    }
+
+    private Counts counts(Function<PartitionSpec, @Nullable LogStatus> statuses) {
         CatalogState state = catalog.state();
         int topics = 0;
         int partitions = 0;
@@ -59,7 +71,7 @@ public final class StatsService {
                 groups += topic.groups().size();
                 partitions += topic.partitions().size();
                 for (PartitionSpec spec : topic.specs()) {
-                    LogStatus status = openLogs.statusNow(spec);
+                    LogStatus status = statuses.apply(spec);
                     if (status != null) {
                         segments += status.segments();
                         messages += Math.max(0, status.visibleEnd() - status.firstOffset());
