@@ -176,27 +176,46 @@ class StaleBrokerTest {
         isAnswered(paused.askAndReconnect(waiting::join), 401);
     }
 
+    /** Sends the head of a request to the paused broker, and returns when that broker waits for the body. */
+    private static RawSocket begin(String path, String body, String lastHeader) {
+        var socket = new RawSocket(URI.create(paused.url()).getPort());
+        socket.send(RawSocket.head(
+                "POST",
+                path,
+                "Expect: 100-continue",
+                "Content-Length: " + body.length(),
+                "Content-Type: application/json",
+                lastHeader + "\r\n"));
+        assertThat(socket.read().status()).isEqualTo(100);
+        return socket;
+    }
+
     @Test
     void aRequestWhoseBodyEndsAfterTheRevocationDoesNothing() {
         String user = healthy.newUser("{'global': {'manage_streams': true}}");
         String body = Client.json("{'name': 'late'}");
-        try (var socket = new RawSocket(URI.create(paused.url()).getPort())) {
-            socket.send(RawSocket.head(
-                    "POST",
-                    "/streams",
-                    "Expect: 100-continue",
-                    "Content-Length: " + body.length(),
-                    "Content-Type: application/json",
-                    "Authorization: " + tokenOf(user) + "\r\n"));
-            // The server sends this when it begins to read the body.
-            assertThat(socket.read().status()).isEqualTo(100);
-
+        try (var socket = begin("/streams", body, "Authorization: " + tokenOf(user))) {
             paused.cutOff();
             healthy.delete("/users/" + user + "/personal-access-tokens/laptop").expect(204);
 
             isAnswered(paused.askAndReconnect(() -> socket.send(body).read()), 401);
         }
         healthy.get("/streams/late").expect(404);
+    }
+
+    private static String loginOf(String user) {
+        return "{\"token\": \"%s\"}".formatted(tokenOf(user).substring("Bearer ".length()));
+    }
+
+    @Test
+    void aLoginWhoseBodyEndsInAnOutageIsNotDeniedByTheOldCatalog() {
+        String sameLength = loginOf(healthy.newUser(MAY_USE_TOPICS));
+        String user = healthy.newUser(MAY_USE_TOPICS);
+        try (var socket = begin("/personal-access-tokens/login", sameLength, "Accept: */*")) {
+            paused.cutOff();
+
+            socket.send(loginOf(user)).read().expect(503);
+        }
     }
 
     @Test
@@ -304,6 +323,7 @@ class StaleBrokerTest {
                 () -> stale.get("/actuator/health/liveness"),
                 () -> stale.get("/actuator/prometheus"),
                 () -> stale.login(Client.USERNAME, Client.PASSWORD).get("/users/me"),
+                () -> stale.get("/metrics"),
                 () -> stale.get("/attention"),
                 () -> stale.get("/cluster/status"),
                 () -> stale.get("/cluster/zookeeper"));

@@ -172,9 +172,8 @@ final class AdmissionFilter extends HttpFilter {
         boolean free = !produce && declared >= 0 && declared <= FREE_BODY_BYTES;
         var bounded = new BoundedRequest(request, new SizeAndSpeed(bounds, System::nanoTime));
         // The handlers of messages and of secret URLs check their callers again themselves.
-        if (caller != null && caller.url() == null && !produce) {
-            CatalogLease needed = CatalogUse.of(request) == CatalogUse.IN_OUTAGE ? CatalogLease.OF_ONE_NODE : lease;
-            bounded = new BoundedRequest(bounded, new CallerWatch(request, authenticator, access, needed, caller));
+        if (!produce && (caller == null || caller.url() == null)) {
+            bounded = new BoundedRequest(bounded, new CallerWatch(request, authenticator, access, lease, caller));
         }
         return new Admitted(bounded, caller == null || free ? null : budget.take(caller.share(), held, produce));
     }

@@ -11,22 +11,25 @@ import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.domain.catalog.Permissions;
 import jakarta.servlet.http.HttpServletRequest;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
 
 /**
  * Ends a request whose caller loses access while its body arrives. A request is authenticated before its body is read, and
- * many handlers also check their permission first. Used by one thread.
+ * many handlers also check their permission first. A request without a caller, such as a login, only gets a current catalog.
+ * Used by one thread.
  */
 final class CallerWatch implements BoundedRequest.Watch {
-    /** A body that arrives faster costs no second check, unless the catalog has changed. */
+    /** A body that arrives faster costs no second check, unless a cluster's catalog has changed. */
     private static final long FRESH_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final HttpServletRequest request;
     private final Authenticator authenticator;
     private final AccessControl access;
     private final CatalogLease lease;
-    private final int userId;
-    private final Permissions permissions;
+    private final CatalogUse use;
+    private final @Nullable Caller caller;
+    private final @Nullable Permissions permissions;
     private long checkedNanos = System.nanoTime();
     private long checkedRevision;
 
@@ -35,14 +38,15 @@ final class CallerWatch implements BoundedRequest.Watch {
             Authenticator authenticator,
             AccessControl access,
             CatalogLease lease,
-            Caller caller) {
+            @Nullable Caller caller) {
         this.request = request;
         this.authenticator = authenticator;
         this.access = access;
         this.lease = lease;
-        checkedRevision = lease.require();
-        userId = caller.userId();
-        permissions = access.permissionsOf(caller);
+        this.caller = caller;
+        use = CatalogUse.of(request);
+        checkedRevision = use.require(lease, request);
+        permissions = caller == null ? null : access.permissionsOf(caller);
     }
 
     @Override
@@ -58,8 +62,8 @@ final class CallerWatch implements BoundedRequest.Watch {
 
     private void checkIfOld() {
         // This broker may have been paused, or cut off from ZooKeeper, since the request began.
-        long revision = lease.require();
-        if (revision == checkedRevision && System.nanoTime() - checkedNanos < FRESH_NANOS) {
+        long revision = use.require(lease, request);
+        if (caller == null || (revision == checkedRevision && System.nanoTime() - checkedNanos < FRESH_NANOS)) {
             return;
         }
         Caller now = authenticator.authenticate(
@@ -67,7 +71,7 @@ final class CallerWatch implements BoundedRequest.Watch {
                 request.getHeader(OutsideLogins.USER_HEADER),
                 request.getRemoteAddr());
         // Only the handler knows which permission it needs, so the retry decides.
-        if (now.userId() != userId || !access.permissionsOf(now).equals(permissions)) {
+        if (now.userId() != caller.userId() || !access.permissionsOf(now).equals(permissions)) {
             throw KeptlogException.retryable(
                     ErrorCode.TRANSIENT_NOT_ACCEPTED,
                     "Your permissions changed while the request's body arrived. Send the request again.",

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.edge;
 
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CatalogLease;
 import jakarta.servlet.http.HttpServletRequest;
+import java.time.Duration;
 import java.util.Set;
 import java.util.regex.Pattern;
 
@@ -17,6 +20,7 @@ enum CatalogUse {
     READ,
     CHANGE;
 
+    private static final Duration OPERATORS_PATIENCE = Duration.ofSeconds(1);
     private static final Set<String> READING = Set.of("GET", "HEAD");
     private static final Pattern FOR_OPERATORS =
             Pattern.compile("/(actuator|cluster|bookies|stats)(/.*)?|/(metrics|attention|durability|archive|users/me)");
@@ -43,5 +47,26 @@ enum CatalogUse {
                         || BESIDE_CATALOG.matcher(path).matches()
                 ? READ
                 : CHANGE;
+    }
+
+    /**
+     * Waits until the catalog is current enough for the request.
+     *
+     * @return the catalog's revision, or {@link CatalogLease#NO_REVISION} if the request goes on without a current catalog
+     * @throws KeptlogException QUORUM_UNAVAILABLE
+     */
+    long require(CatalogLease lease, HttpServletRequest request) {
+        if (this == READ || this == CHANGE) {
+            return lease.require();
+        }
+        // An operator's request waits in vain only once.
+        if (this == IN_OUTAGE && !ErrorWriter.replacesDenials(request)) {
+            try {
+                return lease.require(OPERATORS_PATIENCE);
+            } catch (KeptlogException e) {
+                ErrorWriter.replaceDenialsBy(e, request);
+            }
+        }
+        return CatalogLease.NO_REVISION;
     }
 }

@@ -12,7 +12,6 @@ import jakarta.servlet.http.HttpFilter;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
@@ -31,7 +30,6 @@ import org.springframework.security.web.header.writers.HstsHeaderWriter;
  */
 final class EdgeFilter extends HttpFilter implements CallDispatcher {
     private static final HeaderWriter HSTS = new HstsHeaderWriter();
-    private static final Duration OPERATORS_PATIENCE = Duration.ofSeconds(1);
 
     private final List<Router> routers;
     private final CatalogLease lease;
@@ -69,17 +67,12 @@ final class EdgeFilter extends HttpFilter implements CallDispatcher {
         }
         CatalogUse use = CatalogUse.of(request);
         try {
-            if (use != CatalogUse.NONE) {
-                long unused = lease.require(use == CatalogUse.IN_OUTAGE ? OPERATORS_PATIENCE : CatalogLease.PATIENCE);
-            }
+            long unused = use.require(lease, request);
         } catch (KeptlogException e) {
-            if (use != CatalogUse.IN_OUTAGE) {
-                if (origins.allow(request, response)) {
-                    ErrorWriter.refuse(request, response, e);
-                }
-                return;
+            if (origins.allow(request, response)) {
+                ErrorWriter.refuse(request, response, e);
             }
-            ErrorWriter.replaceDenialsBy(e, request);
+            return;
         }
         if (use == CatalogUse.CHANGE) {
             try (var confirmed = new ConfirmedReply(response, lease)) {

@@ -40,6 +40,10 @@ public final class ErrorWriter {
         request.setAttribute(OUTAGE, outage);
     }
 
+    static boolean replacesDenials(HttpServletRequest request) {
+        return request.getAttribute(OUTAGE) != null;
+    }
+
     /** Lets the route write the errors of this request. */
     static void leaveTo(SignedRoute route, HttpServletRequest request) {
         request.setAttribute(SIGNED_ROUTE, route);
