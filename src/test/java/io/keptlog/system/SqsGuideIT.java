@@ -94,25 +94,38 @@ class SqsGuideIT {
                             .append("'\n"));
             }
         }
+        // Python then writes whole lines, as on a terminal. Without any buffer, another command's output can split a
+        // line.
+        Path site = Files.createDirectory(directory.resolve("site"));
+        Files.writeString(
+                site.resolve("sitecustomize.py"),
+                "import sys\nsys.stdout.reconfigure(line_buffering=True, write_through=False)\n");
         int port = server.port();
-        Shell.Outcome outcome = PastedCommands.run(script.toString(), directory, port, environment(port));
+        Shell.Outcome outcome = PastedCommands.run(script.toString(), directory, port, environment(port, site));
         assertThat(outcome.exitCode())
                 .as(Files.readString(directory.resolve("output")))
                 .isZero();
     }
 
-    private static Map<String, String> environment(int port) {
+    private static Map<String, String> environment(int port, Path site) {
         Map<String, String> environment = new HashMap<>(ServerProcess.ROOT);
         environment.putAll(Map.of(
-                "KEPTLOG_CLIENT_URL", "http://127.0.0.1:" + port,
-                "PATH", PYTHON + ":" + MINIO + ":" + System.getenv("PATH"),
-                "PYTHONUNBUFFERED", "1",
+                "KEPTLOG_CLIENT_URL",
+                "http://127.0.0.1:" + port,
+                "PATH",
+                PYTHON + ":" + MINIO + ":" + System.getenv("PATH"),
+                "PYTHONPATH",
+                site.toString(),
                 // The page replaces these. If that failed, its clients would still find no other endpoint and no other
                 // key.
-                "AWS_ENDPOINT_URL", "http://127.0.0.1:" + port,
-                "AWS_ACCESS_KEY_ID", "madeUp",
-                "AWS_SECRET_ACCESS_KEY", "madeUp",
-                "AWS_EC2_METADATA_DISABLED", "true"));
+                "AWS_ENDPOINT_URL",
+                "http://127.0.0.1:" + port,
+                "AWS_ACCESS_KEY_ID",
+                "madeUp",
+                "AWS_SECRET_ACCESS_KEY",
+                "madeUp",
+                "AWS_EC2_METADATA_DISABLED",
+                "true"));
         environment.putAll(Map.of("MINIO_UPDATE", "off", "MINIO_BROWSER", "off"));
         return environment;
     }
