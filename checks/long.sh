@@ -13,8 +13,8 @@
 # A run goes on after a failure. If it is interrupted, the same command goes on with the steps that are left, until the commit or the
 # working tree changes. Each new run draws a seed, unless TEST_SEED names one. Results and logs are in target/long.
 #
-# All parts together take many hours with the default. Most need root and the tools of .ci/install, and containers needs Docker Compose,
-# with Docker or podman. The exit code is 1 if a step has failed, and 3 if none has but a part cannot run on this machine.
+# All parts together take many hours with the default. Most need root and the tools of ".ci/install long", and containers needs Docker
+# Compose, with Docker or podman. The exit code is 1 if a step has failed, and 3 if none has but a part cannot run on this machine.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/.."

@@ -426,6 +426,7 @@ def publish_on(directory: Path, count: int) -> None:
 def main() -> None:
     if sys.argv[1:] not in ([], ["install"], ["install", "quick"], ["quick"], ["cluster"], ["failing"], ["sns"], ["sns", "1"], ["sns", "3"]):
         sys.exit(__doc__)
+    require(sys.argv[1:2] != ["sns"] or Path("/usr/bin/aws").is_file(), "Debian's package awscli is missing. Install it with: .ci/install long")
     install(only_python="quick" in sys.argv[1:])
     if sys.argv[1:2] == ["install"]:
         return

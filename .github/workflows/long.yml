@@ -36,8 +36,8 @@ jobs:
       name: long-${{ matrix.part }}
       # Several of these scripts start the server with the Java of JAVA_HOME. Debian's Rust is too old for Iggy's client.
       command: >-
-        .ci/install debian senders s3 && checks/sqs.py install &&
-        apt-get install -y -qq --no-install-recommends adduser awscli rustup &&
+        .ci/install long && checks/sqs.py install &&
+        apt-get install -y -qq --no-install-recommends rustup &&
         if [ ${{ matrix.part }} = iggy ]; then rustup set profile minimal && rustup default stable; fi &&
         JAVA_HOME="${JAVA_HOME/java-21/java-25}" checks/long.sh ${{ matrix.part }}
       minutes: 330
