@@ -128,6 +128,7 @@ springdoc:
     config-url: ../v3/api-docs/swagger-config
     url: ../v3/api-docs
     operations-sorter: alpha
+    filter: true
     try-it-out-enabled: true
     display-request-duration: true
   writer-with-order-by-keys: true

@@ -66,6 +66,22 @@ class SwaggerUiIT extends ConsoleFixture {
         }
     }
 
+    @Test
+    void theFilterFindsAnOperationByItsTagItsPathOrItsSummary() {
+        for (String phrase : List.of("claims", "/claims/{claim_id}/extend", "A CLAIM'S LEASE")) {
+            browser.address("swagger-ui.html");
+            filter(phrase);
+            browser.awaitGone(".opblock[id$='-createStream']");
+            assertThat(browser.find(".opblock[id$='-extendClaim']").getText())
+                    .as(phrase)
+                    .contains("Extend a claim's lease");
+        }
+    }
+
+    private static void filter(String phrase) {
+        browser.find(".operation-filter-input").sendKeys(Keys.chord(Keys.CONTROL, "a"), phrase);
+    }
+
     /** Of the first message. */
     private static String newClaim() {
         client.post(GROUP + "/reset", "{'to': 'first'}").expect(204);
@@ -74,6 +90,7 @@ class SwaggerUiIT extends ConsoleFixture {
 
     private static String open(String operation) {
         String block = ".opblock[id$='-" + operation + "']";
+        filter(operation);
         browser.click(block + " .opblock-summary-control");
         // The button is there before the parameters have their examples.
         browser.find(block + " .parameters-container");
