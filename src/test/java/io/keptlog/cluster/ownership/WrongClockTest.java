@@ -17,6 +17,7 @@ import static org.mockito.Mockito.when;
 import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.cluster.LocalCluster;
 import io.keptlog.cluster.metadata.ClusterMetadata;
+import io.keptlog.cluster.support.MajorityClock;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Fault;
 import io.keptlog.domain.Fitness.Cause;
@@ -60,6 +61,8 @@ class WrongClockTest {
                 var wrong =
                         cluster.startBroker("wrong", null, () -> Instant.now().plus(ahead))) {
             LocalCluster.awaitEachOther(right, wrong);
+            // A broker that has never compared its clock cannot tell which of two clocks has jumped.
+            awaitAgreedTime(right, wrong);
             PartitionRef topic = createTopic(wrong, PARTITIONS, Map.of());
             Await.until(
                     "it has a share", PATIENCE, () -> owned(wrong) > 0 && owned(wrong) + owned(right) == PARTITIONS);
@@ -164,8 +167,7 @@ class WrongClockTest {
                 var broker = cluster.startBroker("paused", null, late);
                 var metadata = new ClusterMetadata(cluster.metadataUri(), 30_000)) {
             try (var other = cluster.startBroker("other", null, late)) {
-                Await.until("they agree", PATIENCE, () -> Stream.of(broker, other)
-                        .allMatch(one -> one.logs().fitness().findings().isEmpty()));
+                awaitAgreedTime(broker, other);
             }
             assertThat(broker.clock().instant()).isBefore(Instant.now().minusSeconds(60));
             PartitionRef ref = createTopic(broker, 1, Map.of());
@@ -198,6 +200,11 @@ class WrongClockTest {
                 });
             }
         }
+    }
+
+    private static void awaitAgreedTime(BookKeeperStore... brokers) {
+        Await.until("the brokers have agreed on the time", PATIENCE, () -> Stream.of(brokers)
+                .allMatch(one -> ((MajorityClock) one.clock()).witnessedTime().isPresent()));
     }
 
     /** One round of retention, so much later than now. */
