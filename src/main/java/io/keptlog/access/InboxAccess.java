@@ -52,7 +52,9 @@ public final class InboxAccess {
     public Caller caller(Inbox inbox, String secret) {
         UserEntry creator = creator(inbox);
         Runnable recheck = () -> {
-            if (inboxes.find(secret) == null) {
+            Inbox now = inboxes.find(secret);
+            // A definitions file can give the secret to an inbox of another topic.
+            if (now == null || now.streamId() != inbox.streamId() || now.topicId() != inbox.topicId()) {
                 throw unknown();
             }
             var unused = creator(inbox);

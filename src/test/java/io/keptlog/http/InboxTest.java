@@ -39,6 +39,29 @@ class InboxTest extends EventsFixture {
     }
 
     @Test
+    void aSecretThatMovesToAnotherTopicWhileTheBodyArrivesStoresNothing() {
+        String name = Client.freshName("hooks");
+        String file =
+                "{'text': 'streams: {%s: {topics: {%s: {inboxes: {hook: {secret: \\\"${S}\\\"}}}}}}', 'variables': {'S': '%s'}}";
+        String secret = "kpin_" + "moved".repeat(8);
+        root.post("/definitions", file, name, "first", secret).expect(200);
+
+        try (var socket = new RawSocket(port)) {
+            // The server sends this status when it has found the inbox, and begins to read the body.
+            socket.send(
+                    RawSocket.head("POST", "/inboxes/" + secret, "Expect: 100-continue", "Content-Length: 4") + "\r\n");
+            assertThat(socket.read().status()).isEqualTo(100);
+            root.post("/definitions", file, name, "first", "kpin_" + "fresh".repeat(8))
+                    .expect(200);
+            root.post("/definitions", file, name, "second", secret).expect(200);
+
+            socket.send("late").read().refused(401);
+        }
+        root.get(Client.topic(name, "first")).has("/messages_count", 0);
+        post("/inboxes/" + secret, "{}").expect(200, 201);
+    }
+
+    @Test
     void theUrlIsShownOnceAndSendsUntilTheInboxIsDeleted() {
         Reply created = root.post(
                         topic + "/inboxes", "{'name': 'a/b', 'key_from': '/repo', 'keep_headers': 'X-Event, X-Sign'}")
