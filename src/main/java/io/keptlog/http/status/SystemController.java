@@ -10,6 +10,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.StatsHistory;
 import io.keptlog.domain.StatsHistory.Latency;
 import io.keptlog.domain.StatsHistory.Point;
+import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.WireValues.U64;
 import io.keptlog.service.catalog.CatalogService;
@@ -28,6 +29,7 @@ import io.swagger.v3.oas.annotations.responses.ApiResponse;
 import io.swagger.v3.oas.annotations.security.SecurityRequirements;
 import io.swagger.v3.oas.annotations.tags.Tag;
 import jakarta.servlet.http.HttpServletRequest;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -57,6 +59,7 @@ class SystemController {
     private final CatalogService catalog;
     private final StatsHistory history;
     private final AccessControl access;
+    private final CatalogLease lease;
 
     SystemController(
             StatsService stats,
@@ -65,7 +68,8 @@ class SystemController {
             ClusterService cluster,
             CatalogService catalog,
             StatsHistory history,
-            AccessControl access) {
+            AccessControl access,
+            CatalogLease lease) {
         this.stats = stats;
         this.clients = clients;
         this.requests = requests;
@@ -73,6 +77,7 @@ class SystemController {
         this.catalog = catalog;
         this.history = history;
         this.access = access;
+        this.lease = lease;
     }
 
     /** Always plain text, because many clients ask for JSON out of habit. */
@@ -130,6 +135,8 @@ class SystemController {
         gauge(text, "topics", "Topics", counts.topics());
         gauge(text, "partitions", "Partitions", counts.partitions());
         try {
+            // Without ZooKeeper, asking the owners would take longer than Prometheus waits.
+            long unused = lease.require(Duration.ZERO);
             StatsService.Counts withLogs = stats.counts();
             gauge(text, "segments", "Segments", withLogs.segments());
             gauge(text, "messages", "Messages that are kept", withLogs.messages());
