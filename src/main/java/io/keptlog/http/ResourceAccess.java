@@ -8,7 +8,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CatalogLease;
-import io.keptlog.domain.catalog.SendLookup;
+import io.keptlog.domain.catalog.RequestLookup;
 import io.keptlog.service.catalog.CatalogService;
 import jakarta.servlet.http.HttpServletRequest;
 import java.nio.charset.StandardCharsets;
@@ -116,11 +116,18 @@ public class ResourceAccess {
         };
     }
 
-    /** Finds the topic of a send and checks the permission, now and whenever the {@link SendLookup} is repeated. */
+    /** Finds the topic of a read or a claim and checks the permission, now and whenever the {@link RequestLookup} is repeated. */
+    public Topic topicToReadFrom(HttpServletRequest request) {
+        Topic at = topic(request, AccessControl::pollMessages);
+        RequestLookup.repeatWith(asCallerOf(request, () -> topic(at, AccessControl::pollMessages)));
+        return at;
+    }
+
+    /** Finds the topic of a send and checks the permission, now and whenever the {@link RequestLookup} is repeated. */
     public Topic topicToSendTo(HttpServletRequest request) {
         Topic named = named(request);
         Topic at = topic(named, AccessControl::sendMessages);
-        SendLookup.repeatWith(asCallerOf(request, () -> {
+        RequestLookup.repeatWith(asCallerOf(request, () -> {
             var unused = topic(at, AccessControl::sendMessages);
             Topic now = topic(named, (access, streamId, topicId) -> {});
             if (now.topic() instanceof Identifier.Numeric

@@ -2,7 +2,10 @@
 package io.keptlog.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.Mockito.mock;
 
+import io.keptlog.cluster.ownership.PartitionOwnership;
+import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.model.server.TwoBrokers;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
@@ -17,7 +20,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
@@ -28,6 +33,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.mockito.AdditionalAnswers;
 import org.springframework.beans.BeanUtils;
 import org.springframework.test.util.ReflectionTestUtils;
 
@@ -176,6 +182,56 @@ class StaleBrokerTest {
         isAnswered(paused.askAndReconnect(waiting::join), 401);
     }
 
+    /** Runs the change during the request's first attempt to find a partition's owner, and lets that attempt fail. */
+    private static Reply withChangeDuringFailover(Supplier<Reply> change, Supplier<Reply> request) {
+        Object router = ReflectionTestUtils.getField(paused.context().getBean(BookKeeperStore.class), "router");
+        Object ownership = ReflectionTestUtils.getField(router, "ownership");
+        var failed = new AtomicBoolean();
+        ReflectionTestUtils.setField(router, "ownership", mock(PartitionOwnership.class, call -> {
+            boolean ofRequest = StackWalker.getInstance()
+                    .walk(frames ->
+                            frames.anyMatch(frame -> frame.getClassName().startsWith("io.keptlog.http.")));
+            if (ofRequest && failed.compareAndSet(false, true)) {
+                change.get().expect(204);
+                throw ClusterErrors.notPrimary();
+            }
+            return AdditionalAnswers.delegatesTo(ownership).answer(call);
+        }));
+        try {
+            return request.get();
+        } finally {
+            ReflectionTestUtils.setField(router, "ownership", ownership);
+        }
+    }
+
+    @Test
+    void aRequestThatWaitsForAnOwnerIsCheckedAgain() {
+        WorkGroup group =
+                WorkGroup.create(stale, topicOwnedBy(stale), "'lease': '1m'").fill("secret");
+        List<Function<Client, Reply>> requests = List.of(
+                client -> client.get(group.topic() + "/messages"),
+                client -> client.get(group.topic() + "/events?from=first"),
+                client -> group.as(client).claim(""),
+                client -> send(client, group.topic(), "late"));
+        SqsClient byKey = SqsClient.of(paused.url(), stale, stream);
+        byKey.create("jobs", "").expect(200);
+        byKey.on("jobs", "SendMessage", "'MessageBody': 'secret'").expect(200);
+
+        for (Function<Client, Reply> request : requests) {
+            String user = healthy.newUser(MAY_USE_TOPICS);
+            Client revoked = stale.as(tokenOf(user));
+            withChangeDuringFailover(
+                            () -> healthy.delete("/users/" + user + "/personal-access-tokens/laptop"),
+                            () -> request.apply(revoked))
+                    .expect(401);
+        }
+        withChangeDuringFailover(
+                        () -> healthy.delete("/access-keys/" + byKey.keyName()),
+                        () -> byKey.on("jobs", "ReceiveMessage", "'WaitTimeSeconds': 0"))
+                .expect(403);
+        healthy.get(group.topic()).has("/messages_count", 1);
+    }
+
     /** Sends the head of a request to the paused broker, and returns when that broker waits for the body. */
     private static RawSocket begin(String path, String body, String lastHeader) {
         var socket = new RawSocket(URI.create(paused.url()).getPort());
@@ -312,9 +368,14 @@ class StaleBrokerTest {
     @Test
     void anOperatorIsServedWithoutACurrentCatalog() {
         String topic = topicOwnedBy(stale);
+        String returning = healthy.newUser(MAY_USE_TOPICS);
+        String login = loginOf(returning);
+        healthy.put("/users/" + returning, "{'status': 'inactive'}").expect(204);
         paused.cutOff();
+        healthy.put("/users/" + returning, "{'status': 'active'}").expect(204);
         Client unknown = stale.as(tokenOf(healthy.newUser(MAY_USE_TOPICS)));
 
+        stale.as(null).post("/personal-access-tokens/login", login).expect(503);
         unknown.get("/users/me").expect(503);
         List<Reply> replies = together(
                 () -> send(stale, topic, "refused"),

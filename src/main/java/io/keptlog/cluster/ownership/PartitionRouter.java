@@ -10,6 +10,8 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CatalogLease;
+import io.keptlog.domain.catalog.RequestLookup;
 import java.time.Duration;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -30,6 +32,7 @@ public final class PartitionRouter {
 
     private final Brokers brokers;
     private final PartitionOwnership ownership;
+    private final CatalogLease lease;
     /**
      * Caches the owners of the partitions that other brokers own. An outdated entry only costs one additional request.
      */
@@ -38,7 +41,8 @@ public final class PartitionRouter {
             .expireAfterWrite(Duration.ofSeconds(2))
             .build();
 
-    public PartitionRouter(Brokers brokers, PartitionOwnership ownership) {
+    public PartitionRouter(Brokers brokers, PartitionOwnership ownership, CatalogLease lease) {
+        this.lease = lease;
         this.brokers = brokers;
         this.ownership = ownership;
     }
@@ -125,6 +129,10 @@ public final class PartitionRouter {
                 }
                 forgetOtherOwner(PartitionStorage.name(spec));
                 pause(retryMillis, deadline, e);
+                if (RequestLookup.canRepeat()) {
+                    // The request's caller may have lost access during the wait for an owner.
+                    long unused = RequestLookup.catchUp(lease.require(Duration.ofNanos(deadline.remainingNanos())));
+                }
                 if (deadline.remainingNanos() < ATTEMPT_MIN.toNanos()) {
                     throw e;
                 }

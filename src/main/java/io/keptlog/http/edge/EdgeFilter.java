@@ -5,7 +5,7 @@ import io.keptlog.access.Caller;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CatalogLease;
-import io.keptlog.domain.catalog.SendLookup;
+import io.keptlog.domain.catalog.RequestLookup;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpFilter;
@@ -117,7 +117,7 @@ final class EdgeFilter extends HttpFilter implements CallDispatcher {
             answer(
                     (same, reply) -> {
                         if (router.begin(same, reply)) {
-                            SendLookup.at(lease.require()).call(() -> {
+                            RequestLookup.at(lease.require()).call(() -> {
                                 match.endpoint().serve(same, reply, admission);
                                 return true;
                             });

@@ -31,6 +31,7 @@ public final class ErrorWriter {
             ErrorCode.UNAUTHENTICATED,
             ErrorCode.UNAUTHORIZED,
             ErrorCode.INVALID_CREDENTIALS,
+            ErrorCode.USER_INACTIVE,
             ErrorCode.INVALID_PERSONAL_ACCESS_TOKEN);
 
     private ErrorWriter() {}

@@ -84,7 +84,7 @@ class ClaimController {
     @PostMapping("/claims")
     void claim(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
-        GroupName group = group(request, AccessControl::pollMessages);
+        GroupName group = group(request, resources.topicToReadFrom(request));
         StrictBody.object(request, mapper, List.of(), ClaimHandler::parameters);
         handler.serve(group, request, response);
     }
@@ -200,7 +200,10 @@ class ClaimController {
     }
 
     private GroupName group(HttpServletRequest request, ResourceAccess.TopicCheck check) {
-        Topic at = resources.topic(request, check);
+        return group(request, resources.topic(request, check));
+    }
+
+    private static GroupName group(HttpServletRequest request, Topic at) {
         return new GroupName(at.stream(), at.topic(), Identifier.parse(variable(request, "group_id"), "group_id"));
     }
 

@@ -8,7 +8,7 @@ import io.keptlog.access.InboxAccess;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.Secrets;
 import io.keptlog.domain.catalog.InboxEntry.Settings;
-import io.keptlog.domain.catalog.SendLookup;
+import io.keptlog.domain.catalog.RequestLookup;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.EventAttributes.Header;
 import io.keptlog.http.ResourceAccess;
@@ -101,7 +101,7 @@ class InboxRoute implements SecretRoute {
         }
         // It costs little here, so each batch is checked, and a revoked inbox stores nothing more.
         Runnable check = resources.asCallerOf(request, () -> resources.topic(at, AccessControl::sendMessages));
-        SendLookup.repeatWith(check);
+        RequestLookup.repeatWith(check);
         sender.serveInbox(at, inbox.entry().name(), rules(inbox.entry().settings()), added, check, request, response);
     }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.read;
 
-import io.keptlog.access.AccessControl;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
@@ -39,7 +38,7 @@ class ReadController {
     @GetMapping("/messages")
     void poll(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
-        Topic at = resources.topic(request, AccessControl::pollMessages);
+        Topic at = resources.topicToReadFrom(request);
         poll.serve(at, request, response);
     }
 
@@ -47,14 +46,14 @@ class ReadController {
     @FastRoute
     @GetMapping(ApiPaths.DEFERRED_POLL)
     void pollDeferred(HttpServletRequest request, HttpServletResponse response) throws IOException {
-        poll.serveDeferred(resources.topic(request, AccessControl::pollMessages), false, request, response);
+        poll.serveDeferred(resources.topicToReadFrom(request), false, request, response);
     }
 
     @Operation(hidden = true)
     @FastRoute
     @PostMapping(ApiPaths.DEFERRED_POLL)
     void pollDeferredAndCommit(HttpServletRequest request, HttpServletResponse response) throws IOException {
-        poll.serveDeferred(resources.topic(request, AccessControl::pollMessages), true, request, response);
+        poll.serveDeferred(resources.topicToReadFrom(request), true, request, response);
     }
 
     @Operation(hidden = true)
@@ -62,7 +61,7 @@ class ReadController {
     @GetMapping("/events")
     void read(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
-        reader.serve(resources.topic(request, AccessControl::pollMessages), request, response);
+        reader.serve(resources.topicToReadFrom(request), request, response);
     }
 
     @Operation(hidden = true)
@@ -73,7 +72,7 @@ class ReadController {
             HttpServletRequest request,
             HttpServletResponse response)
             throws IOException {
-        Topic at = resources.topic(request, AccessControl::pollMessages);
+        Topic at = resources.topicToReadFrom(request);
         reader.servePayload(
                 at, WireValues.u32(partition, "partition_id"), WireValues.u64(offset, "offset"), request, response);
     }

@@ -5,7 +5,7 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.access.SignatureCheck;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.catalog.SendLookup;
+import io.keptlog.domain.catalog.RequestLookup;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.groups.Queue;
 import io.keptlog.service.sqs.QueueAdmin;
@@ -47,11 +47,18 @@ class QueueAccess {
         require(call, call.action().kind(), queue.topic().id());
     }
 
-    /** Finds the queue of a send and checks the permission, now and whenever the {@link SendLookup} is repeated. */
+    /** Finds the queue of a receive and checks the permission, now and whenever the {@link RequestLookup} is repeated. */
+    Queue queueToReceiveFrom(SqsCall call) {
+        Queue queue = queue(call);
+        RequestLookup.repeatWith(() -> call.signer().caller().run(() -> again(call, queue)));
+        return queue;
+    }
+
+    /** Finds the queue of a send and checks the permission, now and whenever the {@link RequestLookup} is repeated. */
     Queue queueToSendTo(SqsCall call) {
         String name = call.queueName();
         Queue queue = queue(call);
-        SendLookup.repeatWith(() -> call.signer().caller().run(() -> {
+        RequestLookup.repeatWith(() -> call.signer().caller().run(() -> {
             again(call, queue);
             Queue now = queue(call, name, Action.Kind.SEND, SqsError.QUEUE_DOES_NOT_EXIST);
             if (now.topic().id() != queue.topic().id()

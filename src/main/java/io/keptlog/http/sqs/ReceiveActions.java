@@ -80,7 +80,7 @@ class ReceiveActions {
     }
 
     void receive(SqsCall call) throws IOException {
-        Queue queue = access.queue(call);
+        Queue queue = access.queueToReceiveFrom(call);
         var writer = new MessageWriter(call, queue, admin, clock);
         Received received = await(call, queue);
         if (received == null || received.isEmpty()) {

@@ -6,7 +6,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogState;
-import io.keptlog.domain.catalog.SendLookup;
+import io.keptlog.domain.catalog.RequestLookup;
 import io.keptlog.domain.catalog.SnsTopicEntry;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -84,7 +84,7 @@ public final class SnsPublisher {
         SnsTopicEntry topic = topicOf(publication);
         SnsMessage.requireFit(topic, publication.messages());
         // A failure during an append would count against its queue, so the lookup is repeated after the appends.
-        SendLookup.repeatWith(() -> {});
+        RequestLookup.repeatWith(() -> {});
         try {
             if (!topic.fifo()) {
                 return publishHere(publication, topic, invocation);

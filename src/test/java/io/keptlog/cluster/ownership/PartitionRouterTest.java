@@ -12,6 +12,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CatalogLease;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
@@ -26,7 +27,7 @@ class PartitionRouterTest {
         when(ownership.current(any(KeptlogException.class))).then(call -> call.getArgument(0));
         KeptlogException refusal = ClusterErrors.notPrimary("The real reason.");
         var calls = new AtomicInteger();
-        var router = new PartitionRouter(mock(), ownership);
+        var router = new PartitionRouter(mock(), ownership, CatalogLease.OF_ONE_NODE);
 
         assertThatThrownBy(() -> router.callOwner(
                         partition,

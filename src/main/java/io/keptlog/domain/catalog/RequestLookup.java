@@ -4,23 +4,24 @@ package io.keptlog.domain.catalog;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers at which revision of the catalog a request has looked up its caller and its topic, so that a send can
- * repeat that lookup when the catalog turns out to be newer. This protects the sends of a virtual machine whose clocks
- * have both missed a pause, so that its {@link CatalogLease} still seems to hold. Thread-safe.
+ * Remembers at which revision of the catalog a request has looked up its caller and its topic, so that the
+ * request can repeat that lookup when the catalog turns out to be newer. This protects a send or a read that has waited
+ * for a partition's owner. It also protects the sends of a virtual machine whose clocks have both missed a pause, so
+ * that its {@link CatalogLease} still seems to hold. Thread-safe.
  */
-public final class SendLookup {
-    private static final ScopedValue<SendLookup> OF_REQUEST = ScopedValue.newInstance();
+public final class RequestLookup {
+    private static final ScopedValue<RequestLookup> OF_REQUEST = ScopedValue.newInstance();
 
     private long revision;
     private @Nullable Runnable repeat;
 
-    private SendLookup(long revision) {
+    private RequestLookup(long revision) {
         this.revision = revision;
     }
 
     /** Returns the scope in which to serve a request that begins at this revision. */
     public static ScopedValue.Carrier at(long revision) {
-        return ScopedValue.where(OF_REQUEST, new SendLookup(revision));
+        return ScopedValue.where(OF_REQUEST, new RequestLookup(revision));
     }
 
     /** Returns a task that belongs to the current request, on whichever thread it runs. */
@@ -33,13 +34,13 @@ public final class SendLookup {
     }
 
     /**
-     * Marks the current request as a send.
+     * Tells how the current request repeats its lookup.
      *
      * @param lookup throws if the request must not go on with the present catalog. It can run on any thread
      */
     public static void repeatWith(Runnable lookup) {
         if (OF_REQUEST.isBound()) {
-            SendLookup request = OF_REQUEST.get();
+            RequestLookup request = OF_REQUEST.get();
             synchronized (request) {
                 request.repeat = lookup;
             }
@@ -47,12 +48,17 @@ public final class SendLookup {
     }
 
     /**
-     * Repeats the lookup of the current send, if it was made before the given revision.
+     * Repeats the lookup of the current request, if it was made before the given revision.
      *
-     * @return the revision of the lookup, or {@link CatalogLease#NO_REVISION} if this thread does not serve a send
+     * @return the revision of the lookup, or {@link CatalogLease#NO_REVISION} if this thread has no lookup to repeat
      */
     public static long catchUp(long latest) {
         return OF_REQUEST.isBound() ? OF_REQUEST.get().repeatIfBefore(latest) : CatalogLease.NO_REVISION;
+    }
+
+    /** Returns whether this thread serves a request that can repeat its lookup. */
+    public static boolean canRepeat() {
+        return catchUp(CatalogLease.NO_REVISION) != CatalogLease.NO_REVISION;
     }
 
     private synchronized long repeatIfBefore(long latest) {
