@@ -116,8 +116,11 @@ public class ResourceAccess {
         };
     }
 
-    /** Finds the topic of a read or a claim and checks the permission, now and whenever the {@link RequestLookup} is repeated. */
-    public Topic topicToReadFrom(HttpServletRequest request) {
+    /**
+     * Finds the topic of a poll and checks the permission, now and whenever the {@link RequestLookup} is repeated. A poll cannot be
+     * checked after its read instead, because it may have stored an offset by then.
+     */
+    public Topic topicToPoll(HttpServletRequest request) {
         Topic at = topic(request, AccessControl::pollMessages);
         RequestLookup.repeatWith(asCallerOf(request, () -> topic(at, AccessControl::pollMessages)));
         return at;

@@ -20,7 +20,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -182,17 +182,19 @@ class StaleBrokerTest {
         isAnswered(paused.askAndReconnect(waiting::join), 401);
     }
 
-    /** Runs the change during the request's first attempt to find a partition's owner, and lets that attempt fail. */
+    /** Runs the change during the request's first attempt to find a partition's owner, and lets the attempts of more than 100 ms fail. */
     private static Reply withChangeDuringFailover(Supplier<Reply> change, Supplier<Reply> request) {
         Object router = ReflectionTestUtils.getField(paused.context().getBean(BookKeeperStore.class), "router");
         Object ownership = ReflectionTestUtils.getField(router, "ownership");
-        var failed = new AtomicBoolean();
+        var attempts = new AtomicInteger();
         ReflectionTestUtils.setField(router, "ownership", mock(PartitionOwnership.class, call -> {
             boolean ofRequest = StackWalker.getInstance()
                     .walk(frames ->
                             frames.anyMatch(frame -> frame.getClassName().startsWith("io.keptlog.http.")));
-            if (ofRequest && failed.compareAndSet(false, true)) {
-                change.get().expect(204);
+            if (ofRequest && call.getMethod().getName().equals("owns") && attempts.incrementAndGet() <= 7) {
+                if (attempts.get() == 1) {
+                    change.get().expect(204);
+                }
                 throw ClusterErrors.notPrimary();
             }
             return AdditionalAnswers.delegatesTo(ownership).answer(call);
@@ -230,6 +232,8 @@ class StaleBrokerTest {
                         () -> byKey.on("jobs", "ReceiveMessage", "'WaitTimeSeconds': 0"))
                 .expect(403);
         healthy.get(group.topic()).has("/messages_count", 1);
+        // The refused claim has given its job back.
+        group.claim("").expect(200);
     }
 
     /** Sends the head of a request to the paused broker, and returns when that broker waits for the body. */

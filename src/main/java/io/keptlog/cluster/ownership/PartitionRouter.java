@@ -129,7 +129,7 @@ public final class PartitionRouter {
                 }
                 forgetOtherOwner(PartitionStorage.name(spec));
                 pause(retryMillis, deadline, e);
-                if (RequestLookup.canRepeat()) {
+                if (RequestLookup.canRepeat() && deadline.remainingNanos() >= ATTEMPT_MIN.toNanos()) {
                     // The request's caller may have lost access during the wait for an owner.
                     long unused = RequestLookup.catchUp(lease.require(Duration.ofNanos(deadline.remainingNanos())));
                 }

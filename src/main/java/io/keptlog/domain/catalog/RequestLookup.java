@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Remembers at which revision of the catalog a request has looked up its caller and its topic, so that the
- * request can repeat that lookup when the catalog turns out to be newer. This protects a send or a read that has waited
+ * request can repeat that lookup when the catalog turns out to be newer. This protects a send or a poll that has waited
  * for a partition's owner. It also protects the sends of a virtual machine whose clocks have both missed a pause, so
  * that its {@link CatalogLease} still seems to hold. Thread-safe.
  */

@@ -60,7 +60,7 @@ enum CatalogUse {
             return lease.require();
         }
         // An operator's request waits in vain only once.
-        if (this == IN_OUTAGE && !ErrorWriter.replacesDenials(request)) {
+        if (this == IN_OUTAGE && !ErrorWriter.isInOutage(request)) {
             try {
                 return lease.require(OPERATORS_PATIENCE);
             } catch (KeptlogException e) {

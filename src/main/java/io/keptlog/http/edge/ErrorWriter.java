@@ -41,7 +41,8 @@ public final class ErrorWriter {
         request.setAttribute(OUTAGE, outage);
     }
 
-    static boolean replacesDenials(HttpServletRequest request) {
+    /** Returns whether the request goes on although this broker has failed to get a current catalog for it. */
+    public static boolean isInOutage(HttpServletRequest request) {
         return request.getAttribute(OUTAGE) != null;
     }
 

@@ -84,7 +84,7 @@ class ClaimController {
     @PostMapping("/claims")
     void claim(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
-        GroupName group = group(request, resources.topicToReadFrom(request));
+        GroupName group = group(request, AccessControl::pollMessages);
         StrictBody.object(request, mapper, List.of(), ClaimHandler::parameters);
         handler.serve(group, request, response);
     }
@@ -200,10 +200,7 @@ class ClaimController {
     }
 
     private GroupName group(HttpServletRequest request, ResourceAccess.TopicCheck check) {
-        return group(request, resources.topic(request, check));
-    }
-
-    private static GroupName group(HttpServletRequest request, Topic at) {
+        Topic at = resources.topic(request, check);
         return new GroupName(at.stream(), at.topic(), Identifier.parse(variable(request, "group_id"), "group_id"));
     }
 

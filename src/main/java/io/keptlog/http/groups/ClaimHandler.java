@@ -142,6 +142,8 @@ class ClaimHandler {
         boolean waitOnly = WireValues.flag(request.getParameter(WAIT_ONLY), WAIT_ONLY);
 
         Worker worker = worker(wanted.userId(), request);
+        Runnable check =
+                resources.afterWaits(request, new Topic(group.stream(), group.topic()), AccessControl::pollMessages);
         acknowledge(wanted, worker, request.getParameter("ack"), response);
         Claimed claimed = workers.claiming(group, worker, () -> await(wanted, waitOnly, request, response));
         if (claimed == null) {
@@ -160,6 +162,8 @@ class ClaimHandler {
         }
         boolean written = false;
         try {
+            // The claim may have waited for the owner of a partition.
+            check.run();
             if (raw) {
                 replyRaw(claimed, response);
             } else {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.read;
 
+import io.keptlog.access.AccessControl;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
@@ -38,7 +39,7 @@ class ReadController {
     @GetMapping("/messages")
     void poll(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
-        Topic at = resources.topicToReadFrom(request);
+        Topic at = resources.topicToPoll(request);
         poll.serve(at, request, response);
     }
 
@@ -46,14 +47,14 @@ class ReadController {
     @FastRoute
     @GetMapping(ApiPaths.DEFERRED_POLL)
     void pollDeferred(HttpServletRequest request, HttpServletResponse response) throws IOException {
-        poll.serveDeferred(resources.topicToReadFrom(request), false, request, response);
+        poll.serveDeferred(resources.topicToPoll(request), false, request, response);
     }
 
     @Operation(hidden = true)
     @FastRoute
     @PostMapping(ApiPaths.DEFERRED_POLL)
     void pollDeferredAndCommit(HttpServletRequest request, HttpServletResponse response) throws IOException {
-        poll.serveDeferred(resources.topicToReadFrom(request), true, request, response);
+        poll.serveDeferred(resources.topicToPoll(request), true, request, response);
     }
 
     @Operation(hidden = true)
@@ -61,7 +62,7 @@ class ReadController {
     @GetMapping("/events")
     void read(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
-        reader.serve(resources.topicToReadFrom(request), request, response);
+        reader.serve(resources.topic(request, AccessControl::pollMessages), request, response);
     }
 
     @Operation(hidden = true)
@@ -72,7 +73,7 @@ class ReadController {
             HttpServletRequest request,
             HttpServletResponse response)
             throws IOException {
-        Topic at = resources.topicToReadFrom(request);
+        Topic at = resources.topic(request, AccessControl::pollMessages);
         reader.servePayload(
                 at, WireValues.u32(partition, "partition_id"), WireValues.u64(offset, "offset"), request, response);
     }

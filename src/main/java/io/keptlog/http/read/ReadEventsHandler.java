@@ -130,12 +130,15 @@ public class ReadEventsHandler {
             budget.whileWaiting(userId, sleep);
             resources.again(request, at, AccessControl::pollMessages);
         };
+        // The read itself may wait for the owner of a partition.
+        Runnable check = resources.afterWaits(request, at, AccessControl::pollMessages);
         if (form.equals(BinaryForm.MEDIA_TYPE)) {
             int maxPages =
                     (int) Math.min(Integer.MAX_VALUE, WireValues.u32(accept.parameter(form, "pages"), "pages", 1));
             Set<StoredCompression> codecs = codecs(accept.parameter(form, "codecs"));
             List<EventPage> pages = events.readPages(wanted, maxPages, wait, userId, aroundWait);
             try {
+                check.run();
                 response.setContentType(BinaryForm.TYPE);
                 EventPage last = pages.getLast();
                 if (pages.size() > 1
@@ -151,6 +154,7 @@ public class ReadEventsHandler {
             return;
         }
         try (EventPage page = events.read(wanted, wait, userId, aroundWait)) {
+            check.run();
             boolean lines = !form.getSubtype().equals("json") && form.getSubtypeSuffix() == null;
             response.setContentType(form.toString());
             if (lines) {

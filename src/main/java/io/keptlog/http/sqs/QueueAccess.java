@@ -47,13 +47,6 @@ class QueueAccess {
         require(call, call.action().kind(), queue.topic().id());
     }
 
-    /** Finds the queue of a receive and checks the permission, now and whenever the {@link RequestLookup} is repeated. */
-    Queue queueToReceiveFrom(SqsCall call) {
-        Queue queue = queue(call);
-        RequestLookup.repeatWith(() -> call.signer().caller().run(() -> again(call, queue)));
-        return queue;
-    }
-
     /** Finds the queue of a send and checks the permission, now and whenever the {@link RequestLookup} is repeated. */
     Queue queueToSendTo(SqsCall call) {
         String name = call.queueName();

@@ -80,7 +80,7 @@ class ReceiveActions {
     }
 
     void receive(SqsCall call) throws IOException {
-        Queue queue = access.queueToReceiveFrom(call);
+        Queue queue = access.queue(call);
         var writer = new MessageWriter(call, queue, admin, clock);
         Received received = await(call, queue);
         if (received == null || received.isEmpty()) {
@@ -89,6 +89,8 @@ class ReceiveActions {
         }
         boolean written = false;
         try {
+            // The receive may have waited for the owner of a partition.
+            access.again(call, queue);
             writer.write(received);
             written = true;
             observer.claimed(received.handles().size());

@@ -10,9 +10,9 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.StatsHistory;
 import io.keptlog.domain.StatsHistory.Latency;
 import io.keptlog.domain.StatsHistory.Point;
-import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.WireValues.U64;
+import io.keptlog.http.edge.ErrorWriter;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.catalog.TopicOption.OptionSpec;
 import io.keptlog.service.status.ClientRegistry;
@@ -29,7 +29,6 @@ import io.swagger.v3.oas.annotations.responses.ApiResponse;
 import io.swagger.v3.oas.annotations.security.SecurityRequirements;
 import io.swagger.v3.oas.annotations.tags.Tag;
 import jakarta.servlet.http.HttpServletRequest;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -59,7 +58,6 @@ class SystemController {
     private final CatalogService catalog;
     private final StatsHistory history;
     private final AccessControl access;
-    private final CatalogLease lease;
 
     SystemController(
             StatsService stats,
@@ -68,8 +66,7 @@ class SystemController {
             ClusterService cluster,
             CatalogService catalog,
             StatsHistory history,
-            AccessControl access,
-            CatalogLease lease) {
+            AccessControl access) {
         this.stats = stats;
         this.clients = clients;
         this.requests = requests;
@@ -77,7 +74,6 @@ class SystemController {
         this.catalog = catalog;
         this.history = history;
         this.access = access;
-        this.lease = lease;
     }
 
     /** Always plain text, because many clients ask for JSON out of habit. */
@@ -128,20 +124,15 @@ class SystemController {
                             description = "OK",
                             content = @Content(mediaType = OPEN_METRICS, schema = @Schema(type = "string"))))
     @GetMapping("/metrics")
-    ResponseEntity<String> getMetrics() {
+    ResponseEntity<String> getMetrics(HttpServletRequest request) {
         StatsService.Counts counts = stats.countsWithoutLogs();
         var text = new StringBuilder(512);
         gauge(text, "streams", "Streams", counts.streams());
         gauge(text, "topics", "Topics", counts.topics());
         gauge(text, "partitions", "Partitions", counts.partitions());
-        try {
-            // Without ZooKeeper, asking the owners would take longer than Prometheus waits.
-            long unused = lease.require(Duration.ZERO);
-            StatsService.Counts withLogs = stats.counts();
-            gauge(text, "segments", "Segments", withLogs.segments());
-            gauge(text, "messages", "Messages that are kept", withLogs.messages());
-        } catch (KeptlogException e) {
-            LOG.debug("The metrics lack the segments and the messages: {}", e.reason());
+        // Without ZooKeeper, asking the owners would take longer than Prometheus waits.
+        if (!ErrorWriter.isInOutage(request)) {
+            gaugesOfLogs(text);
         }
         gauge(text, "users", "Users", counts.users());
         gauge(text, "clients", "Clients of the last minutes", counts.clients());
@@ -151,6 +142,16 @@ class SystemController {
         return ResponseEntity.ok()
                 .contentType(MediaType.parseMediaType(OPEN_METRICS))
                 .body(text.toString());
+    }
+
+    private void gaugesOfLogs(StringBuilder text) {
+        try {
+            StatsService.Counts counts = stats.counts();
+            gauge(text, "segments", "Segments", counts.segments());
+            gauge(text, "messages", "Messages that are kept", counts.messages());
+        } catch (KeptlogException e) {
+            LOG.debug("The metrics lack the segments and the messages: {}", e.reason());
+        }
     }
 
     private static void gauge(StringBuilder text, String name, String help, long value) {
