@@ -8,48 +8,36 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
-import java.lang.management.ManagementFactory;
-import java.lang.ref.Reference;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.openjdk.jol.info.GraphStats;
 
 class WindowMemoryTest {
     private static final int PARKED = 100_000;
     private static final Now NOW = new Now(1, 1_800_000_000_000L);
 
-    private static long heapBytes() {
-        ManagementFactory.getMemoryMXBean().gc();
-        return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
+    static {
+        // Without these, JOL cannot read records, and attaches an agent and a debugger to this JVM.
+        for (String option : List.of("magicFieldOffset", "skipDynamicAttach", "skipHotspotSAAttach")) {
+            System.setProperty("jol." + option, "true");
+        }
     }
 
     /** The worst case: each job has its own key, and lies between two finished ones. */
     @Tag("long")
     @Test
     void aRetryingJobTakesLessThanFortyBytesAndTheEstimateKnowsIt() {
-        // The median of three, because threads that other tests have left may allocate or end meanwhile.
-        long bytes = LongStream.range(0, 3).map(attempt -> measure()).sorted().toArray()[1];
-        long estimate = retrying().state().heapBytes();
+        ClaimMachine machine = retrying();
+        // The objects are counted one by one, because the threads of other tests change the size of the whole heap.
+        long bytes = GraphStats.parseInstance(machine).totalSize();
+        long estimate = machine.state().heapBytes();
         System.out.println("a retrying job takes " + bytes / PARKED + " bytes, by estimate " + estimate / PARKED);
         assertThat(estimate).isLessThan(40L * PARKED);
         assertThat(bytes).isBetween(estimate * 6 / 10, estimate * 13 / 10);
-    }
-
-    /** Measures what is freed, which leaves the rest of the heap only a moment to change. */
-    private static long measure() {
-        return heapBytesWith(retrying()) - heapBytes();
-    }
-
-    private static long heapBytesWith(ClaimMachine machine) {
-        try {
-            ManagementFactory.getMemoryMXBean().gc();
-            return heapBytes();
-        } finally {
-            Reference.reachabilityFence(machine);
-        }
     }
 
     private static ClaimMachine retrying() {
