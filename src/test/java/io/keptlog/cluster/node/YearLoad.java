@@ -11,6 +11,7 @@ import io.keptlog.system.harness.ServerProcess;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.stream.Gatherers;
 import java.util.stream.IntStream;
@@ -29,7 +30,7 @@ final class YearLoad {
         ONE_DAY(1, 2_000),
         FOUR_DAYS(4, 2_000),
         ONE_WEEK(7, 2_000),
-        /** Fills a whole number of segments in a month, so that each month ends with the same amount. */
+        /** Retention deletes whole segments, so how many jobs stay depends on where the segments have ended. */
         ONE_MEBIBYTE(0, 350_000),
         /** Its jobs are too small to add much to what is stored. */
         NONE(0, 0);
@@ -152,6 +153,17 @@ final class YearLoad {
                                 .isLessThanOrEqualTo(atMost));
             }
         });
+    }
+
+    /** Returns the bytes of padding in all jobs that the queues still have. */
+    long keptBytes(List<ServerProcess> servers) {
+        var bytes = new AtomicLong();
+        forEachQueue(
+                clients(servers),
+                (client, queue) -> eventually(() ->
+                        bytes.addAndGet(client.get(queue.topic()).expect(200).number("/messages_count")
+                                * queue.retention().paddingBytes)));
+        return bytes.get();
     }
 
     /** The queues without retention must still have all their jobs. */
