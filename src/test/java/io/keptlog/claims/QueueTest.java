@@ -267,7 +267,7 @@ class QueueTest {
     }
 
     /** The container of 512 MiB gives all groups several times this budget. */
-    @Tag("scale")
+    @Tag("release")
     @Test
     void aMillionMessagesWithAHundredThousandInFlightFitEightMebibytes() {
         inFlight(1_000_000, 100_000, 8 << 20);

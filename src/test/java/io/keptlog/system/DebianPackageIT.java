@@ -13,6 +13,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -77,17 +78,24 @@ class DebianPackageIT {
     @TempDir
     Path room;
 
+    private static Optional<Path> builtPackage() throws IOException {
+        try (Stream<Path> files = Files.list(Path.of("target"))) {
+            return files.filter(file -> file.toString().endsWith(".deb")).findFirst();
+        }
+    }
+
+    static boolean packageIsBuilt() throws IOException {
+        return builtPackage().isPresent();
+    }
+
     @Test
+    @EnabledIf(value = "packageIsBuilt", disabledReason = "needs the package that mvn -Pdist package makes")
     void aPackageKeepsDataUntilItIsPurged() throws IOException {
         assumeTrue(Shell.isRoot(), "needs root");
         assumeTrue(Shell.has("dpkg-deb") && Shell.has("adduser"), "needs Debian");
-        Optional<Path> found;
-        try (Stream<Path> files = Files.list(Path.of("target"))) {
-            found = files.filter(file -> file.toString().endsWith(".deb")).findFirst();
-        }
-        assumeTrue(found.isPresent(), "needs the package that mvn -Pdist package makes");
         var life = new ProcessBuilder("unshare", "--mount", "--pid", "--fork", "--kill-child", "bash", "-c", LIFE);
-        life.environment().put("PACKAGE", found.orElseThrow().toAbsolutePath().toString());
+        life.environment()
+                .put("PACKAGE", builtPackage().orElseThrow().toAbsolutePath().toString());
         life.environment().put("ROOM", room.toString());
         life.environment().put("INSIDE", INSIDE);
         life.environment().put("PORT", Integer.toString(FreePorts.next()));

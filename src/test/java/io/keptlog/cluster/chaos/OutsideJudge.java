@@ -3,6 +3,7 @@ package io.keptlog.cluster.chaos;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.system.harness.FailOnSkip;
 import io.keptlog.system.harness.Shell;
 import io.keptlog.system.harness.Shell.Outcome;
 import java.io.File;
@@ -10,7 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.stream.Stream;
 
-/** {@code checks/judge}, a program in Go that decides with Porcupine on a history, such as a {@link HistoryFile}. Without Go or the library it is skipped, which the output says. */
+/** {@code checks/judge}, a program in Go that decides with Porcupine on a history, such as a {@link HistoryFile}. Without Go or the library it is skipped, which the output says, unless {@link FailOnSkip} applies. */
 public final class OutsideJudge {
     private static final File SOURCE = new File("checks/judge");
 
@@ -20,6 +21,9 @@ public final class OutsideJudge {
     public static void accepts(Path history) {
         String go = go();
         if (go.isEmpty()) {
+            assertThat(FailOnSkip.applies())
+                    .withFailMessage("FAIL_ON_SKIP forbids skipping Porcupine, but Go or its library is missing.")
+                    .isFalse();
             return;
         }
         String judge = history.resolveSibling("judge").toString();

@@ -15,16 +15,18 @@ import org.opentest4j.TestAbortedException;
 public final class FailOnSkip implements TestExecutionExceptionHandler, LifecycleMethodExecutionExceptionHandler {
     /** The classes whose assumptions may still fail. */
     private static final Set<String> MAY_SKIP = Set.of(
-            // They need something of the kernel that a good machine may lack: IPv6, a file system with holes and a page
-            // cache, memory control groups.
+            // They need something of the kernel that a good machine may lack: IPv6, or a file system with holes and a
+            // page cache.
             "io.keptlog.cluster.bookies.ConfiguredBookiesTest",
             "io.keptlog.cluster.ownership.ForwardingTest",
             "io.keptlog.storage.log.ColdReadsTest",
             "io.keptlog.storage.log.format.FrameScannerTest",
-            "io.keptlog.system.harness.MemoryGroup",
-            // They run on request: with -Pdist, and with -Diggy.cli.
-            "io.keptlog.system.DebianPackageIT",
+            // It runs on request, with -Diggy.cli.
             "io.keptlog.system.IggyCliIT");
+
+    public static boolean applies() {
+        return System.getenv("FAIL_ON_SKIP") != null;
+    }
 
     @Override
     public void handleTestExecutionException(ExtensionContext context, Throwable thrown) throws Throwable {
@@ -42,7 +44,7 @@ public final class FailOnSkip implements TestExecutionExceptionHandler, Lifecycl
     }
 
     private static Throwable inThisBuild(Throwable thrown) {
-        if (System.getenv("FAIL_ON_SKIP") == null || !(thrown instanceof TestAbortedException)) {
+        if (!applies() || !(thrown instanceof TestAbortedException)) {
             return thrown;
         }
         boolean allowed = Stream.of(thrown.getStackTrace())
