@@ -2,7 +2,7 @@
 # The real thing, again and again: kills, power cuts, failing syncs and full disks, summed up over runs.
 #
 #   checks/faults.sh kills ROUNDS     SIGKILL under load
-#   checks/faults.sh cuts ROUNDS      an ext4 on a loop device that loses power (root)
+#   checks/faults.sh cuts ROUNDS      an ext4 on a loop device that loses power (root, an idle machine)
 #   checks/faults.sh syncs ROUNDS     the n-th sync fails, n from 1 to ROUNDS (root, strace)
 #   checks/faults.sh full ROUNDS      a disk that fills up (root)
 #   checks/faults.sh                  what was reached so far
@@ -23,7 +23,7 @@ run() {
     local kind=$1 rounds=$2 test=$3
     local log="$out/$kind.$(date +%s).log"
     if checks/tests.sh system -Pci -Dit.test="$test" \
-        -Dkeptlog.rounds="$rounds" -Dkeptlog.rounds.file="$out/sum.txt" > "$log" 2>&1; then
+        -Dkeptlog.rounds="$rounds" -Dkeptlog.rounds.file="$out/sum.txt" "${@:4}" > "$log" 2>&1; then
         rm -f "$log"
     else
         echo "$kind failed $(date -u +%FT%TZ) $log" >> "$out/sum.txt"
@@ -34,7 +34,7 @@ run() {
 
 case "${1:-}" in
     kills) run kills "$2" 'KillUnderLoadIT' ;;
-    cuts) run cuts "$2" PowerCutIT ;;
+    cuts) run cuts "$2" PowerCutIT -Dtest.timed=true ;;
     syncs) run syncs "$2" 'SyncFailureIT#aSyncThatFailsAtAnyPlaceTakesNothingAcknowledged' ;;
     full) run full "$2" 'FullDiskIT#fillingUpAgainAndAgainLosesNothing' ;;
     "") ;;

@@ -14,7 +14,7 @@
 # working tree changes. Each new run draws a seed, unless TEST_SEED names one. Results and logs are in target/long.
 #
 # All parts together take many hours with the default. Most need root and the tools of ".ci/install long", and containers needs Docker
-# Compose, with Docker or podman. The exit code is 1 if a step has failed, and 3 if none has but a part cannot run on this machine.
+# Compose, with Docker or podman. The exit code is 0 only if every step has passed at its first attempt. checks/README.md lists the others.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/.."
@@ -46,16 +46,16 @@ parts='
     model       beside   3
     terraform   beside  12
 
-    chaos       alone   17
+    chaos       alone   15
     timed       alone    5
     soak        alone    1
     year        alone    6
     limits      alone    3
     mixed       alone    3
     scale       alone    5
-    pauses      alone    4
+    pauses      alone    7
     attacks     alone    2
-    runbooks    alone   10
+    runbooks    alone    9
     containers  alone    7
 '
 
@@ -70,16 +70,16 @@ part_properties() {
     # Each property runs for so long.
     step fuzz checks/tests.sh unit "-Dkeptlog.fuzz.seconds=$(size 4 $((minutes * 2)))" \
         -Dtest=EventCursorPropertyTest,EventSplittingPropertyTest,BinaryFormPropertyTest,SignatureV4Test,MessageAttributesPropertyTest
-    step revocations checks/tests.sh unit -Dtest=RevocationPropertyTest "-Drevocation.seeds=$(size 60 600)"
+    step revocations checks/tests.sh unit -Dtest=RevocationPropertyTest "-Drevocation.seeds=$(size 60 600)" "-Dkeptlog.first.seed=$small_seed"
 }
 part_soak() { step system "${system[@]}" -Dtest.timed=true -Dexcluded.tags=never -Dit.test=SoakIT "-Dsoak.seconds=$(size 40 $((minutes * 20)))"; }
 part_claims() {
-    step histories "${unit[@]}" -Dtest=ClaimHistoryTest "-Dclaims.histories=$(size 50 $((minutes * 100)))"
+    step histories "${unit[@]}" -Dtest=ClaimHistoryTest "-Dclaims.histories=$(size 50 $((minutes * 100)))" "-Dkeptlog.first.seed=$small_seed"
     step kills "${system[@]}" -Dit.test=JobsUnderKillsIT,ChurnIT,BookieCrashIT -Dexcluded.tags=never -Dchurn.successes=400 \
         "-Dbookie.crashes=$(size 12 100)" "-Dclaims.jobs=$(size 6000 100000)" "-Dclaims.kills=$(size 2 5)"
 }
 part_faults() {
-    for fault in kills cuts syncs full; do
+    for fault in kills syncs full; do
         step "$fault" checks/faults.sh "$fault" "$(size 4 "$minutes")"
     done
 }
@@ -100,12 +100,7 @@ part_upgrade() {
 part_tests() {
     local release=(-Dincluded.tags=release -Dexcluded.tags=never "-Dcarry.megabytes=$(size 200 $((minutes * 1000 / 6)))")
     if $short; then
-        # WritableAgainIT gets one fault for each kind of process.
-        local faults=()
-        for process in bookie broker zookeeper; do
-            faults+=("$(draw 1 "$process:"{RESTART,KILL,FREEZE,CUT,DROP})")
-        done
-        release+=("-Dfaults=$(commas "${faults[@]}")" -Djobs.parked=150000 -Djobs.dead=10000 -Dcompiler.runs=5)
+        release+=(-Djobs.parked=150000 -Djobs.dead=10000 -Dcompiler.runs=5)
     fi
     step install checks/sqs.py install quick
     step stores .ci/install s3
@@ -166,7 +161,8 @@ part_chaos() {
 part_timed() {
     # Everywhere else, these tests only check that nothing hangs.
     step limits "${system[@]}" -Dtest.timed=true -Dexcluded.tags=never -Dsystem.forks=1 \
-        -Dit.test='BrokerStopIT,ClusterIT#metricsAreAnswered*',ContainerIT,GracefulStopIT,LiveReadersIT,PowerCutIT,SlowBookieIT
+        -Dit.test='BrokerStopIT,ClusterIT#metricsAreAnswered*',ContainerIT,GracefulStopIT,LiveReadersIT,SlowBookieIT
+    step cuts checks/faults.sh cuts "$(size 4 "$minutes")"
 }
 part_year() {
     local year=("-Dyear.months=${YEAR_MONTHS:-$(size 3 12)}" "-Dyear.queues=${YEAR_QUEUES:-$(size 20 300)}"
@@ -181,10 +177,18 @@ part_scale() {
     step unplugged "${scale[@]}" -Dit.test=UnpluggedBookieIT
 }
 part_pauses() {
+    local writable=("${system[@]}" -Dexcluded.tags=never -Dit.test=WritableAgainIT)
     if $short; then
+        # WritableAgainIT gets one fault for each kind of process.
+        local faults=()
+        for process in bookie broker zookeeper; do
+            faults+=("$(draw 1 "$process:"{RESTART,KILL,FREEZE,CUT,DROP})")
+        done
+        step writable "${writable[@]}" "-Dfaults=$(commas "${faults[@]}")"
         step handover "${bench[@]}" -Dit.test=HandoverBenchIT -Dbench.warm.seconds=10 -Dbench.partitions=20 -Dbench.events=term
         step nodes "${bench[@]}" -Dit.test=NodePausesBenchIT "-Dfaults=$(draw 1 {FREEZE,CUT,KILL}:{follower,leader})"
     else
+        step writable "${writable[@]}"
         step handover "${bench[@]}" -Dit.test=HandoverBenchIT,PartitionMoveBenchIT
         step nodes "${bench[@]}" -Dit.test=NodePausesBenchIT
     fi

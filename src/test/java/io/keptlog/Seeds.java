@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Random;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +32,12 @@ public final class Seeds {
     /** Returns a new generator with the seed {@link #of} this class. Threads may share it. */
     public static Random random(Class<?> test) {
         return new Random(of(test));
+    }
+
+    /** Returns as many consecutive seeds as this property says. They begin at {@code -Dkeptlog.first.seed}, or at 0. */
+    public static IntStream range(String countProperty, int usualCount) {
+        int first = Integer.getInteger("keptlog.first.seed", 0);
+        return IntStream.range(first, Math.addExact(first, Integer.getInteger(countProperty, usualCount)));
     }
 
     /** Returns the assignment, in the syntax of a shell, that repeats the seeds of this run. */

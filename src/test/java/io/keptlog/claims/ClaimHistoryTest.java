@@ -5,6 +5,7 @@ import static io.keptlog.claims.ClaimsNode.USER;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.keptlog.Seeds;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
@@ -39,7 +40,7 @@ class ClaimHistoryTest {
     private static final int STEPS = 1_500;
 
     static IntStream seeds() {
-        return IntStream.range(0, Integer.getInteger("claims.histories", 18));
+        return Seeds.range("claims.histories", 18);
     }
 
     @ParameterizedTest

@@ -3,6 +3,7 @@ package io.keptlog.claims;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.Seeds;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Grant;
@@ -33,7 +34,7 @@ class QueueHistoryTest {
     private static final int LEASE_MAX_SECONDS = 6;
 
     static IntStream seeds() {
-        return IntStream.range(0, Integer.getInteger("claims.histories", 8));
+        return Seeds.range("claims.histories", 8);
     }
 
     @ParameterizedTest

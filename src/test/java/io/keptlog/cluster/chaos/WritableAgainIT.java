@@ -28,8 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Stops all writes with one kind of fault after the other, and measures how soon each partition takes writes through each broker when the fault is over. Each fault
  * hits two of three bookies, both brokers, or two of three ZooKeeper servers. {@code -Dfaults=bookie:DROP,broker:CUT} chooses some. Needs root.
  */
-@Tag("long")
-@Tag("release")
+@Tag("scale")
 class WritableAgainIT {
     private static final String FAULTS = "faults";
 

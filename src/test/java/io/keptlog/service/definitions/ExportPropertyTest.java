@@ -5,6 +5,7 @@ import static java.util.Map.entry;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.collect.Sets;
+import io.keptlog.Seeds;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.catalog.AppliedDefinitions;
 import io.keptlog.domain.catalog.CatalogChange;
@@ -126,7 +127,7 @@ class ExportPropertyTest {
     private SqsClient sqs;
 
     static IntStream seeds() {
-        return IntStream.range(0, Integer.getInteger("export.seeds", 6));
+        return Seeds.range("export.seeds", 6);
     }
 
     @Test

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.keptlog.Seeds;
 import io.keptlog.domain.Identifier.Name;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
@@ -127,7 +128,7 @@ class RevocationPropertyTest {
     }
 
     static IntStream seeds() {
-        return IntStream.range(0, Integer.getInteger("revocation.seeds", 20));
+        return Seeds.range("revocation.seeds", 20);
     }
 
     @ParameterizedTest
