@@ -13,7 +13,8 @@ Each line of the plan has one of these forms. The commands are for bash.
   step NAME SECONDS COMMAND       adds a step to the part. The step fails if it takes longer than SECONDS
 
 The parts of the lane "shared" run in turn, and so do those of the lane "beside" at the same time. Those of the lane "alone" follow.
-The exit code is 1 if a step has failed, 3 if none has but a part could not run, and 128 plus the number of a signal that ended the run.
+The exit code is 1 if a step has failed or has no result. Otherwise it is 4 if a step has passed only after a failed attempt, and 3 if a part
+could not run. A signal that ends the run gives 128 plus its number.
 """
 import argparse
 import collections
@@ -203,6 +204,7 @@ class Run:
         self.lock = threading.RLock()
         self.keepers: set[subprocess.Popen] = set()
         self.signal = 0
+        self.tree_changed = False
 
     def interrupt(self, number: int, _: object) -> None:
         with self.lock:
@@ -220,11 +222,11 @@ class Run:
         return result is None or (self.again and not result["passed"])
 
     def execute(self, step: Step) -> bool:
-        """Returns whether the step has passed. One that is interrupted gets no result."""
+        """Returns whether the step has passed. One that is interrupted, or ends on another working tree, gets no result."""
         earlier = self.attempts.get(step.name, [])
         log = self.directory / f"{step.name}{f'.{len(earlier) + 1}' if earlier else ''}.log"
         began = time.monotonic()
-        if self.signal:
+        if self.signal or self.tree_changed:
             return False
         with self.lock, log.open("wb") as output:
             say(f"== {time.strftime('%H:%M')} {step.name}: {step.command}")
@@ -237,7 +239,8 @@ class Run:
         seconds = round(time.monotonic() - began)
         with self.lock:
             self.keepers.remove(keeper)
-            if self.signal and not passed:
+            self.tree_changed |= working_tree() != self.tree
+            if self.tree_changed or (self.signal and not passed):
                 return False
             self.attempts[step.name] = [*earlier, {"command": step.command, "passed": passed, "seconds": seconds, "log": str(log)}]
             write_durably(self.file, json.dumps(self.attempts, indent=1))
@@ -306,8 +309,8 @@ class Run:
             for attempt in self.attempts.get(step.name, []):
                 if not attempt["passed"]:
                     say(f"{step.name} {'has failed' if attempt is self.result(step) else 'failed in an earlier attempt'}: {attempt['log']}")
-        if not self.signal and working_tree() != self.tree:
-            say("The working tree has changed during the run, so later steps may have seen other files. The next run starts again.")
+        if self.tree_changed:
+            say("The working tree has changed, so the run has stopped. Undo the change to go on with it. Otherwise the next run starts again.")
         return self.conclude(parts)
 
     def conclude(self, parts: list[Part]) -> int:
@@ -322,7 +325,11 @@ class Run:
         say("The same command goes on with what is left. --again repeats the failed steps with the same seed, and --fresh begins a new run.")
         if self.signal:
             return 128 + self.signal
-        return 1 if named["FAILED"] or named["not finished"] else 3 if named["cannot run here"] else 0
+        if named["FAILED"] or named["not finished"]:
+            return 1
+        if any(not attempt["passed"] for part in parts for step in part.steps for attempt in self.attempts.get(step.name, [])):
+            return 4
+        return 3 if named["cannot run here"] else 0
 
 
 def main() -> int:

@@ -22,14 +22,14 @@ class LongChecksTest {
     Path checkout;
 
     @BeforeEach
-    void needsTools() {
+    void makeCheckout() {
         assumeTrue(Shell.has("python3") && Shell.has("git"), "needs python3 and git");
+        shell("git init -q && echo target > .gitignore && git add . "
+                + "&& git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=false commit -qm first");
     }
 
     @Test
     void aRunGoesOnWhereItWasInterruptedAndRepeatsAFailureOnlyOnRequest() throws IOException {
-        shell("git init -q && echo target > .gitignore && git add . "
-                + "&& git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=false commit -qm first");
         // The last step leaves a process in another session, and sends SIGTERM to the runner.
         Files.writeString(
                 checkout.resolve("plan"),
@@ -51,7 +51,7 @@ class LongChecksTest {
         assertThat(resumed.output()).contains("one.last has passed", "one.bad has failed");
 
         Shell.Outcome repeated = run("", "--again");
-        assertThat(repeated.exitCode()).isZero();
+        assertThat(repeated.exitCode()).isEqualTo(4);
         assertThat(repeated.output()).contains("one.bad failed in an earlier attempt");
 
         Files.writeString(
@@ -59,6 +59,27 @@ class LongChecksTest {
         assertThat(run("TEST_SEED=8", "").exitCode()).isZero();
         assertThat(Files.readAllLines(checkout.resolve("target/ran")))
                 .containsExactly("good 7", "bad 7", "bad 7", "good 8");
+    }
+
+    @Test
+    void aStepDoesNotCountIfTheWorkingTreeHasChangedUnderIt() throws IOException {
+        Files.writeString(
+                checkout.resolve("plan"),
+                """
+                part one alone 1
+                step first 60 echo first >> target/ran
+                step second 60 echo second >> target/ran; test -e target/edited || touch target/edited edit
+                step third 60 echo third >> target/ran
+                """);
+
+        Shell.Outcome disturbed = run("", "");
+        assertThat(disturbed.exitCode()).isEqualTo(1);
+        assertThat(disturbed.output()).contains("The working tree has changed");
+
+        Files.delete(checkout.resolve("edit"));
+        assertThat(run("", "").exitCode()).isZero();
+        assertThat(Files.readAllLines(checkout.resolve("target/ran")))
+                .containsExactly("first", "second", "second", "third");
     }
 
     @Test
