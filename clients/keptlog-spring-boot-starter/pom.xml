@@ -158,6 +158,8 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <argLine>-XX:TieredStopAtLevel=1</argLine>
+          <!-- The longest classes mostly wait for leases and retries. Each fork starts a server of its own. -->
+          <forkCount>3</forkCount>
           <systemPropertyVariables>
             <keptlog.jar>${keptlog.jar}</keptlog.jar>
           </systemPropertyVariables>

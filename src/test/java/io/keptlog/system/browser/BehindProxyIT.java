@@ -38,11 +38,14 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Runs docs/proxy.md with a real nginx. The longest wait passes while the other tests run. */
+/**
+ * Runs docs/proxy.md with a real nginx. The longest wait passes while the other tests run. Classes run in alphabetical order, and this one mostly
+ * waits, so its name must not be among the last.
+ */
 @Tag("long")
 @ResourceLock("browser")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-class ProxyIT {
+class BehindProxyIT {
     private static final String TRUSTED = "--keptlog.trusted-proxies=127.0.0.1";
     private static final Duration DEADLINE = Duration.ofMinutes(2);
     private static final int CURSOR_MAX_CHARS = 8000;
