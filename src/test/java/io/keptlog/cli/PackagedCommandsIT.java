@@ -93,7 +93,7 @@ class PackagedCommandsIT {
                     """
                     KEPTLOG_DATA_DIR=data KEPTLOG_CLUSTER_NODES=wrong keptlog dev --port 0 > dev.out 2>&1 &
                     until grep -qs 'console is at' dev.out; do kill -0 $! || { cat dev.out; exit 1; }; sleep 0.2; done
-                    (eval "$(grep ^export dev.out)"; keptlog queue create dev jobs)
+                    (eval "$(grep ^export dev.out)"; keptlog queue create "$KEPTLOG_CLIENT_STREAM" jobs)
                     kill $!
                     wait $! || [ $? = 143 ]""",
                     "/000000000000/jobs"),

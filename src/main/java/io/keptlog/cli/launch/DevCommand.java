@@ -108,11 +108,11 @@ public final class DevCommand implements Callable<Integer> {
 
                 export AWS_ENDPOINT_URL=%1$s
                 export AWS_ACCESS_KEY_ID=test AWS_SECRET_ACCESS_KEY=test AWS_REGION=us-east-1 AWS_DEFAULT_REGION=us-east-1
-                export KEPTLOG_CLIENT_URL=%1$s KEPTLOG_CLIENT_USERNAME=%2$s KEPTLOG_CLIENT_PASSWORD=%2$s
+                export KEPTLOG_CLIENT_URL=%1$s KEPTLOG_CLIENT_USERNAME=%2$s KEPTLOG_CLIENT_PASSWORD=%2$s KEPTLOG_CLIENT_STREAM=%3$s
 
                 The console is at %1$s. Anybody who reaches this server can use it.
                 """
-                        .formatted(url, DevelopmentMode.ROOT));
+                        .formatted(url, DevelopmentMode.ROOT, DevelopmentMode.STREAM));
         System.out.flush();
     }
 }
