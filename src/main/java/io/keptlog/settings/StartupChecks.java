@@ -54,6 +54,7 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
             "KEPTLOG_CLIENT_CA_FILE",
             "KEPTLOG_CLIENT_PROFILE",
             "KEPTLOG_CLIENT_PROMPT",
+            "KEPTLOG_CLIENT_STREAM",
             "KEPTLOG_JAR");
 
     private static final Logger LOG = LoggerFactory.getLogger("io.keptlog.Keptlog");
