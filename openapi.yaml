@@ -2129,15 +2129,22 @@ paths:
         schema:
           type: string
       - description: "The id of a message, of a task of Celery or Laravel, or the\
-          \ one that Publish has returned."
+          \ one that Publish has returned. If a longer text has one UUID inside it,\
+          \ the search looks for both."
         example: 01a3f2c4-9b10-4003-8d5e-2f6a7c1e90b4
         in: query
         name: id
         required: true
         schema:
           type: string
-          maxLength: 255
           minLength: 1
+      - description: "With false, the server only follows the time in an id that it\
+          \ has made. The reply then has no copies and no cursor, and is never complete."
+        in: query
+        name: scan
+        schema:
+          type: boolean
+          default: true
       - description: That of the previous page.
         in: query
         name: cursor

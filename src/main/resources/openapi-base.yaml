@@ -203,7 +203,8 @@ paths:
         including dead letters and the copies of SNS. An id that the server has made is usually found at once. For any other id, the server reads the messages
         in pages of about two seconds, beginning with the most recent ones.
       parameters:
-        - {name: id, in: query, required: true, example: 01a3f2c4-9b10-4003-8d5e-2f6a7c1e90b4, description: "The id of a message, of a task of Celery or Laravel, or the one that Publish has returned.", schema: {type: string, minLength: 1, maxLength: 255}}
+        - {name: id, in: query, required: true, example: 01a3f2c4-9b10-4003-8d5e-2f6a7c1e90b4, description: "The id of a message, of a task of Celery or Laravel, or the one that Publish has returned. If a longer text has one UUID inside it, the search looks for both.", schema: {type: string, minLength: 1}}
+        - {name: scan, in: query, description: "With false, the server only follows the time in an id that it has made. The reply then has no copies and no cursor, and is never complete.", schema: {type: boolean, default: true}}
         - {name: cursor, in: query, description: That of the previous page., schema: {type: string}}
         - {name: payload, in: query, description: base64 gives the exact bytes of every payload., schema: {type: string, enum: [base64]}}
       responses:

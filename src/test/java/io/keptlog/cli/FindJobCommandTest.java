@@ -3,12 +3,20 @@ package io.keptlog.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.net.httpserver.HttpServer;
+import io.keptlog.cli.terminal.Output;
 import io.keptlog.http.ServerTest;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.WorkGroup;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.beans.factory.annotation.Autowired;
@@ -16,9 +24,13 @@ import org.springframework.boot.test.web.server.LocalServerPort;
 
 @ServerTest
 class FindJobCommandTest {
+    private static final String ID = "01a3f2c4-9b10-4003-8d5e-2f6a7c1e90b4";
+
+    @TempDir
+    Path directory;
+
     @Test
-    void tellsTheWayOfAJobAndSaysWhenThereIsNone(
-            @Autowired Client root, @LocalServerPort int port, @TempDir Path directory) throws IOException {
+    void tellsTheWayOfAJobAndSaysWhenThereIsNone(@Autowired Client root, @LocalServerPort int port) throws IOException {
         CommandUser user = CommandUser.of(root, port, directory);
         WorkGroup group =
                 WorkGroup.create(root, root.newTopic(1), "'backoff': '0s'").fill("a");
@@ -43,12 +55,95 @@ class FindJobCommandTest {
                         "deliveries is 2");
         assertThat(user.run("job " + id + " --stream " + path[2] + " -o json").out())
                 .contains("\"state\":\"done\"");
-        assertThat(user.run("job unknown --stream " + path[2]).err()).contains("No group that you may poll has a job");
+        assertThat(user.run("job unknown --stream " + path[2]).err())
+                .contains("No group that you may poll has a job", "Retention", "filter");
         assertThat(user.run("group jobs " + path[2] + " " + path[4] + " " + group.name() + " --state done")
                         .out())
                 .containsPattern("0/0 +done +a +2 ");
         assertThat(user.run("group retry " + path[2] + " " + path[4] + " " + group.name() + " --state done")
                         .err())
                 .contains("it must be");
+    }
+
+    @Test
+    void scansOnlyTheStreamThatHasTheMessageAndPrintsItsJobBeforeThat() throws IOException {
+        try (var server = new ThreeStreams(true, true)) {
+            CommandRun run = server.run(ID);
+
+            assertThat(server.searches).containsExactly("a hint", "b hint", "b scan", "c hint");
+            assertThat(run.out()).containsOnlyOnce("message 0/7").containsOnlyOnce("message 0/8");
+            assertThat(Output.JSON.readTree(server.run(ID + " -o json").out()).findValuesAsString("stream"))
+                    .containsExactly("b", "b");
+
+            server.failsScans = true;
+            assertThat(server.run(ID).out()).contains("message 0/7").doesNotContain("message 0/8");
+        }
+    }
+
+    @Test
+    void scansEveryStreamIfNoneHasTheMessageOrTheTextMayBeTheIdOfATask() throws IOException {
+        for (boolean hintFinds : List.of(false, true)) {
+            try (var server = new ThreeStreams(true, hintFinds)) {
+                assertThat(server.run(hintFinds ? "followup-" + ID : ID).out()).containsOnlyOnce("message 0/7");
+                assertThat(server.searches).containsOnlyOnce("a scan", "b scan", "c scan");
+            }
+        }
+    }
+
+    @Test
+    void scansEveryStreamOfAServerThatRefusesTheParameter() throws IOException {
+        try (var server = new ThreeStreams(false, true)) {
+            assertThat(server.run(ID).out()).contains("message 0/7", "message 0/8");
+            assertThat(server.searches).containsExactly("a hint", "a scan", "b scan", "c scan");
+        }
+    }
+
+    /** A server with the streams a, b and c, of which b has the message at offset 7 and a copy at offset 8. */
+    private final class ThreeStreams implements AutoCloseable {
+        private static final String JOB =
+                "{'topic': 't', 'group': 'g', 'partition_id': 0, 'offset': %d, 'state': 'done'}";
+
+        final List<String> searches = new CopyOnWriteArrayList<>();
+        volatile boolean failsScans;
+        private final HttpServer http =
+                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+
+        ThreeStreams(boolean knowsScan, boolean hintFinds) throws IOException {
+            http.createContext("/", exchange -> {
+                String[] path = exchange.getRequestURI().getPath().split("/", -1);
+                int status = 200;
+                String body = "[{'id': 'a', 'name': 'a'}, {'id': 'b', 'name': 'b'}, {'id': 'c', 'name': 'c'}]";
+                if (path.length > 2) {
+                    boolean hint = exchange.getRequestURI().getQuery().contains("scan=false");
+                    searches.add(path[2] + (hint ? " hint" : " scan"));
+                    String jobs = !path[2].equals("b") || (hint && !hintFinds)
+                            ? ""
+                            : JOB.formatted(7) + (hint ? "" : ", " + JOB.formatted(8));
+                    body = "{'complete': " + !hint + ", 'jobs': [" + jobs + "]}";
+                    if (hint && !knowsScan) {
+                        status = 400;
+                        body = "{'code': 'invalid_command', 'reason': 'Unknown.', 'field': 'scan'}";
+                    } else if (!hint && failsScans) {
+                        status = 500;
+                    }
+                }
+                byte[] bytes = body.replace('\'', '"').getBytes(StandardCharsets.UTF_8);
+                exchange.sendResponseHeaders(status, bytes.length);
+                exchange.getResponseBody().write(bytes);
+                exchange.close();
+            });
+            http.start();
+        }
+
+        CommandRun run(String arguments) throws IOException {
+            return CommandRun.of("job " + arguments + " --url http://127.0.0.1:"
+                    + http.getAddress().getPort() + " --token-file "
+                    + Files.writeString(directory.resolve("token"), "token"));
+        }
+
+        @Override
+        public void close() {
+            http.stop(0);
+        }
     }
 }

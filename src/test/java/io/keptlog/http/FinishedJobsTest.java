@@ -11,6 +11,8 @@ import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.SnsClient;
 import io.keptlog.system.harness.SqsClient;
 import io.keptlog.system.harness.WorkGroup;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -220,6 +222,66 @@ class FinishedJobsTest {
         assertThat(states(root.get(stream + "/jobs?id=" + UUID.randomUUID()))).isEmpty();
         root.get(stream + "/jobs?id=%20").expect(400);
         root.get(search + "&cursor=j0-1").expect(400);
+    }
+
+    private void sendTask(WorkGroup group, String id) {
+        root.send("POST", group.topic() + "/events", "{\"headers\": {\"task\": \"mail\", \"id\": \"" + id + "\"}}")
+                .expect(201);
+    }
+
+    private List<String> offsetsFound(String parent, String id) {
+        return root.get(parent + "/jobs?id="
+                        + URLEncoder.encode(id, StandardCharsets.UTF_8).replace("+", "%20"))
+                .expect(200)
+                .at("/jobs")
+                .findValuesAsString("offset");
+    }
+
+    @Test
+    void withoutAScanTheSearchFindsOnlyTheOriginalOfAnIdThatTheServerMade() {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fill("a");
+        String taskId = UUID.randomUUID().toString();
+        sendTask(group, taskId);
+        String search = streamOf(group) + "/jobs?scan=false&id=";
+
+        root.get(search + job(group, "0/0").text("/message_id"))
+                .has("/jobs/0/offset", 0)
+                .has("/complete", false)
+                .hasMembers("", "jobs", "complete");
+        assertThat(root.get(search + taskId).has("/complete", false).at("/jobs"))
+                .isEmpty();
+        root.get(search + taskId + "&cursor=abc").expect(400).has("/field", "cursor");
+        root.get(streamOf(group) + "/jobs?id=a&scan=maybe").expect(400).has("/field", "scan");
+    }
+
+    @Test
+    void aPastedIdIsFoundAsWrittenAndByItsUuid() {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fill("a");
+        String messageId = job(group, "0/0").text("/message_id");
+        String taskId = UUID.randomUUID().toString();
+        for (String id : List.of(taskId, "followup-" + messageId, "order 7", "{braced}")) {
+            sendTask(group, id);
+        }
+        String stream = streamOf(group);
+        List<String> wrappings = List.of("\"%s\"", "'%s',", "{%s}", "%s\u00a0", "\u200b“%s”.");
+
+        for (String form : wrappings) {
+            assertThat(offsetsFound(stream, form.formatted(messageId))).as(form).containsExactly("0");
+            assertThat(offsetsFound(stream, form.formatted(messageId.replace("-", ""))))
+                    .as(form)
+                    .containsExactly("0");
+            assertThat(offsetsFound(stream, form.formatted(taskId))).as(form).containsExactly("1");
+            assertThat(offsetsFound(group.path(), form.formatted(taskId)))
+                    .as(form)
+                    .containsExactly("1");
+            assertThat(offsetsFound(stream, form.formatted("order 7"))).as(form).containsExactly("3");
+        }
+        assertThat(offsetsFound(stream, "Task app.mail[" + taskId + "] raised: " + "x".repeat(300)))
+                .containsExactly("1");
+        assertThat(offsetsFound(stream, "followup-" + messageId)).containsExactly("0", "2");
+        assertThat(offsetsFound(stream, "{braced}")).containsExactly("4");
+        assertThat(offsetsFound(stream, taskId + " " + messageId)).isEmpty();
+        root.get(stream + "/jobs?id=" + "x".repeat(256)).expect(400);
     }
 
     @Test

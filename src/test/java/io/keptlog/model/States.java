@@ -203,6 +203,16 @@ final class States {
     /** The search for a message's id finds this job, and only jobs of the same message. */
     private void search(JsonNode event, Job job) {
         int crashes = model.crashes;
+        JsonNode hinted = model.api.get(
+                model.stream + "/jobs?scan=false&id=" + event.path("id").asString());
+        Rule.STATE_IS_NO_GUESS.require(
+                !hinted.path("complete").asBoolean()
+                        && hinted.path("jobs")
+                                .valueStream()
+                                .allMatch(
+                                        one -> !one.has("id") || one.path("id").equals(event.path("id"))),
+                "the search for %s without a scan finds other messages, or claims to be complete",
+                job);
         Found found = find(model, event.path("id").asString());
         Rule.STATE_IS_NO_GUESS.require(
                 found.jobs.stream()

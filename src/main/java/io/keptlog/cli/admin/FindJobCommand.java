@@ -3,18 +3,14 @@ package io.keptlog.cli.admin;
 
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.client.ServerCommand;
-import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.cli.terminal.Misuse;
-import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
-import io.keptlog.client.internal.JobCalls;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.net.HttpURLConnection;
-import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -47,25 +43,21 @@ public final class FindJobCommand extends ServerCommand {
     @Mixin
     private final OutputOption output = new OutputOption();
 
+    private boolean hasPrinted;
+
     @Override
     protected void run(ServerClient client) throws IOException {
-        var jobs = new ArrayList<JsonNode>();
-        var unsearched = new ArrayList<String>();
-        for (Map.Entry<String, String> one : streams(client).entrySet()) {
-            JobCalls.Found found =
-                    JobCalls.find(ServerClient.path("streams", one.getValue()), id, Map.of(), client::get);
-            found.jobs().forEach(job -> jobs.add(job.asObject().put("stream", one.getKey())));
-            unsearched.addAll(found.unsearched());
+        List<JsonNode> jobs = new StreamSearch(client, id, this::printAtOnce).find(streams(client));
+        if (output.isJson()) {
+            output.print(jobs, "");
         }
-        if (jobs.isEmpty()) {
-            throw unsearched.isEmpty()
-                    ? new Impossible(
-                            "No group that you may poll has a job with this ID. Retention may have deleted its message.")
-                    : new IOException(
-                            "The search is incomplete, so the job may still exist. " + String.join(" ", unsearched));
+    }
+
+    private void printAtOnce(JsonNode job) {
+        if (!output.isJson()) {
+            System.out.println((hasPrinted ? "\n" : "") + JobText.story(job));
+            hasPrinted = true;
         }
-        unsearched.forEach(reason -> Output.warn("there may be more jobs. " + reason));
-        output.print(jobs, jobs.stream().map(JobText::story).collect(Collectors.joining("\n\n")));
     }
 
     /** Maps the name of each stream that must be searched to its identifier in a path. */

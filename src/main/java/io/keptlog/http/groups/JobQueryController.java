@@ -7,9 +7,11 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.claims.JobChoice;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobState;
+import io.keptlog.domain.message.PastedId;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
@@ -37,6 +39,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -53,13 +56,14 @@ class JobQueryController {
     private static final String REASON = "reason";
     private static final String ID = "id";
     private static final String TASK = "task";
+    private static final String SCAN = "scan";
     private static final String CURSOR = "cursor";
     private static final String PAYLOAD = "payload";
     private static final String WAIT = "wait";
     private static final Extras.Known OF_A_LIST =
             new Extras.Known(Set.of(STATE, KEY, REASON, ID, TASK, "limit", CURSOR, PAYLOAD), List.of());
     private static final Extras.Known OF_ONE_JOB = new Extras.Known(Set.of(WAIT, PAYLOAD), List.of());
-    private static final Extras.Known OF_A_SEARCH = new Extras.Known(Set.of(ID, CURSOR, PAYLOAD), List.of());
+    private static final Extras.Known OF_A_SEARCH = new Extras.Known(Set.of(ID, SCAN, CURSOR, PAYLOAD), List.of());
     private static final Pattern UNFINISHED_CURSOR = Pattern.compile("j(\\d{1,9})-(\\d{1,18})");
     private static final Pattern FINISHED_CURSOR = Pattern.compile("e([0-7]?\\p{XDigit}{1,15})-(\\d{1,9})-(\\d{1,18})");
     private static final int DEFAULT_LIMIT = 100;
@@ -170,20 +174,25 @@ class JobQueryController {
         Identifier stream = resources.stream(streamId, AccessControl::useStream);
         Extras.refuseAll(request, OF_A_SEARCH);
         boolean exactBytes = exactBytes(request);
-        String id = Objects.requireNonNullElse(parameter(request, ID), "").strip();
-        if (id.isEmpty() || id.length() > ID_MAX_CHARS) {
+        var id = PastedId.of(Objects.requireNonNullElse(parameter(request, ID), ""));
+        if (id.asWritten().isEmpty() || (id.bare().length() > ID_MAX_CHARS && id.uuid() == null)) {
             throw invalid(
                     ID,
                     "'id' must be the id of a message, of a task or of a Publish, and can have at most " + ID_MAX_CHARS
                             + " characters.");
         }
         String cursor = parameter(request, CURSOR);
+        String scanText = parameter(request, SCAN);
+        boolean scan = scanText == null || WireValues.flag(scanText, SCAN);
+        if (!scan && cursor != null) {
+            throw invalid(CURSOR, "'cursor' cannot be combined with scan=false, whose reply has only one page.");
+        }
+        var wanted = new MessageSearch(messageIdIn(id), id, null);
+        Predicate<TopicEntry> mayPoll = topic -> access.mayPoll(topic.streamId(), topic.id());
         replies.found(
-                search.find(
-                        stream,
-                        new MessageSearch(MessageIds.parse(id), id, null),
-                        topic -> access.mayPoll(topic.streamId(), topic.id()),
-                        cursor == null ? null : SearchCursor.parse(cursor)),
+                scan
+                        ? search.find(stream, wanted, mayPoll, cursor == null ? null : SearchCursor.parse(cursor))
+                        : search.findByHint(stream, wanted, mayPoll),
                 exactBytes,
                 response);
     }
@@ -214,10 +223,10 @@ class JobQueryController {
     }
 
     private static MessageSearch messageSearch(HttpServletRequest request) {
-        String id = parameter(request, ID);
+        String idText = parameter(request, ID);
+        PastedId id = idText == null ? null : PastedId.of(idText);
         String task = parameter(request, TASK);
-        return new MessageSearch(
-                id == null ? null : messageId(id), id == null ? null : id.strip(), task == null ? null : task.strip());
+        return new MessageSearch(id == null ? null : messageId(id), id, task == null ? null : task.strip());
     }
 
     private static Position position(@Nullable String cursor) {
@@ -258,8 +267,12 @@ class JobQueryController {
         return values == null || values[0].isEmpty() ? null : values[0];
     }
 
-    private static UUID messageId(String text) {
-        UUID id = MessageIds.parse(text.strip());
+    private static @Nullable UUID messageIdIn(PastedId text) {
+        return text.uuid() != null ? text.uuid() : MessageIds.parse(text.bare());
+    }
+
+    private static UUID messageId(PastedId text) {
+        UUID id = messageIdIn(text);
         if (id == null) {
             throw invalid(
                     ID,

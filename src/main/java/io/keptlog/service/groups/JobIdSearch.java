@@ -95,6 +95,21 @@ public final class JobIdSearch {
      */
     public Page find(
             Identifier stream, MessageSearch id, Predicate<TopicEntry> mayPoll, @Nullable SearchCursor cursor) {
+        Search search = prepare(stream, id, mayPoll);
+        return cursor != null ? search.scan(cursor) : search.begin();
+    }
+
+    /**
+     * Looks only around the time in the id, so it finds no copy of the message and no task. The page has no cursor, and
+     * is never complete.
+     *
+     * @param mayPoll the search leaves out all other topics
+     */
+    public Page findByHint(Identifier stream, MessageSearch id, Predicate<TopicEntry> mayPoll) {
+        return prepare(stream, id, mayPoll).hintOnly();
+    }
+
+    private Search prepare(Identifier stream, MessageSearch id, Predicate<TopicEntry> mayPoll) {
         StreamEntry searched = CatalogLookup.stream(catalog.state(), stream, CatalogLookup.Missing.SPECIFIC);
         List<Place> places = searched.topics().values().stream()
                 .filter(topic -> !topic.groups().isEmpty() && mayPoll.test(topic))
@@ -102,8 +117,7 @@ public final class JobIdSearch {
                 .flatMap(topic -> topic.specs().stream().map(partition -> new Place(topic, partition)))
                 .toList();
         lookup.requireUpgraded();
-        var search = new Search(searched, id, places);
-        return cursor != null ? search.scan(cursor) : search.begin();
+        return new Search(searched, id, places);
     }
 
     private record Place(TopicEntry topic, PartitionSpec partition) {
@@ -148,7 +162,19 @@ public final class JobIdSearch {
                     hit.place.topic.id(),
                     hit.place.partitionId(),
                     hit.offset,
-                    jobs.isEmpty()));
+                    jobs.isEmpty() || (id.idText() != null && id.idText().hasMoreThanUuid())));
+        }
+
+        Page hintOnly() {
+            Hit hit = byHint(Micros.now(clock));
+            return hit == null
+                    ? new Page(List.of(), null, false, null, List.copyOf(unsearched.values()))
+                    : new Page(
+                            lookup.ofMessage(hit.place.topic, hit.place.partition, hit.offset),
+                            null,
+                            false,
+                            null,
+                            List.of());
         }
 
         /** Looks for the original message around the time in the id, and first in the topic to which the id points. */

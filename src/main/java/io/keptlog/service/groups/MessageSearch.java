@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
+import io.keptlog.domain.message.PastedId;
 import io.keptlog.domain.message.PublishedId;
 import io.keptlog.domain.message.RecordReader;
 import java.util.Locale;
@@ -10,11 +11,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * The filters of a list of jobs that need the jobs' messages. A job must pass each one that is not null.
  *
- * @param id that of the message, of its task or of its SNS message, because people cannot tell them apart. It is null if {@code idText} is no UUID
+ * @param id that of the message, of its task or of its SNS message, because people cannot tell them apart. It is null if {@code idText} has no UUID
  * @param idText the same id as it was written, because a sender can choose a task id of any form
  * @param task a part of the task's name, or its whole id, in any case
  */
-public record MessageSearch(@Nullable UUID id, @Nullable String idText, @Nullable String task) {
+public record MessageSearch(@Nullable UUID id, @Nullable PastedId idText, @Nullable String task) {
     public static final MessageSearch ANY = new MessageSearch(null, null, null);
 
     boolean matches(RecordReader message) {
@@ -24,7 +25,7 @@ public record MessageSearch(@Nullable UUID id, @Nullable String idText, @Nullabl
         }
         FrameworkTask found = FrameworkTask.of(message);
         return found != null
-                && (hasId || hasId(found, idText) || (id != null && hasId(found, id.toString())))
+                && (hasId || isIdOf(found))
                 && (task == null || hasId(found, task) || hasInName(found, task));
     }
 
@@ -33,6 +34,11 @@ public record MessageSearch(@Nullable UUID id, @Nullable String idText, @Nullabl
         return id != null
                 && id.getMostSignificantBits() == message.idHigh()
                 && id.getLeastSignificantBits() == message.idLow();
+    }
+
+    private boolean isIdOf(FrameworkTask found) {
+        return (idText != null && (hasId(found, idText.asWritten()) || hasId(found, idText.bare())))
+                || (id != null && hasId(found, id.toString()));
     }
 
     private static boolean hasId(@Nullable FrameworkTask found, @Nullable String id) {

@@ -16,6 +16,7 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobStatus;
+import io.keptlog.domain.message.PastedId;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
@@ -31,7 +32,7 @@ import org.mockito.Mockito;
 
 /** The search for an id that says nothing about its message's time. */
 class JobIdSearchTest {
-    private static final MessageSearch TASK = new MessageSearch(null, "task-1", null);
+    private static final MessageSearch TASK = new MessageSearch(null, PastedId.of("task-1"), null);
     private static final String WANTED = "{\"headers\": {\"task\": \"mail\", \"id\": \"task-1\"}}";
 
     private final ServiceFixture server = new ServiceFixture();
