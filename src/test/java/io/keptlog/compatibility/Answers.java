@@ -108,10 +108,28 @@ record Answers(Instant time, List<Exchange> exchanges) {
             if (events > 0) {
                 return live(server.getPort(), path, headers, events);
             }
+            if (path.contains("/jobs?id=")) {
+                return search(client, path);
+            }
             var lines = new ArrayList<String>();
             headers.forEach((name, value) -> lines.addAll(List.of(name, value)));
             Reply reply = client.send(method, path, body, lines.toArray(String[]::new));
             return new Exchange(method, path, headers, body, 0, reply.status(), answer(reply));
+        }
+
+        /** Joins the jobs of all pages, because the speed of the machine decides where a page of a search ends. */
+        private static Exchange search(Client client, String path) {
+            ArrayNode jobs = JSON.createArrayNode();
+            String cursor = "";
+            do {
+                Reply page = client.get(path + (cursor.isEmpty() ? "" : "&cursor=" + Client.encoded(cursor)));
+                if (page.status() != 200) {
+                    return new Exchange("GET", path, Map.of(), "", 0, page.status(), answer(page));
+                }
+                page.json().path("jobs").forEach(jobs::add);
+                cursor = page.json().path("cursor").asString("");
+            } while (!cursor.isEmpty());
+            return new Exchange("GET", path, Map.of(), "", 0, 200, withoutMembersOfOneRun(jobs));
         }
 
         private static Exchange signed(

@@ -78,6 +78,11 @@ final class SampleData {
             call("POST", "/streams", "{'name':'%s-letters','options':%s}".formatted(name, streamOptions()));
             new SampleDeadLetters(this, "http://127.0.0.1:" + server.port(), client, first + "-letters").write();
         }
+        if (client.get(first + "/topics/defaults/schedules").status() != 404) {
+            call("POST", "/streams", "{'name':'%s-jobs','options':%s}".formatted(name, streamOptions()));
+            new SampleFinishedJobs(this, "http://127.0.0.1:" + server.port(), client, first + "-jobs").write();
+            new SampleSchedules(this, name + "-jobs").write();
+        }
         if (client.get(first + "/sns-topics").status() != 404) {
             call("POST", "/streams", "{'name':'%s-sns','options':%s}".formatted(name, streamOptions()));
             new SampleSns(this, "http://127.0.0.1:" + server.port(), client, first + "-sns").write();
@@ -300,7 +305,12 @@ final class SampleData {
                 .collect(Collectors.joining(",", "{", "}"));
     }
 
-    private void user(String name, String permissions) {
+    static String everyGlobalPermission() {
+        return GLOBAL.stream().map(name -> "'" + name + "':true").collect(Collectors.joining(",", "{", "}"));
+    }
+
+    /** Creates a user with the password {@code password-1}. */
+    void user(String name, String permissions) {
         call(
                 "POST",
                 "/users",

@@ -3,6 +3,7 @@ package io.keptlog.compatibility;
 
 import io.keptlog.compatibility.Answers.Exchange;
 import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.SnsClient;
 import io.keptlog.system.harness.SqsClient;
 import java.util.List;
@@ -87,8 +88,13 @@ final class SampleSns {
                 .expect(200);
         sns.subscribe("orders", "missing").expect(200);
         for (int total : List.of(50, 150)) {
-            sns.publish("orders", Client.json("{'total': " + total + "}"), "Subject", "An order")
+            Reply published = sns.publish("orders", Client.json("{'total': " + total + "}"), "Subject", "An order")
                     .expect(200);
+            // Only one queue keeps a copy of the small order, so the order of a search's results cannot matter.
+            if (total == 50) {
+                String id = SqsClient.xml(published, "//MessageId").getFirst();
+                sample.ask("GET", stream + "/jobs?id=" + id, "", Map.of());
+            }
         }
         sqs.call("DeleteQueue", "{'QueueUrl': 'missing'}").expect(200);
     }
