@@ -16,7 +16,12 @@ public enum Format {
     /** Data directory 7: streams have SNS topics, users have identities, and the catalog has the keys of issuers. */
     SNS(8),
     /** Data directory 8: groups store how their jobs have ended, and topics have schedules. */
-    JOB_HISTORY(9);
+    JOB_HISTORY(9),
+    /**
+     * Data directory 9: groups keep the results of jobs in a hidden log and can cancel running jobs, and schedules can
+     * name a task.
+     */
+    RESULTS(10);
 
     private final int catalogVersion;
 

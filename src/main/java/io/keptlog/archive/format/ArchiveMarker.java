@@ -22,7 +22,7 @@ import java.util.regex.Pattern;
 public record ArchiveMarker(String id) {
     public static final String KEY = "keptlog-archive";
     /** Frames and journals may have what the data directory of the next higher version adds. */
-    static final int VERSION = 7;
+    static final int VERSION = 8;
     /** Everything in this version is valid in the newest one, so only the number has to change. */
     private static final int OLDEST_VERSION = 1;
 

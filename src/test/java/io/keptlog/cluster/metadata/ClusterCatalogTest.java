@@ -422,7 +422,7 @@ class ClusterCatalogTest {
 
         upgraded.raiseFormat(CatalogValues.FORMAT);
         assertThat(Format.values()).allMatch(upgraded::uses);
-        assertThatThrownBy(() -> catalog(metadata, 4)).hasMessageContaining("format 9");
+        assertThatThrownBy(() -> catalog(metadata, 4)).hasMessageContaining("format 10");
     }
 
     @Test
