@@ -2322,7 +2322,9 @@ paths:
       - Queues
   /streams/{stream_id}/queues/{name}:
     get:
-      description: Needs read_topic.
+      description: "Needs read_topic, send_messages or poll_messages. Without read_topic,\
+        \ the reply has only name, url, topic_id, topic_name, durability, dead_letter_queue,\
+        \ and the group's id, name, partitions_count, options and paused."
       operationId: getQueue
       parameters:
       - example: orders
@@ -5116,6 +5118,12 @@ paths:
         name: key
         schema:
           type: string
+      - description: "The name of the task that the events call, which is stored as\
+          \ their header keptlog-task. It has 1 to 255 characters."
+        in: query
+        name: task
+        schema:
+          type: string
       - description: "A JSON pointer to each event's key, such as /customer/id."
         in: query
         name: key_from
@@ -5161,8 +5169,8 @@ paths:
         schema:
           type: string
       - description: "Within the topic's idempotency_window, the same key with the\
-          \ same body stores nothing and gets the first receipt. Trace headers may\
-          \ differ."
+          \ same body and task stores nothing and gets the first receipt. Trace headers\
+          \ may differ."
         in: header
         name: Idempotency-Key
         schema:
@@ -5170,6 +5178,11 @@ paths:
       - description: The same as key.
         in: header
         name: Keptlog-Key
+        schema:
+          type: string
+      - description: "The same as task, in UTF-8."
+        in: header
+        name: Keptlog-Task
         schema:
           type: string
       - description: The same as partition_id.
@@ -8879,6 +8892,13 @@ components:
           - integer
           format: int64
           description: Only in a cluster.
+        message_id:
+          type:
+          - string
+          - "null"
+          format: uuid
+          description: "Only for a request with a single event. A repeat has the id\
+            \ of the stored event, or none if that event is gone."
         partition_id:
           type: integer
           format: int32
@@ -10504,7 +10524,8 @@ components:
             $ref: "#/components/schemas/AnyJobState"
           task:
             type: string
-            description: "The name of the task, if Celery or Laravel has sent it."
+            description: "The name of the task, from the header keptlog-task or from\
+              \ the payload of Celery or Laravel."
           task_args:
             type: string
             description: "The positional arguments of a Celery task, as the text that\

@@ -332,6 +332,7 @@ paths:
             for each of several partitions. By default the content type decides.
           schema: {type: string, enum: [lines, csv, array, none, records, batches]}
         - {name: key, in: query, description: The key of all events. It chooses their partition., schema: {type: string}}
+        - {name: task, in: query, description: "The name of the task that the events call, which is stored as their header keptlog-task. It has 1 to 255 characters.", schema: {type: string}}
         - {name: key_from, in: query, description: "A JSON pointer to each event's key, such as /customer/id.", schema: {type: string}}
         - name: partition_id
           in: query
@@ -345,9 +346,10 @@ paths:
         - {name: deliver_after, in: query, description: "The same as a duration from now, such as 15m.", schema: {type: string}}
         - name: Idempotency-Key
           in: header
-          description: Within the topic's idempotency_window, the same key with the same body stores nothing and gets the first receipt. Trace headers may differ.
+          description: Within the topic's idempotency_window, the same key with the same body and task stores nothing and gets the first receipt. Trace headers may differ.
           schema: {type: string}
         - {name: Keptlog-Key, in: header, description: The same as key., schema: {type: string}}
+        - {name: Keptlog-Task, in: header, description: "The same as task, in UTF-8.", schema: {type: string}}
         - {name: Keptlog-Partition, in: header, description: The same as partition_id., schema: {type: string}}
         - {name: Keptlog-Message-Id, in: header, description: The id of a single event., schema: {type: string}}
         - {name: ack, in: query, description: "replicated (default): wait for the topic's durability, also if that is persisted. none: do not wait.", schema: {type: string, enum: [replicated, none]}}
@@ -844,7 +846,7 @@ components:
           properties:
             state: {$ref: "#/components/schemas/AnyJobState"}
             message_id: {type: string, description: "The id in the form of a UUID, which is the MessageId of SQS."}
-            task: {type: string, description: "The name of the task, if Celery or Laravel has sent it."}
+            task: {type: string, description: "The name of the task, from the header keptlog-task or from the payload of Celery or Laravel."}
             task_id: {type: string, description: "The id that the framework has given the task."}
             task_args: {type: string, description: "The positional arguments of a Celery task, as the text that its sender has written for logs. It is cut after 2048 characters."}
             task_kwargs: {type: string, description: "The same for its keyword arguments."}
@@ -1088,6 +1090,10 @@ components:
           format: uint64
           minimum: 0
           description: Only on a server with an archive. Everything in the partition before it is there too.
+        message_id:
+          type: [string, "null"]
+          format: uuid
+          description: Only for a request with a single event. A repeat has the id of the stored event, or none if that event is gone.
         content_differs:
           type: [boolean, "null"]
           description: Only if true. Other messages are stored under sequence numbers of this request; they stay, and these were not stored.

@@ -27,7 +27,9 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -388,8 +390,18 @@ class ClusterHttpTest {
 
     private static void sendEvents(Client broker, String topic, int status) {
         for (int i = 0; i < 8; i++) {
-            broker.send("POST", topic + "/events?key=k" + i, "body", "Idempotency-Key", "" + i)
-                    .expect(status);
+            // Only the first request has this id, so a repeat must read it from the partition's owner.
+            String id = new UUID(0, i + 1).toString();
+            broker.send(
+                            "POST",
+                            topic + "/events?task=t&key=k" + i,
+                            "body",
+                            "Idempotency-Key",
+                            "" + i,
+                            "Keptlog-Message-Id",
+                            status == 201 ? id : "99")
+                    .expect(status)
+                    .has("/confirmations/0/message_id", id);
         }
     }
 
@@ -411,7 +423,10 @@ class ClusterHttpTest {
             String topic = Client.topic("carried", "jobs");
             group = WorkGroup.create(client, topic, "'delay': '1h'");
             group.claim("").expect(204);
-            for (int partition = 0; partition < 4; partition++) {
+            Function<Client, Reply> once =
+                    broker -> broker.send("POST", topic + "/events?partition_id=0", "job", "Idempotency-Key", "k");
+            String id = once.apply(client).expect(201).text("/confirmations/0/message_id");
+            for (int partition = 1; partition < 4; partition++) {
                 client.produce(topic, partition, "job");
             }
             Awaitility.await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> {
@@ -419,6 +434,9 @@ class ClusterHttpTest {
                 second.getBean(RetentionService.class).round();
                 client.get(topic).has("/messages_count", 0);
             });
+            for (Client broker : List.of(client, clientOf(second))) {
+                once.apply(broker).expect(200).has("/confirmations/0/message_id", id);
+            }
 
             group.post("/reset", "{'to': 'first'}").expect(204);
             client.get(topic + "/partitions/1000000/replication").expect(200);

@@ -40,6 +40,14 @@ final class Message {
     /** A send through SQS stores this delay of its queue with the message, so the topic's other groups wait too. */
     long queueDelayMillis;
 
+    /** The task that its sender has named. */
+    @Nullable
+    String task;
+
+    /** The id in its receipt, if that had one. */
+    @Nullable
+    String id;
+
     int partition = UNKNOWN;
     long offset = UNKNOWN;
 

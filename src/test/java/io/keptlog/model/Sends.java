@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +24,8 @@ final class Sends {
 
     /** More jobs than a group keeps in a partition when memory is short. */
     static final int MANY = 300;
+
+    private static final String ID = "/confirmations/0/message_id";
 
     private Sends() {}
 
@@ -42,6 +45,10 @@ final class Sends {
         List<Message> messages = Stream.generate(() -> create(topic, key, delay, count == 1 && dice.oneIn(2)))
                 .limit(count)
                 .toList();
+        if (model.swarm.has("tasks", 3)) {
+            String task = "task-" + model.step % 3;
+            messages.forEach(message -> message.task = task);
+        }
         return events(messages, delay, persisted, model.swarm.has("idempotency keys", 3));
     }
 
@@ -53,18 +60,43 @@ final class Sends {
         var headers = new ArrayList<>(List.of("Content-Type", "text/plain"));
         headers.addAll(persisted ? List.of("Keptlog-Durability", "persisted") : List.of());
         headers.addAll(repeats ? List.of("Idempotency-Key", messages.getFirst().name) : List.of());
-        Api.Call call = model.api.http(
+        String task = messages.getFirst().task;
+        Function<@Nullable String, Api.Call> withTask = name -> model.api.http(
                 "POST",
                 topic.path + "/events?split=lines" + (key == null ? "" : "&key=" + key)
-                        + (delay == 0 ? "" : "&deliver_after=" + delay + "s"),
+                        + (delay == 0 ? "" : "&deliver_after=" + delay + "s") + (name == null ? "" : "&task=" + name),
                 messages.stream().map(message -> message.payload).collect(Collectors.joining("\n")),
                 headers.toArray(String[]::new));
+        Api.Call call = withTask.apply(task);
         Reply reply = call.once();
         if (repeats && reply.status() < 0) {
             reply = call.once();
         }
         record(messages, reply, persisted);
+        if (Api.isDone(reply) && messages.size() == 1) {
+            Message message = messages.getFirst();
+            message.id = reply.at(ID).asString(null);
+            Rule.SERVER_WORKS.require(
+                    message.id != null || reply.status() == 200, "the receipt of %s has no id", message);
+            if (repeats && task != null && message.synced) {
+                repeat(message, call, withTask.apply("other"));
+            }
+        }
         return reply;
+    }
+
+    /** Repeats a send that is stored and synced, once as it was and once with another task. Neither may store anything. */
+    private static void repeat(Message message, Api.Call same, Api.Call withOtherTask) {
+        Reply refused = withOtherTask.once(422);
+        Rule.SERVER_WORKS.require(!Api.isDone(refused), "another task counts as a repeat of %s", message);
+        Reply repeated = same.once();
+        Rule.SERVER_WORKS.require(
+                !Api.isDone(repeated)
+                        || repeated.at(ID).asString("").equals(message.id)
+                        || message.topic.expiryMillis() > 0,
+                "the repeat of %s has another id: %s",
+                message,
+                repeated);
     }
 
     /** Several messages with idempotency keys, of which each has a result of its own. */

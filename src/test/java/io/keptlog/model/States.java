@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -89,6 +90,16 @@ final class States {
     private void require(JsonNode shown) {
         Job job = group.job(group.topic.identify(shown));
         String state = shown.path("state").asString();
+        Message message = job.message;
+        Rule.STATE_IS_NO_GUESS.require(
+                message.copy
+                        || (Objects.equals(message.task, shown.path("task").asString(null))
+                                && (message.id == null
+                                        || message.id.equals(
+                                                shown.path("message_id").asString()))),
+                "%s has another task or id than its sender knows: %s",
+                job,
+                shown);
         if (!ENDS.contains(state) && !state.equals(UNKNOWN)) {
             job.listed(shown);
             return;

@@ -132,7 +132,7 @@ final class JobCommands {
         @Option(
                 names = "--task",
                 paramLabel = "TEXT",
-                description = "Only the tasks of Celery or Laravel whose name contains this text, or whose ID it is.")
+                description = "Only the jobs whose task has this text in its name, or has it as its ID.")
         private @Nullable String task;
 
         @Option(

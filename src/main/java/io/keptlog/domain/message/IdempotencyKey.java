@@ -33,4 +33,15 @@ public record IdempotencyKey(long high, int low, long bodyHash, int windowSecond
         ByteBuffer hash = ByteBuffer.wrap(Hashing.sha256().hashBytes(key).asBytes());
         return new IdempotencyKey(hash.getLong(), hash.getInt(), bodyHash, windowSeconds);
     }
+
+    /**
+     * Returns this key for a request that names a task outside its body, so that a request with the same body and another
+     * task is no repeat.
+     *
+     * @param task the value of the header {@value TaskName#HEADER}
+     */
+    public IdempotencyKey withTask(byte[] task) {
+        return new IdempotencyKey(
+                high, low, bodyHash ^ Hashing.sha256().hashBytes(task).asLong(), windowSeconds);
+    }
 }

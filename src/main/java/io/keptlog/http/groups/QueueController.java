@@ -8,19 +8,24 @@ import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.ServerUrl;
 import io.keptlog.http.WireValues.OptionText;
+import io.keptlog.http.catalog.TopicController.OptionReply;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.RouteExtras;
 import io.keptlog.http.groups.GroupReplies.GroupReply;
 import io.keptlog.service.groups.GroupReset;
+import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.groups.Queue;
 import io.keptlog.service.sqs.QueueLifecycle;
 import io.keptlog.service.sqs.QueueViews;
+import io.keptlog.service.sqs.QueueViews.QueueSettings;
 import io.keptlog.service.sqs.QueueViews.QueueView;
 import io.keptlog.service.status.GroupAttention;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.Parameter;
+import io.swagger.v3.oas.annotations.media.Content;
 import io.swagger.v3.oas.annotations.media.Schema;
+import io.swagger.v3.oas.annotations.responses.ApiResponse;
 import io.swagger.v3.oas.annotations.tags.Tag;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
@@ -133,14 +138,28 @@ public class QueueController {
         return queues.createOn(streamId, at.topic(), request.name(), options, userId);
     }
 
-    @Operation(summary = "Get a queue by name", description = "Needs read_topic.")
+    @Operation(
+            summary = "Get a queue by name",
+            description =
+                    "Needs read_topic, send_messages or poll_messages. Without read_topic, the reply has only name, url,"
+                            + " topic_id, topic_name, durability, dead_letter_queue, and the group's id, name, partitions_count, options and paused.",
+            responses =
+                    @ApiResponse(
+                            responseCode = "200",
+                            description = "OK",
+                            content =
+                                    @Content(
+                                            mediaType = "application/json",
+                                            schema = @Schema(implementation = QueueReply.class))))
     @GetMapping("/{name}")
-    QueueReply getQueue(
+    Record getQueue(
             @PathVariable(STREAM) String stream,
             @Parameter(example = "mails") @PathVariable("name") String name,
             HttpServletRequest http) {
-        return QueueReply.of(
-                views.of(named.queue(stream, name, AccessControl::readTopic)), attention.check(), access, http);
+        Queue queue = named.queue(stream, name, AccessControl::sendOrPoll);
+        return access.mayReadTopic(queue.topic().streamId(), queue.topic().id())
+                ? QueueReply.of(views.of(queue), attention.check(), access, http)
+                : QueueSettingsReply.of(views.settings(queue), http);
     }
 
     @Operation(
@@ -175,6 +194,43 @@ public class QueueController {
 
     public record SourceQueue(String name, int topicId, int groupId) {}
 
+    /** A queue for a caller who may only send or poll. It has no counts, and no reasons, which can quote other users' jobs. */
+    record QueueSettingsReply(
+            String name,
+            String url,
+            int topicId,
+            String topicName,
+            String durability,
+            @Nullable String deadLetterQueue,
+            GroupSettingsReply group) {
+        static QueueSettingsReply of(QueueSettings settings, HttpServletRequest http) {
+            String name = settings.queue().entry().name();
+            TopicEntry topic = settings.queue().topic();
+            Queue dead = settings.deadLetterQueue();
+            GroupView group = settings.group();
+            return new QueueSettingsReply(
+                    name,
+                    queueUrl(http, settings.accountId(), name),
+                    topic.id(),
+                    topic.name(),
+                    topic.options().durability().wireName(),
+                    dead == null ? null : dead.entry().name(),
+                    new GroupSettingsReply(
+                            group.id(),
+                            group.name(),
+                            topic.partitions().size(),
+                            OptionReply.of(group.options()),
+                            group.entry().options().paused()));
+        }
+    }
+
+    record GroupSettingsReply(
+            int id, String name, int partitionsCount, Map<String, OptionReply> options, boolean paused) {}
+
+    private static String queueUrl(HttpServletRequest http, String accountId, String name) {
+        return ServerUrl.of(http) + "/" + accountId + "/" + name;
+    }
+
     public record QueueReply(
             String name,
             @Schema(description = "The QueueUrl for SQS clients.") String url,
@@ -198,7 +254,7 @@ public class QueueController {
             Queue dead = view.deadLetterQueue();
             return new QueueReply(
                     name,
-                    ServerUrl.of(http) + "/" + view.accountId() + "/" + name,
+                    queueUrl(http, view.accountId(), name),
                     topic.id(),
                     topic.name(),
                     topic.options().durability().wireName(),

@@ -189,6 +189,9 @@ public final class Confirmations {
             json.append(",\"ledger_id\":").append(evidence.ledgerId().longValue());
             json.append(",\"entry_id\":").append(evidence.entryId().longValue());
         }
+        if (receipt.messageId() != null) {
+            json.append(",\"message_id\":\"").append(receipt.messageId()).append('"');
+        }
         if (receipt.content() == Content.DIFFERS) {
             json.append(",\"content_differs\":true");
         }

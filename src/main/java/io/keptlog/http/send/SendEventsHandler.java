@@ -4,6 +4,7 @@ package io.keptlog.http.send;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.common.base.Utf8;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
@@ -11,6 +12,7 @@ import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.EventAttributes.Header;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.TaskName;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.codec.EventCodec;
@@ -38,6 +40,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.stereotype.Component;
 
@@ -47,12 +50,14 @@ public class SendEventsHandler {
     private static final String KEY = "Keptlog-Key";
     private static final String PARTITION = "Keptlog-Partition";
     private static final String MESSAGE_ID = "Keptlog-Message-Id";
+    private static final String TASK = "Keptlog-Task";
     static final String IDEMPOTENCY_KEY = "Idempotency-Key";
     private static final Extras.Known KNOWN = new Extras.Known(
             Set.of(
                     "split",
                     "key",
                     "key_from",
+                    "task",
                     "partition_id",
                     "keep_headers",
                     "id_from",
@@ -62,6 +67,7 @@ public class SendEventsHandler {
                     DeliveryTime.AFTER),
             List.of(
                     KEY,
+                    TASK,
                     PARTITION,
                     MESSAGE_ID,
                     KeptHeaders.OWN_PREFIX,
@@ -128,7 +134,15 @@ public class SendEventsHandler {
         DeliveryTime time =
                 DeliveryTime.of(parameter(request, DeliveryTime.AT), parameter(request, DeliveryTime.AFTER));
         var send = new SendRequest(
-                at.stream(), at.topic(), partitioning, options, batchSize(form), idempotencyKey, time, null);
+                at.stream(),
+                at.topic(),
+                partitioning,
+                options,
+                batchSize(form),
+                idempotencyKey,
+                time,
+                null,
+                storedTask(form.shared().headers()));
         store(send, form, check, request, response);
     }
 
@@ -160,7 +174,15 @@ public class SendEventsHandler {
                 null,
                 id != null);
         var send = new SendRequest(
-                at.stream(), at.topic(), Partitioning.BALANCED, AS_THE_TOPIC_SAYS, batchSize(form), id, null, inbox);
+                at.stream(),
+                at.topic(),
+                Partitioning.BALANCED,
+                AS_THE_TOPIC_SAYS,
+                batchSize(form),
+                id,
+                null,
+                inbox,
+                null);
         store(send, form, check, request, response);
     }
 
@@ -262,8 +284,53 @@ public class SendEventsHandler {
         if (messageId != null && split != Split.NONE) {
             throw refusal(MESSAGE_ID, MESSAGE_ID + " is the id of a single event, so the body must not be split.");
         }
-        var shared = new EventAttributes(key, contentType, KeptHeaders.of(request, rules.keptHeaders(), false));
+        var shared = new EventAttributes(key, contentType, headers(request, rules));
         return new EventForm(split, shared, rules.keyFrom(), rules.idPointer(), messageId, atomic);
+    }
+
+    /** Returns the headers that all events get, including that of their task. */
+    private static List<Header> headers(HttpServletRequest request, EventRules rules) {
+        List<Header> kept = KeptHeaders.of(request, rules.keptHeaders(), false);
+        String task = task(request);
+        if (task == null) {
+            return kept;
+        }
+        byte[] alreadyKept = storedTask(kept);
+        if (alreadyKept == null) {
+            return Stream.concat(kept.stream(), Stream.of(TaskName.header(task)))
+                    .toList();
+        }
+        if (!Arrays.equals(alreadyKept, task.getBytes(UTF_8))) {
+            throw refusal("task", "'task' and the header " + TaskName.HEADER + " differ. Send only one of them.");
+        }
+        return kept;
+    }
+
+    private static byte @Nullable [] storedTask(List<Header> headers) {
+        for (Header header : headers) {
+            if (TaskName.isHeader(header)) {
+                return header.value();
+            }
+        }
+        return null;
+    }
+
+    private static @Nullable String task(HttpServletRequest request) {
+        String parameter = parameter(request, "task");
+        String header = request.getHeader(TASK);
+        if (header == null) {
+            return parameter == null ? null : TaskName.checked(parameter, "task");
+        }
+        // The container has decoded each byte as one char.
+        byte[] bytes = header.getBytes(ISO_8859_1);
+        if (!Utf8.isWellFormed(bytes)) {
+            throw refusal(TASK, TASK + " must be UTF-8. You can also send the name as the parameter 'task'.");
+        }
+        String task = TaskName.checked(new String(bytes, UTF_8), TASK);
+        if (parameter != null && !parameter.equals(task)) {
+            throw refusal("task", "'task' and " + TASK + " differ. Send only one of them.");
+        }
+        return task;
     }
 
     private static @Nullable String contentType(HttpServletRequest request) {

@@ -2,6 +2,7 @@
 package io.keptlog.service.groups;
 
 import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.TaskName;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.util.Base64;
@@ -18,9 +19,10 @@ import tools.jackson.core.json.JsonFactory;
 import tools.jackson.databind.util.ByteBufferBackedInputStream;
 
 /**
- * The task in a payload that a framework has written. Celery sends JSON with {@code headers}, usually in base64, and
- * Laravel sends JSON with {@code displayName} and {@code job}. The payload is streamed, because Celery puts the
- * serialized arguments first. Those may be a pickle, and are never decoded.
+ * The task that a message calls. Its name is in the {@link TaskName header}, or else in a payload that a framework has
+ * written. Celery sends JSON with {@code headers}, usually in base64, and Laravel sends JSON with {@code displayName}
+ * and {@code job}. The payload is streamed, because Celery puts the serialized arguments first.
+ * Those may be a pickle, and are never decoded.
  *
  * @param args the text that Celery's sender has written for logs, in which it may have hidden secrets
  * @param kwargs the same for the keyword arguments
@@ -40,11 +42,18 @@ public record FrameworkTask(String name, @Nullable String id, @Nullable String a
                     .build())
             .build();
 
-    /** Null for any other payload. */
+    /** Returns null if neither the header nor the payload names a task. */
     public static @Nullable FrameworkTask of(RecordReader message) {
-        return of(message.records()
+        FrameworkTask inPayload = of(message.records()
                 .asSlice(message.payloadPosition(), message.payloadLength())
                 .asByteBuffer());
+        String name = TaskName.of(message);
+        if (name == null) {
+            return inPayload;
+        }
+        return inPayload == null
+                ? new FrameworkTask(name, null, null, null)
+                : new FrameworkTask(name, inPayload.id, inPayload.args, inPayload.kwargs);
     }
 
     static @Nullable FrameworkTask of(ByteBuffer payload) {

@@ -28,6 +28,7 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.UUID;
 import java.util.function.IntFunction;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -78,6 +79,10 @@ public final class EventBatches implements EventSink, AutoCloseable {
     private boolean attributesAreEncoded = true;
 
     private long added;
+
+    /** The id of the first event. */
+    private @Nullable UUID firstId;
+
     /** The request's time of delivery for the batch that is being collected; null before its first event. */
     private @Nullable Long deliverAtMillis;
 
@@ -151,6 +156,9 @@ public final class EventBatches implements EventSink, AutoCloseable {
         id = sent;
         idempotencyKey = IdempotencyKey.of(
                 key, body, from, inbox == null ? length : 0, IdempotencyWindow.seconds(topic.options()));
+        if (request.task() != null) {
+            idempotencyKey = idempotencyKey.withTask(request.task());
+        }
     }
 
     @Override
@@ -195,7 +203,9 @@ public final class EventBatches implements EventSink, AutoCloseable {
         } else {
             encode(builder, payload, from, length, idHigh, idLow);
         }
-        added++;
+        if (added++ == 0) {
+            firstId = new UUID(idHigh, idLow);
+        }
         if (idOfNext != null) {
             identify(idOfNext, payload, from, length);
             idOfNext = null;
@@ -265,8 +275,9 @@ public final class EventBatches implements EventSink, AutoCloseable {
         if (idempotencyKey != null) {
             byte[] routingKey = Objects.requireNonNullElse(attributes.key(), id);
             Partitioning wanted = eachKeyChooses() ? new Partitioning.MessagesKey(routingKey) : request.partitioning();
-            RetracedEvents retraced =
-                    randomIds == null ? null : new RetracedEvents(request.deliveryTime() != null, randomIds);
+            RetracedEvents retraced = randomIds == null
+                    ? null
+                    : new RetracedEvents(request.deliveryTime() != null, request.task() != null, randomIds);
             appends.appendOnce(topic, wanted, all.once(idempotencyKey, fence), Micros.now(clock), retraced);
         } else if (spansPartitions) {
             appends.split(() -> appendByPartition(all));
@@ -331,9 +342,15 @@ public final class EventBatches implements EventSink, AutoCloseable {
         }
     }
 
-    /** Waits until what was appended is as durable as requested. Call it once, also after a failure. */
+    /**
+     * Waits until what was appended is as durable as requested. Call it once, also after a failure. If the request had a
+     * single event, its receipt has the event's id.
+     */
     public Stored await() {
-        return appends.await();
+        Stored stored = appends.await();
+        return added == 1 && stored.receipts().size() == 1
+                ? appends.withMessageId(stored, Objects.requireNonNull(firstId))
+                : stored;
     }
 
     /**

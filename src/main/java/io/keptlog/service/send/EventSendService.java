@@ -43,6 +43,7 @@ public final class EventSendService {
      * @param idempotencyKey if there is one, all events must fit into one batch for one partition
      * @param deliveryTime replaces the events' own
      * @param inbox the name of the inbox that has received the events. Its ids are its own, and a repeat may have another body
+     * @param task the value of the task's header, if the request gives it to all events. A repeat must have the same
      */
     public record SendRequest(
             Identifier stream,
@@ -52,7 +53,8 @@ public final class EventSendService {
             BatchSize size,
             byte @Nullable [] idempotencyKey,
             @Nullable DeliveryTime deliveryTime,
-            @Nullable String inbox) {
+            @Nullable String inbox,
+            byte @Nullable [] task) {
         public SendRequest(
                 Identifier stream,
                 Identifier topic,
@@ -60,7 +62,7 @@ public final class EventSendService {
                 WriteOptions options,
                 BatchSize size,
                 byte @Nullable [] idempotencyKey) {
-            this(stream, topic, partitioning, options, size, idempotencyKey, null, null);
+            this(stream, topic, partitioning, options, size, idempotencyKey, null, null, null);
         }
     }
 

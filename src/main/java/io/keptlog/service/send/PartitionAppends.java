@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -279,5 +280,26 @@ public final class PartitionAppends {
             }
         }
         return new Stored(receipts, beforeSplit == null ? events : beforeSplit, content, failure);
+    }
+
+    /**
+     * Adds the event's id to the only receipt of a request that had a single event.
+     *
+     * @param sentId the id that the event had in this request. A repeat gets that of the stored event instead
+     */
+    Stored withMessageId(Stored stored, UUID sentId) {
+        Receipt receipt = stored.receipts().getFirst();
+        try {
+            UUID id =
+                    receipt.duplicate() ? produce.storedId(written.firstEntry().getValue().last) : sentId;
+            return new Stored(List.of(receipt.withMessageId(id)), stored.events(), stored.content(), null);
+        } catch (KeptlogException e) {
+            // A receipt without an id would tell the sender that its event is gone.
+            var failure = new KeptlogException(
+                    ErrorCode.PRODUCE_TIMEOUT,
+                    "The event was stored by an earlier request, but its id cannot be read now. Repeat the request. The cause: "
+                            + e.reason());
+            return new Stored(stored.receipts(), stored.events(), stored.content(), failure);
+        }
     }
 }

@@ -28,6 +28,7 @@ import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import java.time.Duration;
 import java.util.Locale;
+import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
@@ -342,6 +343,30 @@ public final class ProduceService {
         }
     }
 
+    /**
+     * Reads the id of the message that a request with a single message has repeated. Call it after {@link #await}.
+     *
+     * @return null if that message is deleted or damaged, or if the log only knows a longer range that contains it
+     * @throws KeptlogException the partition cannot be read now
+     */
+    @Nullable
+    UUID storedId(Pending repeat) {
+        long offset = repeat.baseOffset();
+        if (repeat.appended().endOffset() != offset + 1) {
+            return null;
+        }
+        try {
+            PartitionLog log =
+                    openLogs.require(repeat.route().partition(), writeDeadline(), ErrorCode.PARTITION_READ_TIMEOUT);
+            return RepeatedMessages.idAt(offset, log, () -> openLogs.carryLog(catalog, log.spec()));
+        } catch (KeptlogException e) {
+            if (e.code() == ErrorCode.PARTITION_DAMAGED || e.code() == ErrorCode.PARTITION_NOT_FOUND) {
+                return null;
+            }
+            throw e;
+        }
+    }
+
     /** Requests what {@link #await} would wait for, without waiting. */
     public void begin(Pending pending) {
         requestSync(pending);
@@ -378,7 +403,8 @@ public final class ProduceService {
                 pending.appended().epoch(),
                 pending.appended().syncTarget().persistedEnd(),
                 pending.duplicate(),
-                pending.content());
+                pending.content(),
+                null);
     }
 
     /**
@@ -389,6 +415,7 @@ public final class ProduceService {
      * @param epoch number of the server start that wrote the messages
      * @param persistedEndOffset everything in the partition before this offset was on stable storage when the receipt was made
      * @param duplicate whether the messages had already been stored; the offsets are those of the stored messages
+     * @param messageId the id of a single event; null for other requests, and for a repeat whose event is gone
      */
     public record Receipt(
             PartitionRef partition,
@@ -400,7 +427,8 @@ public final class ProduceService {
             long epoch,
             long persistedEndOffset,
             boolean duplicate,
-            Content content) {
+            Content content,
+            @Nullable UUID messageId) {
         /**
          * The receipt for a request of several batches, made from that of the last one.
          *
@@ -418,7 +446,23 @@ public final class ProduceService {
                     epoch,
                     persistedEndOffset,
                     allDuplicates,
-                    content);
+                    content,
+                    messageId);
+        }
+
+        Receipt withMessageId(@Nullable UUID id) {
+            return new Receipt(
+                    partition,
+                    incarnation,
+                    policy,
+                    baseOffset,
+                    endOffset,
+                    evidence,
+                    epoch,
+                    persistedEndOffset,
+                    duplicate,
+                    content,
+                    id);
         }
     }
 

@@ -10,8 +10,13 @@ import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.service.send.ProduceService.Content;
 import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.carry.CarryLog;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Compares the payloads and keys that an idempotent producer sends again with those that are stored. It reads them from the log, so it needs no state,
@@ -68,6 +73,30 @@ final class RepeatedMessages {
             }
         }
         return deleted ? Content.NOT_COMPARED : Content.DIFFERS;
+    }
+
+    /**
+     * Returns the id of the message at an offset, or null if it is deleted.
+     *
+     * @param carried supplies the log that keeps waiting jobs after retention, or null if the partition has none
+     * @throws io.keptlog.domain.KeptlogException what a read throws
+     */
+    static @Nullable UUID idAt(long offset, PartitionLog log, Supplier<@Nullable CarryLog> carried) {
+        try (Slice slice = log.read(offset, 1, READ_BYTES, Visibility.TOPIC)) {
+            for (RecordRun run : slice.runs()) {
+                var stored = new RecordReader(run);
+                if (stored.next() && stored.offset() == offset) {
+                    return new UUID(stored.idHigh(), stored.idLow());
+                }
+            }
+        }
+        CarryLog carry = carried.get();
+        var id = new AtomicReference<UUID>();
+        for (long next = offset; carry != null && next <= offset; ) {
+            next = carry.readSome(
+                    offset, offset + 1, found -> found == offset, job -> id.set(new UUID(job.idHigh(), job.idLow())));
+        }
+        return id.get();
     }
 
     static RecordReader reader(MessageBatch batch) {

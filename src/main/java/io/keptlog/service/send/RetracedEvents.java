@@ -24,6 +24,9 @@ import java.util.regex.Pattern;
  * Recognises a request that repeats an idempotency key with the same events in another trace. The hash that is stored
  * with the key covers the events' own trace headers, and must stay so for earlier releases and their clients. So the
  * events are compared with the stored ones when the hashes differ.
+ *
+ * <p>The same comparison recognises a repeat whose task is the stored one, but was not part of the stored hash. Releases
+ * before 0.8.0 stored the task's header like any other.
  */
 final class RetracedEvents {
     /** The headers of W3C, also as CloudEvents names them, and those that the common tracers add instead. */
@@ -34,22 +37,25 @@ final class RetracedEvents {
     private static final long READ_BYTES = 1 << 20;
 
     private final boolean timeIsOfRequest;
+    private final boolean taskIsOfRequest;
     private final BitSet randomIds;
 
     /**
-     * The arguments name what is no part of the body, and may therefore differ too.
+     * The arguments name what is no part of the body. The time and the random ids may therefore differ too.
      *
      * @param timeIsOfRequest whether the request sets the time of delivery
+     * @param taskIsOfRequest whether the request sets the task
      * @param randomIds the indexes of the events whose ids the server has drawn
      */
-    RetracedEvents(boolean timeIsOfRequest, BitSet randomIds) {
+    RetracedEvents(boolean timeIsOfRequest, boolean taskIsOfRequest, BitSet randomIds) {
+        this.taskIsOfRequest = taskIsOfRequest;
         this.timeIsOfRequest = timeIsOfRequest;
         this.randomIds = randomIds;
     }
 
     /**
-     * Returns whether the stored events differ from the batch in their trace headers, and in nothing else. It returns
-     * false if some of them are deleted.
+     * Returns whether the stored events differ from the batch in their trace headers, and in nothing else. If the
+     * request sets the task, equal events count too. It returns false if some of the stored events are deleted.
      *
      * @param endOffset exclusive; everything before it must be visible
      * @throws io.keptlog.domain.KeptlogException what a read throws
@@ -83,7 +89,7 @@ final class RetracedEvents {
                 return false;
             }
         }
-        return retraced;
+        return retraced || taskIsOfRequest;
     }
 
     private boolean isSame(RecordReader stored, RecordReader sent, int index) {

@@ -67,6 +67,21 @@ public final class QueueViews {
         return views(catalog.state(), queue.topic().streamId(), List.of(queue)).getFirst();
     }
 
+    /** What the catalog knows of a queue, without the counts of its jobs. */
+    public record QueueSettings(Queue queue, String accountId, @Nullable Queue deadLetterQueue, GroupView group) {}
+
+    /** Asks no partition, so it also answers while one is unavailable. */
+    public QueueSettings settings(Queue queue) {
+        CatalogState state = catalog.state();
+        StreamEntry stream =
+                CatalogLookup.stream(state, new Identifier.Numeric(queue.topic().streamId()), Missing.SPECIFIC);
+        return new QueueSettings(
+                queue,
+                stream.accountId(),
+                QueueLifecycle.deadLetterQueue(state, queue),
+                GroupView.of(state, queue.topic(), queue.group()));
+    }
+
     /** Returns a test of whether a group reads some group's dead letter topic. It looks at each stream once, and is for one thread. */
     public Predicate<GroupView> deadLetterQueues() {
         CatalogState state = catalog.state();

@@ -107,6 +107,7 @@ public class FormatGateTest {
                         new EventSendService.BatchSize(10, 1_000),
                         null,
                         time,
+                        null,
                         null),
                 () -> {},
                 bytes -> {});

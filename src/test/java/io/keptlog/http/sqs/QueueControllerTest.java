@@ -170,4 +170,35 @@ class QueueControllerTest extends SqsFixture {
         reader.post(stream + "/queues", "{'name': 'a'}").refused(403);
         reader.post(stream + "/queues", "{'name': 'a', 'topic': 'jobs'}").refused(403);
     }
+
+    @Test
+    void aUserWhoMayOnlySendOrPollLearnsTheQueuesSettingsButNoCounts() {
+        create("{'name': 'hidden'}").expect(200);
+        Reply whole = root.get(stream + "/queues/jobs");
+        for (String permission : List.of("send_messages", "poll_messages")) {
+            Client user = root.login(
+                    root.newUser("{'global': {}, 'streams': {'"
+                            + root.get(stream).number("/id") + "': {'topics': {'0': {'" + permission + "': true}}}}}"),
+                    "a word");
+
+            Reply seen = user.get(stream + "/queues/jobs").expect(200);
+            seen.hasMembers("/group", "id", "name", "partitions_count", "options", "paused");
+            for (String member : List.of(
+                    "/name", "/url", "/topic_id", "/topic_name", "/durability", "/group/id", "/group/options")) {
+                assertThat(seen.at(member)).isEqualTo(whole.at(member));
+            }
+            user.get(stream + "/queues/hidden").refused(403);
+            user.get(stream + "/queues/absent").refused(403);
+        }
+    }
+
+    @Test
+    void anAttributeOfAnSqsMessageNamesItsTask() {
+        sqs.on(
+                        "jobs",
+                        "SendMessage",
+                        "'MessageBody': '{}', 'MessageAttributes': {'keptlog-task': {'DataType': 'String', 'StringValue': 'resize'}}")
+                .expect(200);
+        root.get(stream + "/topics/jobs/consumer-groups/jobs/jobs?task=resize").has("/jobs/0/task", "resize");
+    }
 }
