@@ -11763,6 +11763,10 @@ components:
           - "null"
           description: The user with whose permissions it sends; null if that user
             was deleted.
+        task:
+          type:
+          - string
+          - "null"
         zone:
           type: string
     ScheduleJob:
@@ -11897,6 +11901,12 @@ components:
           - "null"
           description: The text of each job.
           example: daily report
+        task:
+          type:
+          - string
+          - "null"
+          description: The task that each job calls. The job gets it as the header
+            keptlog-task.
         zone:
           type:
           - string

@@ -8,7 +8,7 @@ import {repeat} from './repeat.js';
 import {attempt, button, card, confirmByName, dialog, errorBox, field, form, input, notice, pill, table} from './ui.js';
 
 const REFRESH_EVERY_MILLIS = 5_000;
-const SETTINGS = ['cron', 'every', 'zone', 'payload', 'key', 'headers', 'content_type', 'paused'];
+const SETTINGS = ['cron', 'every', 'zone', 'task', 'payload', 'key', 'headers', 'content_type', 'paused'];
 
 /**
  * @typedef {object} Schedule
@@ -16,6 +16,7 @@ const SETTINGS = ['cron', 'every', 'zone', 'payload', 'key', 'headers', 'content
  * @property {?string} cron
  * @property {?string} every
  * @property {string} zone
+ * @property {?string} task
  * @property {string} payload
  * @property {?string} key
  * @property {Record<string, string>} headers
@@ -127,6 +128,7 @@ function edit(at, old, taken, refresh) {
         field('Cron', text('cron'), 'Minute, hour, day, month and day of the week, such as 0 6 * * MON-FRI, or a name such as @daily.'),
         field('Time zone', input('zone', {value: old?.zone === 'UTC' ? '' : (old?.zone ?? ''), placeholder: 'UTC'}), 'For cron, such as Europe/Berlin.'),
         field('Every', text('every'), 'In place of cron, an interval such as 15m.'),
+        field('Task', text('task'), 'The task that each job calls, if your workers have named tasks.'),
         field('Payload', payloadBox),
         field('Key', text('key'), 'Jobs with the same key run one after the other.'),
         field('Headers', headersBox, 'One on each line, such as team=office.'),
@@ -139,6 +141,7 @@ function edit(at, old, taken, refresh) {
         }
         await put(at + path`/${old?.name ?? values.name}`, {
           ...Object.fromEntries(['cron', 'zone', 'every', 'content_type'].map((name) => [name, values[name].trim() || null])),
+          task: values.task.trim() || undefined,
           key: values.key || null,
           payload: old && payloadBox.value === shownPayload ? old.payload : payloadBox.value,
           headers: old && headersBox.value === shownHeaders ? old.headers : parseHeaders(headersBox.value),

@@ -13,6 +13,7 @@ import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
 import io.keptlog.domain.catalog.IssuerKeys;
+import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
@@ -171,6 +172,7 @@ public final class CatalogJson {
                 .addMixIn(TopicEntry.class, StoredTopic.Converted.class)
                 .addMixIn(TopicEntry.PartitionEntry.class, StoredPartition.Converted.class)
                 .addMixIn(AccessKeyEntry.class, StoredAccessKey.Converted.class)
+                .addMixIn(ScheduleEntry.Settings.class, StoredScheduleSettings.Converted.class)
                 .addMixIn(UserEntry.class, StoredUser.Converted.class)
                 .addMixIn(GroupEntry.class, StoredGroup.Converted.class)
                 .build();

@@ -25,12 +25,16 @@ class ScheduleCommandTest {
         CommandUser user = CommandUser.of(root, port, directory);
         String topic = root.newTopic(1);
         String names = CommandUser.names(topic);
-        CommandRun set = user.run("schedule set " + names
-                + " report --cron @yearly --zone Asia/Tokyo --payload go --key k --header a=b --content-type text/csv");
-        assertThat(set.out()).as(set.err()).contains("@yearly (Asia/Tokyo)", "-01-01T00:00:00+09:00");
+        CommandRun set = user.run(
+                "schedule set " + names
+                        + " report --cron @yearly --zone Asia/Tokyo --task export --payload go --key k --header a=b --content-type text/csv");
+        assertThat(set.out())
+                .as(set.err())
+                .contains("@yearly (Asia/Tokyo)", "Task:     export", "-01-01T00:00:00+09:00");
         assertThat(user.run("schedule pause " + names + " report").out()).contains("paused");
         root.get(topic + "/schedules/report")
                 .has("/paused", true)
+                .has("/task", "export")
                 .has("/key", "k")
                 .has("/headers/a", "b")
                 .has("/content_type", "text/csv");

@@ -26,9 +26,12 @@ class ScheduleTest {
         long partition = root.send("POST", topic + "/events?key=report", "first", "Content-Type", "text/plain")
                 .expect(201)
                 .number("/confirmations/0/partition_id");
-        root.put(path, "{'every': '1s', 'payload': '[1]', 'key': 'report', 'headers': {'team': 'office'}}")
+        root.put(
+                        path,
+                        "{'every': '1s', 'task': 'reports.daily', 'payload': '[1]', 'key': 'report', 'headers': {'team': 'office'}}")
                 .expect(200)
                 .has("/every", "1s")
+                .has("/task", "reports.daily")
                 .has("/set_by", "root")
                 .has("/problem", null);
         Awaitility.await()
@@ -38,7 +41,7 @@ class ScheduleTest {
         root.delete(path).expect(204);
         Reply job = root.get(topic + "/events");
         String at = "/events/" + shown.number("/last_job/offset");
-        job.has(at + "/data/0", 1).has(at + "/key", "report");
+        job.has(at + "/data/0", 1).has(at + "/key", "report").has(at + "/headers/keptlog-task", "reports.daily");
         assertThat(job.at(at).toString())
                 .contains("keptlog-scheduled-for", shown.text("/last_job/scheduled_for"), "office");
         root.get(path).refused(404);
@@ -94,6 +97,8 @@ class ScheduleTest {
             {'payload': 'x', 'cron': '@daily', 'zone': 'Mars/Base'}       | time zone
             {'payload': 'x', 'every': '1d', 'zone': 'Europe/Berlin'}      | only with 'cron'
             {'payload': 'x', 'every': '999ms'}                            | from 1s
+            {'payload': 'x', 'every': '1h', 'task': ''}                   | 'task' must have
+            {'payload': 'x', 'every': '1h', 'headers': {'keptlog-task': 'a'}} | set 'task'
             {'payload': 'x', 'every': '60'}                               | with a unit
             {'payload': 'x', 'every': '1h', 'headers': {'Keptlog-A': ''}} | keptlog-
             {'payload': 'x', 'every': '1h', 'headers': {'a': null}}       | null

@@ -103,6 +103,8 @@ final class Schedules {
                         when,
                         "zone",
                         "UTC",
+                        "task",
+                        taskOf(schedule),
                         "payload",
                         schedule.payload,
                         "key",
@@ -126,6 +128,10 @@ final class Schedules {
         if (schedule.periods.isEmpty() || !schedule.periods.getLast().settings.equals(settings)) {
             schedule.periods.add(new Period(settings, paused ? 0 : INTERVALS.get(when), earliest, model.now()));
         }
+    }
+
+    private static String taskOf(Schedule schedule) {
+        return "task-of-" + schedule.payload;
     }
 
     private void runNow(Dice dice) {
@@ -238,6 +244,10 @@ final class Schedules {
                     Rule.EACH_TIME_ONCE.require(
                             schedule.clockWentBack || schedule.times(time - 1, time, true) > 0,
                             "%s is no time of the schedule",
+                            written);
+                    Rule.EACH_TIME_ONCE.require(
+                            event.at("/headers/keptlog-task").asString("").equals(taskOf(schedule)),
+                            "the job for %s lacks the schedule's task",
                             written);
                     times.add(time);
                 }

@@ -138,7 +138,15 @@ class CatalogJsonTest {
                         new ScheduleEntry(
                                 "daily",
                                 new ScheduleEntry.Settings(
-                                        "@daily", 0, "UTC", "{}", null, new TreeMap<>(Map.of("a", "b")), null, false),
+                                        "@daily",
+                                        0,
+                                        "UTC",
+                                        "report",
+                                        "{}",
+                                        null,
+                                        new TreeMap<>(Map.of("a", "b")),
+                                        null,
+                                        false),
                                 0,
                                 new ScheduleEntry.Moment(5, 2),
                                 null,
@@ -188,6 +196,16 @@ class CatalogJsonTest {
                 .asString(UTF_8)
                 .contains("\"streams\":[]")
                 .doesNotContain("sns");
+    }
+
+    @Test
+    void aScheduleWithoutATaskIsStoredAsEarlierBrokersReadIt() {
+        String json =
+                """
+                {"cron":null,"everyMillis":1000,"zone":"UTC","payload":"x","key":null,"headers":{},"contentType":null,"paused":false}""";
+        var settings = CatalogJson.Mapper.read(json.getBytes(UTF_8), ScheduleEntry.Settings.class);
+
+        assertThat(CatalogJson.Mapper.write(settings)).asString(UTF_8).isEqualTo(json);
     }
 
     @Test

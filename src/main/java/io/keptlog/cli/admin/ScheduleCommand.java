@@ -66,7 +66,7 @@ public final class ScheduleCommand {
             var settings = (ObjectNode) client.get(path());
             put(
                     client,
-                    settings.retain("cron", "every", "zone", "payload", "key", "headers", "content_type")
+                    settings.retain("cron", "every", "zone", "task", "payload", "key", "headers", "content_type")
                             .put("paused", paused));
         }
 
@@ -80,6 +80,7 @@ public final class ScheduleCommand {
                     String.join(
                             "\n",
                             "Schedule: " + escaped(schedule.path("name")) + ", " + when(schedule),
+                            "Task:     " + (schedule.path("task").isString() ? escaped(schedule.path("task")) : "-"),
                             "Payload:  " + escaped(schedule.path("payload")),
                             "State:    " + state(schedule),
                             "Last job: " + lastJob(schedule),
@@ -136,6 +137,9 @@ public final class ScheduleCommand {
         @Option(names = "--zone", paramLabel = "ZONE", description = "The time zone of --cron. Default: UTC.")
         private @Nullable String zone;
 
+        @Option(names = "--task", paramLabel = "NAME", description = "The task that each job calls.")
+        private @Nullable String task;
+
         @Option(names = "--payload", paramLabel = "TEXT", required = true, description = "The text of each job.")
         private String payload = "";
 
@@ -166,6 +170,9 @@ public final class ScheduleCommand {
                     .put("content_type", contentType)
                     .put("paused", paused);
             headers.forEach(body.putObject("headers")::put);
+            if (task != null) { // A server of release 0.7.0 refuses this member, even if it is null.
+                body.put("task", task);
+            }
             put(client, body);
         }
     }

@@ -42,11 +42,13 @@ public record ScheduleEntry(
      *
      * @param cron null if the schedule has an interval
      * @param everyMillis 0 if the schedule has a cron expression
+     * @param task the name of the task that each job calls; null if the jobs name no task
      */
     public record Settings(
             @Nullable String cron,
             long everyMillis,
             String zone,
+            @Nullable String task,
             String payload,
             @Nullable String key,
             SortedMap<String, String> headers,
@@ -57,7 +59,7 @@ public record ScheduleEntry(
         }
 
         public Settings withPaused(boolean isPaused) {
-            return new Settings(cron, everyMillis, zone, payload, key, headers, contentType, isPaused);
+            return new Settings(cron, everyMillis, zone, task, payload, key, headers, contentType, isPaused);
         }
     }
 

@@ -40,7 +40,7 @@ import tools.jackson.databind.json.JsonMapper;
 @RequestMapping(ApiPaths.TOPIC + "/schedules")
 class ScheduleController {
     private static final List<String> MEMBERS =
-            List.of("cron", "every", "zone", "payload", "key", "headers", "content_type", "paused");
+            List.of("cron", "every", "zone", "task", "payload", "key", "headers", "content_type", "paused");
 
     private final ScheduleService schedules;
     private final ResourceAccess resources;
@@ -128,6 +128,8 @@ class ScheduleController {
             @Nullable @Schema(description = "A duration from 1s up. The times are its multiples since 1970 in UTC.")
                     String every,
             @Nullable @Schema(description = "The time zone of cron. The default is UTC.") String zone,
+            @Nullable @Schema(description = "The task that each job calls. The job gets it as the header keptlog-task.")
+                    String task,
             @Nullable
                     @Schema(
                             description = "The text of each job.",
@@ -147,7 +149,7 @@ class ScheduleController {
                         ErrorCode.BAD_REQUEST, "The value of a header must be a string, not null.", "headers");
             }
             return new ScheduleRules.Written(
-                    cron, every, zone, payload, key, given, contentType, Boolean.TRUE.equals(paused));
+                    cron, every, zone, task, payload, key, given, contentType, Boolean.TRUE.equals(paused));
         }
     }
 
@@ -156,6 +158,7 @@ class ScheduleController {
             @Nullable String cron,
             @Nullable String every,
             String zone,
+            @Nullable String task,
             String payload,
             @Nullable String key,
             Map<String, String> headers,
@@ -177,6 +180,7 @@ class ScheduleController {
                     settings.cron(),
                     ScheduleRules.every(settings),
                     settings.zone(),
+                    settings.task(),
                     settings.payload(),
                     settings.key(),
                     settings.headers(),

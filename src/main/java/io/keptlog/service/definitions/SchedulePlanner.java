@@ -23,6 +23,7 @@ public final class SchedulePlanner {
     private static final String CRON = "cron";
     private static final String EVERY = "every";
     private static final String ZONE = "zone";
+    private static final String TASK = "task";
     private static final String PAYLOAD = "payload";
     private static final String KEY = "key";
     private static final String CONTENT_TYPE = "content_type";
@@ -30,7 +31,7 @@ public final class SchedulePlanner {
     private static final String HEADERS = "headers";
 
     static final Shape SHAPE = new Shape.Members()
-            .and(List.of(CRON, EVERY, ZONE, PAYLOAD, KEY, CONTENT_TYPE, PAUSED), Shape.Value.TEXT)
+            .and(List.of(CRON, EVERY, ZONE, TASK, PAYLOAD, KEY, CONTENT_TYPE, PAUSED), Shape.Value.TEXT)
             .and(HEADERS, new Shape.Named(Shape.Value.TEXT));
 
     private final ScheduleRules rules;
@@ -129,6 +130,7 @@ public final class SchedulePlanner {
                 texts.get(CRON),
                 texts.get(EVERY),
                 texts.get(ZONE),
+                texts.get(TASK),
                 texts.get(PAYLOAD),
                 texts.get(KEY),
                 declared.has(HEADERS) ? declared.get(HEADERS).texts() : headers,
@@ -141,6 +143,7 @@ public final class SchedulePlanner {
                 CRON, Strings.nullToEmpty(settings.cron()),
                 EVERY, Strings.nullToEmpty(ScheduleRules.every(settings)),
                 ZONE, settings.zone().equals(ScheduleRules.UTC) ? "" : settings.zone(),
+                TASK, Strings.nullToEmpty(settings.task()),
                 PAYLOAD, settings.payload(),
                 KEY, Strings.nullToEmpty(settings.key()),
                 CONTENT_TYPE, Strings.nullToEmpty(settings.contentType()),

@@ -13,6 +13,7 @@ import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.EventAttributes.Header;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.TaskName;
 import io.keptlog.domain.message.TimedIds;
 import io.keptlog.service.send.ProduceService.Route;
 import java.time.Instant;
@@ -60,6 +61,10 @@ final class JobMessage {
         var headers = new ArrayList<Header>();
         headers.add(header(SCHEDULE, name));
         headers.add(header(SCHEDULED_FOR, written(settings, timeMillis)));
+        String task = settings.task();
+        if (task != null) {
+            headers.add(TaskName.header(task));
+        }
         settings.headers().forEach((key, value) -> headers.add(header(key, value)));
         String key = settings.key();
         return new EventAttributes(key == null ? null : key.getBytes(UTF_8), contentType(settings), headers);

@@ -10,6 +10,7 @@ import io.keptlog.domain.catalog.ScheduleEntry.Moment;
 import io.keptlog.domain.catalog.ScheduleEntry.Settings;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.message.ScheduleStamp;
+import io.keptlog.domain.message.TaskName;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.FormatGate;
 import io.keptlog.service.Senders;
@@ -56,6 +57,7 @@ public final class ScheduleRules {
             @Nullable String cron,
             @Nullable String every,
             @Nullable String zone,
+            @Nullable String task,
             @Nullable String payload,
             @Nullable String key,
             Map<String, String> headers,
@@ -77,6 +79,7 @@ public final class ScheduleRules {
                 cron == null ? null : cron.strip().replaceAll("\\s+", " "),
                 written.every == null ? 0 : everyMillis(written.every),
                 zone,
+                written.task == null ? null : TaskName.checked(written.task, "task"),
                 written.payload,
                 written.key,
                 new TreeMap<>(written.headers),
@@ -135,6 +138,9 @@ public final class ScheduleRules {
         requireText(settings.key(), "key");
         requireText(settings.contentType(), "content_type");
         settings.headers().forEach((name, value) -> {
+            if (name.equalsIgnoreCase(TaskName.HEADER)) {
+                throw invalid("To give the jobs the header " + TaskName.HEADER + ", set 'task'.", "headers");
+            }
             if (name.isEmpty() || name.toLowerCase(Locale.ROOT).startsWith("keptlog-")) {
                 throw invalid("The name of a header must not be empty or begin with 'keptlog-'.", "headers");
             }
@@ -170,6 +176,9 @@ public final class ScheduleRules {
             return Senders.maySend(state, topic, old) ? old : old.withUser(userId);
         }
         format.require(Format.JOB_HISTORY, "Schedules");
+        if (settings.task() != null) {
+            format.require(Format.RESULTS, "Schedules with a task");
+        }
         requireRoom(topic.withoutSchedule(name), settings);
         long now = clock.millis();
         if (old == null) {

@@ -21,7 +21,7 @@ class DeclaredSchedulesTest extends DefinitionsFixture {
                 topics:
                   orders:
                     schedules:
-                      sweep: {every: 24h, payload: 007, key: k, headers: {team: "true"}, content_type: text/csv}
+                      sweep: {every: 24h, task: sweep, payload: 007, key: k, headers: {team: "true"}, content_type: text/csv}
             """;
 
     private final String daily = Client.topic(shop, "reports") + "/schedules/daily";
@@ -45,6 +45,7 @@ class DeclaredSchedulesTest extends DefinitionsFixture {
         apply(SCHEDULES).has("/changes", List.of());
         assertThat(root.get(daily).at("/next")).hasToString(before);
         root.get(orders + "/schedules/sweep")
+                .has("/task", "sweep")
                 .has("/payload", "007")
                 .has("/headers/team", "true")
                 .has("/every", "1d");

@@ -3,6 +3,7 @@ package io.keptlog.service.schedules;
 
 import static io.keptlog.service.ServiceFixture.id;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
@@ -19,6 +20,7 @@ import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.groups.JobLookup;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.users.UserService;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.StoreNode;
 import java.nio.charset.StandardCharsets;
@@ -69,7 +71,7 @@ class SchedulerTest {
                         id(0),
                         id(0),
                         "tick",
-                        new ScheduleRules.Written(null, every, null, "x", key, Map.of(), null, paused),
+                        new ScheduleRules.Written(null, every, null, null, "x", key, Map.of(), null, paused),
                         UserEntry.ROOT_ID);
     }
 
@@ -204,6 +206,16 @@ class SchedulerTest {
         runAfter("PT1M");
         assertThat(jobs()).isEqualTo(3);
         assertThat(missed()).isEqualTo(59);
+    }
+
+    @Test
+    void aTaskWaitsUntilEveryBrokerCanStoreIt() {
+        server.catalogStore.upgradingFrom(Format.JOB_HISTORY);
+        set("1h", null, false);
+        var withTask = new ScheduleRules.Written(null, "1h", null, "report", "x", null, Map.of(), null, false);
+
+        assertThatThrownBy(() -> service().set(id(0), id(0), "tick", withTask, UserEntry.ROOT_ID))
+                .hasFieldOrPropertyWithValue("code", ErrorCode.UPGRADE_IN_PROGRESS);
     }
 
     @Test

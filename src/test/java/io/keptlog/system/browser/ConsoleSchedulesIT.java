@@ -19,6 +19,7 @@ class ConsoleSchedulesIT extends ConsoleFixture {
         browser.type("name", "<b>leap/day</b>");
         browser.type("cron", "0 6 30 2 *");
         browser.type("zone", "Europe/Berlin");
+        browser.type("task", "leap");
         browser.type("payload", "report");
         browser.type("headers", "team=a=b");
         browser.button("dialog", "Create");
@@ -42,6 +43,7 @@ class ConsoleSchedulesIT extends ConsoleFixture {
         browser.awaitText("main", "@yearly");
         client.get(topic + "/schedules")
                 .has("/0/paused", true)
+                .has("/0/task", "leap")
                 .has("/0/payload", "report")
                 .has("/0/headers/team", "a=b");
         browser.button("td", "Delete");
