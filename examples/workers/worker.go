@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Bills the orders of a consumer group. Usage: go build worker.go && KEPTLOG_CLIENT_TOKEN=kpt_... ./worker GROUP_URL
+// Without a token, it logs in with KEPTLOG_CLIENT_USERNAME and KEPTLOG_CLIENT_PASSWORD, which "keptlog dev" prints.
 package main
 
 import (
@@ -35,7 +36,11 @@ func post(until context.Context, path string, body []byte) []byte {
 		if err != nil {
 			log.Fatal(err)
 		}
-		request.Header.Set("Authorization", "Bearer "+os.Getenv("KEPTLOG_CLIENT_TOKEN"))
+		if token := os.Getenv("KEPTLOG_CLIENT_TOKEN"); token != "" {
+			request.Header.Set("Authorization", "Bearer "+token)
+		} else {
+			request.SetBasicAuth(os.Getenv("KEPTLOG_CLIENT_USERNAME"), os.Getenv("KEPTLOG_CLIENT_PASSWORD"))
+		}
 		reply, err := client.Do(request)
 		if err != nil {
 			log.Print(err)

@@ -1,7 +1,11 @@
 #!/usr/bin/env node
 // SPDX-License-Identifier: Apache-2.0
 // Bills the orders of a consumer group. Usage: KEPTLOG_CLIENT_TOKEN=kpt_... worker.mjs GROUP_URL
+// Without a token, it logs in with KEPTLOG_CLIENT_USERNAME and KEPTLOG_CLIENT_PASSWORD, which `keptlog dev` prints.
 import {setTimeout as sleep} from 'node:timers/promises';
+
+const {KEPTLOG_CLIENT_TOKEN: token, KEPTLOG_CLIENT_USERNAME: username = '', KEPTLOG_CLIENT_PASSWORD: password = ''} = process.env;
+const authorization = token ? `Bearer ${token}` : `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
 
 /** Your work goes here. After a crash, the same event can come again. Work that blocks the event loop also keeps the lease from being extended. */
 async function bill(event) {
@@ -13,7 +17,7 @@ async function bill(event) {
 /** Repeats the request until the server has decided, or `until` aborts. Returns null for no content, and for a claim that has expired. */
 async function post(path, {body, until} = {}) {
   const url = new URL(process.argv[2] + path);
-  const headers = {Authorization: `Bearer ${process.env.KEPTLOG_CLIENT_TOKEN}`, 'Content-Type': 'application/json'};
+  const headers = {Authorization: authorization, 'Content-Type': 'application/json'};
   while (!until?.aborted) {
     try {
       const reply = await fetch(url, {method: 'POST', headers, body: JSON.stringify(body), signal: AbortSignal.timeout(10_000)});

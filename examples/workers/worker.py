@@ -1,6 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Bills the orders of a consumer group. Usage: KEPTLOG_CLIENT_TOKEN=kpt_... worker.py GROUP_URL"""
+"""Bills the orders of a consumer group. Usage: KEPTLOG_CLIENT_TOKEN=kpt_... worker.py GROUP_URL
+
+Without a token, it logs in with KEPTLOG_CLIENT_USERNAME and KEPTLOG_CLIENT_PASSWORD, which `keptlog dev` prints.
+"""
+import base64
 import http.client
 import json
 import os
@@ -23,9 +27,16 @@ def bill(event: dict[str, Any]) -> None:
     print("billed order", order, flush=True)
 
 
+def authorization() -> str:
+    if token := os.getenv("KEPTLOG_CLIENT_TOKEN"):
+        return "Bearer " + token
+    login = os.getenv("KEPTLOG_CLIENT_USERNAME", "") + ":" + os.getenv("KEPTLOG_CLIENT_PASSWORD", "")
+    return "Basic " + base64.b64encode(login.encode()).decode()
+
+
 def post(path: str, body: dict[str, str] | None = None, until: threading.Event | None = None) -> Any:
     """Repeats the request until the server has decided, or `until` is set. Returns None for no content, and for a claim that has expired."""
-    headers = {"Authorization": "Bearer " + os.environ["KEPTLOG_CLIENT_TOKEN"], "Content-Type": "application/json"}
+    headers = {"Authorization": authorization(), "Content-Type": "application/json"}
     request = urllib.request.Request(sys.argv[1] + path, json.dumps(body).encode() if body else b"", headers)
     while not (until and until.is_set()):
         try:

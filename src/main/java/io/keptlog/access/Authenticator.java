@@ -74,11 +74,19 @@ public final class Authenticator {
      * @throws KeptlogException INVALID_CREDENTIALS, TOO_MANY_LOGIN_ATTEMPTS, CATALOG_FENCED
      */
     public UserEntry logIn(String username, String password, String address) {
-        UserEntry user = passwords.check(username, password, address);
+        UserEntry user = userWithPassword(username, password, address);
         if (!user.isRoot()) {
             requireCompleteCatalog();
         }
         return user;
+    }
+
+    /** {@code keptlog dev} prints a password for root, which must work even if a definitions file has given root another. */
+    private UserEntry userWithPassword(String username, String password, String address) {
+        UserEntry root = rootWithoutLogin();
+        return root != null && root.username().equals(username) && password.equals(DevelopmentMode.ROOT)
+                ? root
+                : passwords.check(username, password, address);
     }
 
     /** Returns the user of the requests without credentials, who exists only in {@link DevelopmentMode}. */
@@ -177,7 +185,7 @@ public final class Authenticator {
             return bearer(password);
         }
         try {
-            return Caller.of(passwords.check(pair.substring(0, colon), password, address), null);
+            return Caller.of(userWithPassword(pair.substring(0, colon), password, address), null);
         } catch (KeptlogException e) {
             if (e.code() == ErrorCode.INVALID_CREDENTIALS) {
                 throw new KeptlogException(

@@ -12,8 +12,10 @@ import io.keptlog.service.sqs.SqsError;
 import io.keptlog.service.sqs.SqsException;
 import io.keptlog.service.users.AccessKeyService;
 import io.keptlog.service.users.AccessKeyService.AccessKey;
+import io.keptlog.service.users.DevelopmentKeys;
 import java.time.InstantSource;
 import java.util.Objects;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +29,7 @@ public final class SignatureCheck {
     private final Authenticator authenticator;
     private final PasswordCheck logins;
     private final CatalogLease lease;
+    private final @Nullable DevelopmentKeys developmentKeys;
     private final InstantSource clock;
 
     public SignatureCheck(
@@ -35,7 +38,9 @@ public final class SignatureCheck {
             Authenticator authenticator,
             PasswordCheck logins,
             CatalogLease lease,
+            Optional<DevelopmentKeys> developmentKeys,
             InstantSource clock) {
+        this.developmentKeys = developmentKeys.orElse(null);
         this.lease = lease;
         this.keys = keys;
         this.temporaryKeys = temporaryKeys;
@@ -82,10 +87,20 @@ public final class SignatureCheck {
                 return new Signer(signature, any == null ? activeKey(signature.keyId()) : any, null, any != null);
             }
         } catch (SqsException e) {
-            throw e.error() == SqsError.MISSING_AUTHENTICATION_TOKEN ? e : counted(e, address);
+            throw e.error() == SqsError.MISSING_AUTHENTICATION_TOKEN ? unsigned() : counted(e, address);
         }
         TemporaryKey key = temporaryKeys.logIn(signature.keyId(), sessionToken, address);
         return new Signer(signature, key.asAccessKey(), key, false);
+    }
+
+    /** Returns the error for a request without a signature. */
+    public SqsException unsigned() {
+        return developmentKeys == null
+                ? SignatureV4.missing()
+                : new SqsException(
+                        SqsError.MISSING_AUTHENTICATION_TOKEN,
+                        "The request is not signed with Signature Version 4 in its Authorization header. With 'keptlog dev' any key will do,"
+                                + " such as the id 'test' with the secret 'test'.");
     }
 
     /**
@@ -138,14 +153,13 @@ public final class SignatureCheck {
         }
     }
 
-    /** In {@link DevelopmentMode}, an unknown key acts as root. An id that is a stream's account id chooses that stream. */
+    /** In {@link DevelopmentMode}, an unknown key acts as root. */
     private @Nullable AccessKey anyKey(String id) {
         UserEntry root = authenticator.rootWithoutLogin();
-        if (root == null || keys.find(id) != null) {
+        if (developmentKeys == null || root == null || keys.find(id) != null) {
             return null;
         }
-        StreamEntry named = keys.findAccount(id);
-        StreamEntry stream = named == null ? keys.findAccount(DevelopmentMode.ACCOUNT_ID) : named;
+        StreamEntry stream = developmentKeys.streamOf(id);
         if (stream == null) {
             throw new SqsException(
                     SqsError.INVALID_CLIENT_TOKEN_ID,

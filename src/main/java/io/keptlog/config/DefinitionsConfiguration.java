@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.config;
 
+import io.keptlog.domain.DevelopmentMode;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.inboxes.InboxController;
 import io.keptlog.lifecycle.BackgroundWork;
@@ -25,6 +26,7 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.InstantSource;
+import java.util.Optional;
 import org.springframework.boot.health.contributor.Health;
 import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.context.annotation.Bean;
@@ -68,22 +70,28 @@ class DefinitionsConfiguration {
 
     @Bean
     BackgroundWork definitionsAtStart(
-            StartupDefinitions definitions, KeptlogProperties properties, Environment environment) {
+            StartupDefinitions definitions,
+            KeptlogProperties properties,
+            Environment environment,
+            Optional<DevelopmentMode> development) {
         KeptlogProperties.Cluster cluster = properties.cluster();
         String node = cluster.metadataUri() == null ? "" : ServerAddress.brokerName(cluster, environment);
         Path file = properties.definitions();
         Runnable apply = () -> {
             if (file != null) {
-                definitions.apply(() -> read(file), node);
+                definitions.apply(() -> read(file, development.isPresent()), node);
             }
         };
         return new BackgroundWork("definitions", Stage.DEFINITIONS, apply, definitions::close);
     }
 
-    private static DefinitionsFile read(Path file) {
+    private static DefinitionsFile read(Path file, boolean forDevelopment) {
         try (InputStream in = Files.newInputStream(file)) {
             return DefinitionsFile.read(
-                    in, ProcessVariables.all()::get, secret -> Files.newInputStream(file.resolveSibling(secret)));
+                    in,
+                    ProcessVariables.all()::get,
+                    secret -> Files.newInputStream(file.resolveSibling(secret)),
+                    forDevelopment);
         } catch (IOException e) {
             throw DefinitionsFile.unreadable(file.toString(), e);
         }

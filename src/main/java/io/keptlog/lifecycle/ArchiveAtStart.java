@@ -8,6 +8,7 @@ import io.keptlog.archive.restore.RestoreReport;
 import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ShellWords;
 import io.keptlog.domain.Shutdown;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import java.io.IOException;
@@ -98,12 +99,8 @@ final class ArchiveAtStart {
     }
 
     static String command(String url, String option, String target) {
-        return "keptlog restore --from " + quoted(url) + " " + option + " " + quoted(target) + " --take-over";
-    }
-
-    /** For a shell. */
-    static String quoted(String word) {
-        return word.matches("[A-Za-z0-9_./:-]+") ? word : "'" + word.replace("'", "'\\''") + "'";
+        return "keptlog restore --from " + ShellWords.quoted(url) + " " + option + " " + ShellWords.quoted(target)
+                + " --take-over";
     }
 
     private final class LoggedProgress implements Restore.Listener {

@@ -2,26 +2,24 @@
 package io.keptlog.lifecycle;
 
 import io.keptlog.domain.DevelopmentMode;
-import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
-import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.service.Micros;
 import io.keptlog.service.definitions.StartupDefinitions;
 import io.keptlog.service.users.AccessKeyService;
+import io.keptlog.service.users.DevelopmentKeys;
 import io.keptlog.storage.Catalog;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.boot.SpringApplication;
-import org.springframework.boot.context.event.ApplicationStartedEvent;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationContextInitializer;
-import org.springframework.context.event.GenericApplicationListener;
 import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.core.env.AbstractEnvironment;
 import org.springframework.core.env.MapPropertySource;
@@ -36,10 +34,28 @@ public record DevelopmentServer(DevelopmentMode mode, String address, int port, 
         server.addInitializers((ApplicationContextInitializer<GenericApplicationContext>) context -> {
             context.registerBean(DevelopmentMode.class, () -> mode);
             context.registerBean(
+                    DevelopmentKeys.class,
+                    () -> new DevelopmentKeys(context.getBean(Catalog.class), context.getBean(AccessKeyService.class)));
+            context.registerBean(
                     "developmentStream", SmartInitializingSingleton.class, () -> () -> createStream(context));
         });
-        server.addListeners(GenericApplicationListener.forEventType(
-                ApplicationStartedEvent.class, event -> requireDefinitions(event.getApplicationContext())));
+    }
+
+    /**
+     * What clients need to know about a server that has started.
+     *
+     * @param exported the key and the stream for the printed variables
+     * @param declared a key for each stream of the definitions file
+     */
+    public record Started(int port, DevelopmentKeys.StreamKey exported, List<DevelopmentKeys.StreamKey> declared) {
+        public static Started of(ApplicationContext context) {
+            DevelopmentKeys keys = context.getBean(DevelopmentKeys.class);
+            List<String> streams = context.getBean(StartupDefinitions.class).developmentStreams();
+            return new Started(
+                    context.getEnvironment().getRequiredProperty("local.server.port", Integer.class),
+                    keys.preferred(streams),
+                    keys.keysOf(streams));
+        }
     }
 
     private Map<String, Object> settings() {
@@ -75,16 +91,6 @@ public record DevelopmentServer(DevelopmentMode mode, String address, int port, 
                     Micros.now(InstantSource.system()),
                     DevelopmentMode.STREAM,
                     Map.of(StreamEntry.ACCOUNT_ID, DevelopmentMode.ACCOUNT_ID)));
-        }
-    }
-
-    /** An ordinary server with data starts anyway. Here, tests would then fail without saying why. */
-    private static void requireDefinitions(ApplicationContext context) {
-        StartupDefinitions.Status status =
-                context.getBean(StartupDefinitions.class).status();
-        if (status.state() == StartupDefinitions.State.FAILED) {
-            throw new KeptlogException(
-                    ErrorCode.INVALID_CONFIGURATION, status.problems().getFirst());
         }
     }
 }

@@ -8,6 +8,7 @@ import io.keptlog.cluster.ClusterSettings;
 import io.keptlog.cluster.support.NodeAddress;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.domain.ShellWords;
 import io.keptlog.settings.KeptlogProperties.Archiving.OnEmpty;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import java.time.Duration;
@@ -114,7 +115,7 @@ public final class EmptyCluster {
         return (settings.nodes().isEmpty()
                         ? ArchiveAtStart.command(from, "--metadata-uri", settings.metadataUri())
                         : ArchiveAtStart.command(from, "--nodes", NodeAddress.text(settings.nodes())))
-                + (ownUri ? " --bookkeeper-uri " + ArchiveAtStart.quoted(settings.bookKeeperUri()) : "")
+                + (ownUri ? " --bookkeeper-uri " + ShellWords.quoted(settings.bookKeeperUri()) : "")
                 + (policy.equals(inherited)
                         ? ""
                         : " --ensemble-size " + policy.ensembleSize() + " --write-quorum " + policy.writeQuorum()

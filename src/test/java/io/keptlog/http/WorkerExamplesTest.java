@@ -83,7 +83,11 @@ class WorkerExamplesTest {
         Reply state = root.get(group).has("/blocked_messages/0/offset", 1).has("/blocked_messages/0/delivery_count", 2);
         assertThat(state.text("/blocked_messages/0/reason")).containsAnyOf("not an order", "KeyError");
 
-        Shell.Outcome refused = Shell.tryRun(command(program, group + "-unknown", token));
+        // A worker that had not logged in with the name and password would get 401.
+        ProcessBuilder withPassword = command(program, group + "-unknown", "");
+        withPassword.environment().put("KEPTLOG_CLIENT_USERNAME", Client.USERNAME);
+        withPassword.environment().put("KEPTLOG_CLIENT_PASSWORD", Client.PASSWORD);
+        Shell.Outcome refused = Shell.tryRun(withPassword);
         assertThat(refused.exitCode()).isEqualTo(1);
         assertThat(refused.output()).contains("404", "not_found");
     }
@@ -96,6 +100,7 @@ class WorkerExamplesTest {
     private ProcessBuilder command(Path program, String group, String token) {
         var command = new ProcessBuilder(program.toString(), "http://127.0.0.1:" + port + group);
         command.environment().put("KEPTLOG_CLIENT_TOKEN", token);
+        command.environment().put("KEPTLOG_CLIENT_USERNAME", "ignored beside a token");
         command.environment().put("no_proxy", "127.0.0.1");
         return command;
     }

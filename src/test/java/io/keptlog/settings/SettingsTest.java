@@ -158,6 +158,7 @@ class SettingsTest {
                 "KEPTLOG_DATA_DIR",
                 "KEPTLOG_DATADIR",
                 "KEPTLOG_ALLOWED_ORIGINS_0",
+                "KEPTLOG_CLIENT_STREAM",
                 "KEPTLOG_ALLOWEDORIGINS_0",
                 "IGGY_ROOT_USERNAME",
                 "PATH"

@@ -7,7 +7,7 @@ import io.keptlog.lifecycle.DevelopmentServer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.function.IntConsumer;
+import java.util.function.Consumer;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.context.event.ApplicationReadyEvent;
 import org.springframework.context.event.GenericApplicationListener;
@@ -17,17 +17,15 @@ import org.springframework.util.FileSystemUtils;
 final class DevProcess {
     private DevProcess() {}
 
-    /** @param ready gets the server's port */
-    static void serve(DevelopmentServer server, IntConsumer ready) {
+    /** @param ready is called when the server answers requests */
+    static void serve(DevelopmentServer server, Consumer<DevelopmentServer.Started> ready) {
         // The server logs in its own way, and not as the commands do.
         System.clearProperty("logback.configurationFile");
         Keptlog.serve(application -> {
             server.configure(application);
             application.addListeners(GenericApplicationListener.forEventType(
                     ApplicationReadyEvent.class,
-                    event -> ready.accept(event.getApplicationContext()
-                            .getEnvironment()
-                            .getRequiredProperty("local.server.port", Integer.class))));
+                    event -> ready.accept(DevelopmentServer.Started.of(event.getApplicationContext()))));
         });
     }
 

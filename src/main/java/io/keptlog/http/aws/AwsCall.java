@@ -15,11 +15,13 @@ import org.jspecify.annotations.Nullable;
  *
  * @param action as the client has named it, such as {@code SendMessage}; empty if it has named none
  * @param form whether the client speaks the query protocol, and not JSON
+ * @param isForDevelopment whether the server is that of {@code keptlog dev}
  */
 public record AwsCall(
         AwsService service,
         String action,
         boolean form,
+        boolean isForDevelopment,
         Signer signer,
         Account account,
         Parameters parameters,
@@ -31,7 +33,8 @@ public record AwsCall(
     private static final int TRACE_MAX_CHARS = 1_000;
 
     AwsCall replyingWith(HttpServletResponse reply) {
-        return new AwsCall(service, action, form, signer, account, parameters, bodySha256Hex, request, reply);
+        return new AwsCall(
+                service, action, form, isForDevelopment, signer, account, parameters, bodySha256Hex, request, reply);
     }
 
     public Invocation invocation() {

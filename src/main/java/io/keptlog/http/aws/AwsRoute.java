@@ -6,6 +6,7 @@ import com.google.common.collect.Maps;
 import io.keptlog.access.SignatureCheck;
 import io.keptlog.access.SignatureCheck.Signer;
 import io.keptlog.access.SignatureV4;
+import io.keptlog.domain.DevelopmentMode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.http.ServerUrl;
@@ -32,6 +33,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.commons.codec.digest.DigestUtils;
@@ -46,6 +48,9 @@ class AwsRoute implements SignedRoute {
     /** That of an account or of a queue. */
     private static final Pattern ACCOUNT_PATH = Pattern.compile("/[0-9]{12}(/[^/]+)?/?");
 
+    /** ElasticMQ's /queue/NAME and LocalStack's /queue/REGION/ACCOUNT/NAME, which only {@code keptlog dev} serves. */
+    private static final Pattern EMULATOR_PATH = Pattern.compile("/queue(/[^/]+/[0-9]{12})?/[^/]+/?");
+
     private static final Pattern QUERY_WITH_ACTION = Pattern.compile("(^|&)Action=");
 
     private static final Pattern SIGNED_FOR = Pattern.compile("/([a-z0-9-]{1,40})/aws4_request");
@@ -58,13 +63,16 @@ class AwsRoute implements SignedRoute {
     private final HttpSettings settings;
     private final Map<String, AwsService> services;
     private final AwsService sqs;
+    private final boolean isForDevelopment;
 
     AwsRoute(
             SignatureCheck signatures,
             CatalogLease lease,
             ClientRegistry clients,
             HttpSettings settings,
-            List<AwsService> services) {
+            List<AwsService> services,
+            Optional<DevelopmentMode> development) {
+        this.isForDevelopment = development.isPresent();
         this.signatures = signatures;
         this.lease = lease;
         this.clients = clients;
@@ -112,8 +120,9 @@ class AwsRoute implements SignedRoute {
     }
 
     /** Every request comes by here, so a look at one character spares most of them the pattern. */
-    private static boolean isEndpoint(String path) {
+    private boolean isEndpoint(String path) {
         return path.equals("/")
+                || (isForDevelopment && EMULATOR_PATH.matcher(path).matches())
                 || (path.length() > 1
                         && Character.isDigit(path.charAt(1))
                         && ACCOUNT_PATH.matcher(path).matches());
@@ -188,7 +197,7 @@ class AwsRoute implements SignedRoute {
             }
         }
         aim(request, sqs, "");
-        throw SignatureV4.missing();
+        throw signatures.unsigned();
     }
 
     private static String actionOf(Parameters form) {
@@ -216,7 +225,7 @@ class AwsRoute implements SignedRoute {
                 signer.key().stream().accountId(),
                 signer.signature().region(),
                 signer.key().user().id());
-        return new AwsCall(service, action, form, signer, account, given, digest, request, response);
+        return new AwsCall(service, action, form, isForDevelopment, signer, account, given, digest, request, response);
     }
 
     private long maxBytes(AwsService service, String action) {

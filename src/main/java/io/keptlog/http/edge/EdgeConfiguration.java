@@ -20,7 +20,6 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -191,9 +190,7 @@ public class EdgeConfiguration implements WebMvcConfigurer {
         // An inbox takes any request, also one that is signed for AWS.
         beans.getBeanProvider(SecretRoute.class).forEach(route -> routers.add(new SecretUrlRouter(route)));
         beans.getBeanProvider(SignedRoute.class).forEach(route -> routers.add(new SignedRequestRouter(route)));
-        List<Router> secretUrls =
-                routers.stream().filter(SecretUrlRouter.class::isInstance).toList();
-        development.ifPresent(mode -> routers.addFirst(new DevelopmentGuard(mode, secretUrls)));
+        development.ifPresent(mode -> routers.addFirst(new DevelopmentGuard(mode, routers)));
         return new EdgeFilter(routers, lease, origins, admission, errors, times);
     }
 

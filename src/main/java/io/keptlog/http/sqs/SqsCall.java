@@ -17,6 +17,7 @@ import java.util.Map;
 /** A request for a known action of SQS. */
 record SqsCall(Action action, AwsCall aws) {
     private static final CharMatcher SLASH = CharMatcher.is('/');
+    private static final String ELASTIC_MQ = "/queue";
 
     Signer signer() {
         return aws.signer();
@@ -56,7 +57,9 @@ record SqsCall(Action action, AwsCall aws) {
         boolean inPath = parameters().text("QueueUrl") == null && path.lastIndexOf('/') > 0;
         String url = inPath ? path : SLASH.trimTrailingFrom(parameters().requiredText("QueueUrl"));
         int slash = url.lastIndexOf('/');
-        if (slash >= 0) {
+        // ElasticMQ's URLs have the word "queue" where those of AWS have the account id.
+        boolean isOfElasticMq = aws.isForDevelopment() && url.startsWith(ELASTIC_MQ, slash - ELASTIC_MQ.length());
+        if (slash >= 0 && !isOfElasticMq) {
             String accountId = url.substring(url.lastIndexOf('/', slash - 1) + 1, slash);
             if (accountId.isEmpty() || !CharMatcher.inRange('0', '9').matchesAllOf(accountId)) {
                 throw new SqsException(

@@ -105,24 +105,36 @@ public final class ChosenSecrets {
     }
 
     /** The SHA-256 of the secret of a token or an inbox; null if the entry has none. The prefix lets logs and scanners recognise it. */
-    static @Nullable String digest(Entry owner, String prefix) {
-        String secret = owner.text(Shape.SECRET);
-        if (secret != null && !secret.matches(prefix + "[\\w-]{" + MIN_CHARS + "," + MAX_CHARS + "}")) {
-            throw owner.get(Shape.SECRET)
-                    .invalid("The secret must be " + prefix + " followed by " + MIN_CHARS + " to " + MAX_CHARS
-                            + " letters, digits, '-' and '_'. Make one with: echo " + prefix
-                            + "$(openssl rand -hex 20)");
-        }
+    static @Nullable String digest(Entry owner, String prefix, Leniency leniency) {
+        String secret = checked(
+                owner,
+                prefix,
+                "[\\w-]{1," + MAX_CHARS + "}",
+                leniency,
+                "The secret must be " + prefix + " followed by " + MIN_CHARS + " to " + MAX_CHARS
+                        + " letters, digits, '-' and '_'. Make one with: echo " + prefix + "$(openssl rand -hex 20)");
         return secret == null ? null : DigestUtils.sha256Hex(secret);
     }
 
     /** The secret of an access key; null if the entry has none. */
-    static @Nullable String ofKey(Entry key) {
-        String secret = key.text(Shape.SECRET);
-        if (secret != null && !secret.matches("[!-~&&[^\"']]{" + MIN_CHARS + "," + KEY_MAX_CHARS + "}")) {
-            throw key.get(Shape.SECRET)
-                    .invalid("The secret must have " + MIN_CHARS + " to " + KEY_MAX_CHARS
-                            + " ASCII characters, without spaces or quotes. Make one with: openssl rand -hex 20");
+    static @Nullable String ofKey(Entry key, Leniency leniency) {
+        return checked(
+                key,
+                "",
+                "[!-~&&[^\"']]{1," + KEY_MAX_CHARS + "}",
+                leniency,
+                "The secret must have " + MIN_CHARS + " to " + KEY_MAX_CHARS
+                        + " ASCII characters, without spaces or quotes. Make one with: openssl rand -hex 20");
+    }
+
+    /** Returns the entry's secret, or null. A server for development tolerates one that is too short, but none of another form. */
+    private static @Nullable String checked(Entry owner, String prefix, String form, Leniency leniency, String rule) {
+        String secret = owner.text(Shape.SECRET);
+        if (secret != null && !secret.matches(prefix + form)) {
+            throw owner.get(Shape.SECRET).invalid(rule);
+        }
+        if (secret != null && secret.length() < prefix.length() + MIN_CHARS) {
+            leniency.tolerate(owner.get(Shape.SECRET).invalid(rule));
         }
         return secret;
     }

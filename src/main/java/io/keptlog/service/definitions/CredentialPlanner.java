@@ -66,7 +66,7 @@ final class CredentialPlanner {
             throw declared.invalid("An access key needs a 'stream', an 'id' and a 'secret'.");
         }
         List<String> differences = Draft.differences(present, Map.of(Shape.STREAM, streamName, Shape.ID, id));
-        String secret = ChosenSecrets.ofKey(declared);
+        String secret = ChosenSecrets.ofKey(declared, draft.leniency);
         if (secret == null) {
             if (!differences.isEmpty()) {
                 throw ChosenSecrets.missing(declared, resource);
@@ -74,7 +74,8 @@ final class CredentialPlanner {
             return user;
         }
         if (id.equals(secret)) {
-            throw declared.invalid("The id of an access key is public, so it must not be the same as the secret.");
+            draft.leniency.tolerate(
+                    declared.invalid("The id of an access key is public, so it must not be the same as the secret."));
         }
         StreamEntry found = state.findStream(new Identifier.Name(streamName));
         declared.requirePermission(
@@ -195,7 +196,7 @@ final class CredentialPlanner {
         Resource resource = draft.declare(Resource.user(user.username()).token(name));
         TokenEntry old = user.tokens().get(name);
         long lifetime = lifetimeMicros(declared.get(Shape.EXPIRY));
-        String digest = ChosenSecrets.digest(declared, TokenService.PREFIX);
+        String digest = ChosenSecrets.digest(declared, TokenService.PREFIX, draft.leniency);
         if (old != null && (digest == null || digest.equals(old.sha256Hex()))) {
             if (lifetime != 0 && old.expiryAtMicros() != old.createdAtMicros() + lifetime) {
                 throw declared.get(Shape.EXPIRY)

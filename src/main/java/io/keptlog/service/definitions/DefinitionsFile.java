@@ -33,6 +33,13 @@ public record DefinitionsFile(String text, Map<String, String> variables) {
     /** @throws KeptlogException the file is too large, is not well formed, or refers to something that is missing */
     public static DefinitionsFile read(
             InputStream in, Function<String, @Nullable String> environment, SecretFiles files) throws IOException {
+        return read(in, environment, files, false);
+    }
+
+    /** @param forDevelopment whether a secret may be missing, or be in the file itself */
+    public static DefinitionsFile read(
+            InputStream in, Function<String, @Nullable String> environment, SecretFiles files, boolean forDevelopment)
+            throws IOException {
         String text = text(in, "The definitions file");
         var variables = new HashMap<String, String>();
         var unused = FileParser.parse(
@@ -41,7 +48,8 @@ public record DefinitionsFile(String text, Map<String, String> variables) {
                         reference,
                         name -> name.startsWith(FILE_PREFIX)
                                 ? secret(files, name.substring(FILE_PREFIX.length()))
-                                : environment.apply(name)));
+                                : environment.apply(name)),
+                Leniency.of(forDevelopment));
         return new DefinitionsFile(text, variables);
     }
 
@@ -79,8 +87,14 @@ public record DefinitionsFile(String text, Map<String, String> variables) {
     }
 
     Entry parse() {
+        return parse(Leniency.NONE);
+    }
+
+    Entry parse(Leniency leniency) {
         requireSmall(text.length(), "The definitions file");
-        return FileParser.parse(text, variables::get);
+        Entry file = FileParser.parse(text, variables::get, leniency);
+        leniency.adapt(file);
+        return file;
     }
 
     @Override

@@ -3,6 +3,7 @@ package io.keptlog.service.definitions;
 
 import com.google.common.util.concurrent.Striped;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.DevelopmentMode;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.AppliedDefinitions;
@@ -23,6 +24,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicReference;
@@ -54,6 +56,7 @@ public final class DefinitionsService {
     private final SnsPlanner snsTopics;
     private final SnsTopics sns;
     private final UserPlanner users;
+    private final boolean isForDevelopment;
 
     /** A parsed file takes a hundred times its length in memory, so there is one at a time. */
     private final ReentrantLock lock = new ReentrantLock(true);
@@ -72,7 +75,9 @@ public final class DefinitionsService {
             SchedulePlanner schedules,
             SnsPlanner snsTopics,
             SnsTopics sns,
-            UserPlanner users) {
+            UserPlanner users,
+            Optional<DevelopmentMode> development) {
+        this.isForDevelopment = development.isPresent();
         this.catalog = catalog;
         this.openLogs = openLogs;
         this.creator = creator;
@@ -89,11 +94,12 @@ public final class DefinitionsService {
     /** @throws KeptlogException BAD_REQUEST or UNAUTHORIZED, with the line. Nothing was changed, unless the code is SYNC_FAILED */
     public Outcome apply(DefinitionsFile source, Applicant applicant, boolean dryRun) {
         return underLock(applicant.actor().userId(), () -> {
-            Entry file = source.parse();
+            Leniency leniency = Leniency.of(isForDevelopment);
+            Entry file = source.parse(leniency);
             var passwords = new Passwords(hashing);
             GroupStarts.Lookup starts = groups.lookUpStarts();
             return run(
-                    (state, incarnations) -> draft(file, state, applicant, passwords, starts, incarnations),
+                    (state, incarnations) -> draft(file, leniency, state, applicant, passwords, starts, incarnations),
                     CatalogState::definitions,
                     dryRun);
         });
@@ -101,7 +107,8 @@ public final class DefinitionsService {
 
     /** Makes no change unless the file {@link AppliedDefinitions#isDue is due} for this node, but always has its lasting warnings. */
     Outcome applyAtStart(DefinitionsFile source, String node) {
-        Entry file = source.parse();
+        Leniency leniency = Leniency.of(isForDevelopment);
+        Entry file = source.parse(leniency);
         var passwords = new Passwords(hashing);
         GroupStarts.Lookup starts = groups.lookUpStarts();
         var fingerprint = new Fingerprint(file);
@@ -109,16 +116,21 @@ public final class DefinitionsService {
                 state -> new AppliedDefinitions.NodeFile(node, fingerprint.in(state.definitions(), passwords));
         return run(
                 (state, incarnations) -> state.definitions().isDue(start.apply(state))
-                        ? draft(file, state, Applicant.SERVER, passwords, starts, incarnations)
-                        : review(file, state, passwords, starts),
+                        ? draft(file, leniency, state, Applicant.SERVER, passwords, starts, incarnations)
+                        : review(file, leniency, state, passwords, starts),
                 state -> state.definitions().after(start.apply(state)),
                 false);
     }
 
-    private Draft review(Entry file, CatalogState state, Passwords passwords, GroupStarts.Lookup starts) {
+    boolean isForDevelopment() {
+        return isForDevelopment;
+    }
+
+    private Draft review(
+            Entry file, Leniency leniency, CatalogState state, Passwords passwords, GroupStarts.Lookup starts) {
         try {
-            Draft reviewed =
-                    draft(file, state, Applicant.SERVER, passwords.forReview(), starts, Incarnations.forDryRun());
+            Draft reviewed = draft(
+                    file, leniency, state, Applicant.SERVER, passwords.forReview(), starts, Incarnations.forDryRun());
             Draft kept = reviewed.withoutChanges();
             GroupPlanner.keepProtection(reviewed, kept);
             return kept;
@@ -160,12 +172,13 @@ public final class DefinitionsService {
 
     private Draft draft(
             Entry file,
+            Leniency leniency,
             CatalogState state,
             Applicant applicant,
             Passwords passwords,
             GroupStarts.Lookup starts,
             Incarnations incarnations) {
-        var draft = new Draft(state, applicant, !catalog.uses(Format.BALANCES));
+        var draft = new Draft(state, applicant, !catalog.uses(Format.BALANCES), leniency);
         warnOfPlaceholders(file, draft);
         topics.plan(file, draft, incarnations);
         groups.plan(file, draft, starts);
@@ -174,6 +187,7 @@ public final class DefinitionsService {
         snsTopics.plan(file, draft);
         users.plan(file, draft, passwords);
         draft.takeover.plan(draft);
+        leniency.warnings().forEach(draft::warn);
         return draft;
     }
 

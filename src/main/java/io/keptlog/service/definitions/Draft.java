@@ -29,6 +29,7 @@ final class Draft {
     final Applicant applicant;
     final Permissions held;
     final ChosenSecrets secrets;
+    final Leniency leniency;
     final Takeover takeover = new Takeover();
 
     private final List<CatalogChange.StreamCreated> streams = new ArrayList<>();
@@ -42,10 +43,11 @@ final class Draft {
     private final List<Resource> undeclaredOptions = new ArrayList<>();
 
     Draft(CatalogState before, Applicant applicant) {
-        this(before, applicant, false);
+        this(before, applicant, false, Leniency.NONE);
     }
 
-    Draft(CatalogState before, Applicant applicant, boolean withBrokersOf040) {
+    Draft(CatalogState before, Applicant applicant, boolean withBrokersOf040, Leniency leniency) {
+        this.leniency = leniency;
         this.before = before;
         this.applicant = applicant;
         this.held = Applicant.permissions(before, applicant.actor().userId());

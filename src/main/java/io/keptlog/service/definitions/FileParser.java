@@ -55,19 +55,21 @@ final class FileParser {
     private static final Shape FILE = Shape.ofFile();
 
     private final Function<String, @Nullable String> variables;
+    private final Leniency leniency;
     private int keys;
     private long chars;
 
-    private FileParser(Function<String, @Nullable String> variables) {
+    private FileParser(Function<String, @Nullable String> variables, Leniency leniency) {
+        this.leniency = leniency;
         this.variables = variables;
     }
 
     /** @throws KeptlogException BAD_REQUEST */
-    static Entry parse(String text, Function<String, @Nullable String> variables) {
+    static Entry parse(String text, Function<String, @Nullable String> variables, Leniency leniency) {
         refuseSlashCommentOnTop(text);
         List<Node> documents = compose(YamlText.withJsonAsYaml(text));
         Entry top = Entry.empty("", 1);
-        var parser = new FileParser(variables);
+        var parser = new FileParser(variables, leniency);
         return documents.stream()
                 .map(document -> parser.read(top, document, FILE))
                 .reduce(FileParser::joined)
@@ -291,10 +293,18 @@ final class FileParser {
     private String value(Entry key, String written, Shape.Value kind) {
         if (kind == Shape.Value.CONFIDENTIAL
                 && REFERENCE.matcher(written).results().allMatch(found -> found.group(1) == null)) {
-            throw key.invalid("A secret must not be in the file itself. Write " + REFERENCES + ".");
+            leniency.tolerate(key.invalid("A secret must not be in the file itself. Write " + REFERENCES + "."));
         }
-        String text =
-                REFERENCE.matcher(written).replaceAll(found -> Matcher.quoteReplacement(resolve(key, found, kind)));
+        String text;
+        try {
+            text = REFERENCE.matcher(written).replaceAll(found -> Matcher.quoteReplacement(resolve(key, found, kind)));
+        } catch (KeptlogException e) {
+            if (kind != Shape.Value.CONFIDENTIAL) {
+                throw e;
+            }
+            leniency.tolerate(e);
+            return "";
+        }
         if (kind != Shape.Value.FLAG) {
             return text;
         }
@@ -315,11 +325,12 @@ final class FileParser {
         String name = variable.group(1);
         String byDefault = variable.group(2);
         if (kind == Shape.Value.CONFIDENTIAL && !Strings.isNullOrEmpty(byDefault)) {
-            throw key.invalid("A secret must not be in the file itself. Write its reference without a default.");
+            leniency.tolerate(
+                    key.invalid("A secret must not be in the file itself. Write its reference without a default."));
         }
         String value = key.located(() -> SavedText.value(Strings.nullToEmpty(variables.apply(name))));
         if (value.isBlank()) {
-            if (byDefault == null || kind == Shape.Value.CONFIDENTIAL) {
+            if (byDefault == null || (kind == Shape.Value.CONFIDENTIAL && byDefault.isEmpty())) {
                 throw key.invalid("${" + name + "} is not set, or is empty.");
             }
             return byDefault;

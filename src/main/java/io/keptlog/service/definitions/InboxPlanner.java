@@ -48,7 +48,10 @@ public final class InboxPlanner {
         InboxEntry.Settings settings = settings(declared, present);
         List<String> differences = Draft.differences(written(present), written(settings));
         String oldDigest = old == null ? null : old.sha256Hex();
-        String digest = declared.has(Shape.SECRET) ? ChosenSecrets.digest(declared, Secrets.INBOX_PREFIX) : oldDigest;
+        // An inbox's URL with a short secret is never looked up, so even a server for development refuses one.
+        String digest = declared.has(Shape.SECRET)
+                ? ChosenSecrets.digest(declared, Secrets.INBOX_PREFIX, Leniency.NONE)
+                : oldDigest;
         if (digest == null) {
             throw ChosenSecrets.missing(declared, resource);
         }

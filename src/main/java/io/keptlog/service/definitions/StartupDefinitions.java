@@ -31,6 +31,7 @@ public final class StartupDefinitions implements AutoCloseable {
 
     private volatile Status status = new Status(State.NONE, List.of());
     private volatile @Nullable PeriodicTask retries;
+    private volatile List<String> developmentStreams = List.of();
 
     public enum State {
         /** The server has no file. */
@@ -57,7 +58,9 @@ public final class StartupDefinitions implements AutoCloseable {
         attempt(file, node);
         CatalogState state = catalog.state();
         boolean hasData = state.nextStreamId() > 0 || state.users().size() > 1 || catalog.damage() != null;
-        if (status.state != State.APPLIED && !hasData) {
+        // Tests against a server for development would fail without saying why, so that server never starts without its
+        // file.
+        if (status.state != State.APPLIED && (!hasData || definitions.isForDevelopment())) {
             throw new KeptlogException(ErrorCode.INVALID_CONFIGURATION, status.problems.getFirst());
         }
         log();
@@ -80,7 +83,14 @@ public final class StartupDefinitions implements AutoCloseable {
 
     private void attempt(Supplier<DefinitionsFile> file, String node) {
         try {
-            Outcome outcome = definitions.applyAtStart(file.get(), node);
+            DefinitionsFile source = file.get();
+            Outcome outcome = definitions.applyAtStart(source, node);
+            if (definitions.isForDevelopment()) {
+                developmentStreams = List.copyOf(source.parse(Leniency.of(true))
+                        .get(Shape.STREAMS)
+                        .members()
+                        .keySet());
+            }
             lease.awaitBrokers();
             outcome.changes()
                     .forEach(change ->
@@ -106,6 +116,11 @@ public final class StartupDefinitions implements AutoCloseable {
         now.problems.stream()
                 .map(problem -> problem.replaceAll("\\p{Cc}", "?"))
                 .forEach(now.state == State.FAILED ? LOG::error : LOG::warn);
+    }
+
+    /** The names of the streams in the file of {@code keptlog dev}, in the file's order. Empty on an ordinary server. */
+    public List<String> developmentStreams() {
+        return developmentStreams;
     }
 
     public Status status() {

@@ -116,11 +116,7 @@ public final class UserPlanner {
         String password = at.text();
         if (password != null) {
             at.requirePermission(draft.held.everywhere().manageUsers(), "manage_users");
-            if (password.length() < PASSWORD_MIN_CHARS
-                    || password.getBytes(StandardCharsets.UTF_8).length > Limits.PASSWORD_MAX_BYTES) {
-                throw at.invalid("A password must have at least " + PASSWORD_MIN_CHARS + " characters, and at most "
-                        + Limits.PASSWORD_MAX_BYTES + " bytes.");
-            }
+            checkLength(at, password, draft.leniency);
         }
         if (password == null ? old != null : isPresentOrRevoked(declared.name(), password, old, passwords, draft)) {
             return old;
@@ -140,6 +136,17 @@ public final class UserPlanner {
         return old == null
                 ? declared.located(() -> users.newUser(id, declared.name(), hash, true))
                 : old.withPassword(hash, null);
+    }
+
+    private static void checkLength(Entry at, String password, Leniency leniency) {
+        String rule = "A password must have at least " + PASSWORD_MIN_CHARS + " characters, and at most "
+                + Limits.PASSWORD_MAX_BYTES + " bytes.";
+        if (password.getBytes(StandardCharsets.UTF_8).length > Limits.PASSWORD_MAX_BYTES) {
+            throw at.invalid(rule);
+        }
+        if (password.length() < PASSWORD_MIN_CHARS) {
+            leniency.tolerate(at.invalid(rule));
+        }
     }
 
     private static boolean isPresentOrRevoked(
