@@ -43,7 +43,7 @@ export async function call(method, at, {body, headers = {}, signal, as = 'json'}
   const change = method === 'GET' ? 0 : 1;
   changes += change;
   try {
-    for (;;) {
+    for (let isFirstTry = true; ; isFirstTry = false) {
       await (own?.issuer ? refreshIfDue(own) : renewal);
       const token = own?.token;
       const response = await send(method, at, token, {body, headers: {...headers, ...(own?.issuer && actingAs(own.username))}, signal});
@@ -55,7 +55,7 @@ export async function call(method, at, {body, headers = {}, signal, as = 'json'}
       // A broker without ZooKeeper answers an expired token with 503, but still lets an operator log in.
       const denied = error.status === 401 || (error.status === 503 && session.remainingSeconds() <= 0);
       // A wrong current password is a 401 too, but says nothing about the token.
-      if (!denied || error.code === 'invalid_credentials' || own === null || !(await wasRenewed(own, token))) {
+      if (!denied || error.code === 'invalid_credentials' || own === null || !(await wasRenewed(own, token, isFirstTry))) {
         throw error;
       }
     }
@@ -65,8 +65,15 @@ export async function call(method, at, {body, headers = {}, signal, as = 'json'}
 }
 
 /** For a token that the server has refused: whether the session has a newer one. If not, the session ends, unless another has begun since. */
-async function wasRenewed(own, token) {
-  await (own.issuer ? refreshIfDue(own) : renewal);
+async function wasRenewed(own, token, isFirstTry) {
+  if (own.issuer) {
+    // The token may have ended earlier than this machine's clock says, so the issuer is asked for a new one, once for each request.
+    if (isFirstTry && own.token === token && !loggingOut) {
+      own.renewAt = 0;
+    }
+    refreshIfDue(own);
+  }
+  await (own.issuer ? refreshing : renewal);
   if (own.token === token && !loggingOut && session.remainingSeconds() < RENEW_BELOW_SECONDS) {
     await new Promise((resolve) => setTimeout(resolve, DUPLICATE_MILLIS));
   }

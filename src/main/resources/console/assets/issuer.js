@@ -88,15 +88,18 @@ async function grant(issuer, form) {
     // A renewal need not bring an ID token, but it may have used up the old refresh token.
     return {refreshToken, renewAt: now + RETRY_SECONDS};
   }
-  const lifetime = lifetimeOf(token) || Number(reply.expires_in);
+  const lifetime = secondsLeft(token, now) || Number(reply.expires_in);
   return {issuer, token, refreshToken, expiry: now + lifetime, renewAt: now + lifetime / 2};
 }
 
-/** Only for the time of the renewal; the server checks the token. */
-function lifetimeOf(token) {
+/**
+ * For how long a new token is valid, which only decides when to renew it. Its lifetime does not depend on this machine's clock, but can be too long,
+ * because Entra ID dates `iat` five minutes back. So the token also ends at `exp`, unless this machine's clock is so far ahead that it has already passed that time.
+ */
+function secondsLeft(token, now) {
   try {
     const {exp, iat} = JSON.parse(atob(token.split('.')[1].replaceAll('-', '+').replaceAll('_', '/')));
-    return exp - iat;
+    return exp > now ? Math.min(exp - iat, exp - now) : exp - iat;
   } catch (cause) {
     throw new Error('The issuer’s token is not a JWT. To use its ID tokens, set the audience to the console’s client id.', {cause});
   }

@@ -60,7 +60,7 @@ public record Credentials(String header, String origin, List<String> otherHeader
         }
     }
 
-    private String secret() {
+    String secret() {
         return header.substring(header.indexOf(' ') + 1);
     }
 

@@ -21,6 +21,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Base64;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.regex.Pattern;
@@ -33,6 +34,10 @@ import tools.jackson.databind.JsonNode;
 final class DeviceFlow {
     /** RFC 8628 makes this the default interval, and the step by which {@code slow_down} raises it. */
     private static final int POLL_SECONDS = 5;
+
+    /** The members that can have the address for the person, best first. The last one is Google's spelling. */
+    private static final List<String> ADDRESS_MEMBERS =
+            List.of("verification_uri_complete", "verification_uri", "verification_url");
 
     private static final int WAIT_MAX_SECONDS = 1_800;
     private static final int RETRY_SECONDS = 60;
@@ -67,10 +72,13 @@ final class DeviceFlow {
             form.put("audience", client.audience());
         }
         JsonNode offer = accepted(post(endpoint, form));
-        show.accept(
-                printable(offer.path("verification_uri_complete")
-                        .asString(offer.path("verification_uri").asString(""))),
-                printable(offer.path("user_code").asString("")));
+        String address = ADDRESS_MEMBERS.stream()
+                .map(member -> offer.path(member).asString(""))
+                .filter(text -> !text.isEmpty())
+                .findFirst()
+                .orElseThrow(
+                        () -> new Impossible("The issuer has named no address at which you can confirm the code."));
+        show.accept(printable(address), printable(offer.path("user_code").asString("")));
         return poll(
                 offer,
                 Map.of(
@@ -97,6 +105,10 @@ final class DeviceFlow {
                 continue;
             }
             String error = reply.path("error").asString("");
+            // An issuer that has already forgotten the expired code answers with another error.
+            if (error.equals("expired_token") || (!error.isEmpty() && end.passed())) {
+                break;
+            }
             if (error.equals("slow_down")) {
                 seconds += POLL_SECONDS;
             } else if (!error.equals("authorization_pending")) {
@@ -135,13 +147,23 @@ final class DeviceFlow {
 
     private Login.Tokens tokens(JsonNode reply, @Nullable String formerRefreshToken) throws Impossible {
         String token = tokenIn(reply);
-        JsonNode claims = claimsOf(token);
-        long lifetime = claims.has("iat")
-                ? claims.path("exp").asLong(0) - claims.path("iat").asLong(0)
-                : reply.path("expires_in").asLong(0);
         long now = Instant.now().getEpochSecond();
+        long lifetime = secondsLeft(claimsOf(token), reply, now);
         return new Login.Tokens(
                 token, reply.path("refresh_token").stringValue(formerRefreshToken), now + lifetime / 2, now + lifetime);
+    }
+
+    /**
+     * Returns for how long a new token is valid. Its lifetime does not depend on this machine's clock, but can be too long,
+     * because Entra ID dates {@code iat} five minutes back. So the token also ends at {@code exp}, unless this machine's
+     * clock is so far ahead that it has already passed that time.
+     */
+    private static long secondsLeft(JsonNode claims, JsonNode reply, long now) {
+        long expiry = claims.path("exp").asLong(0);
+        long lifetime = claims.has("iat")
+                ? expiry - claims.path("iat").asLong(0)
+                : reply.path("expires_in").asLong(0);
+        return expiry > now ? Math.min(lifetime, expiry - now) : lifetime;
     }
 
     /** The claims only decide when to renew the token. The server checks it. */

@@ -5,13 +5,14 @@ import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Authenticator;
 import io.keptlog.client.internal.Request;
 import java.io.IOException;
+import java.net.HttpURLConnection;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Repeats a request with the other readings of the password, until one of them has been accepted. Thread-safe. */
+/** Repeats a request with the other readings of the password, until one of them has been accepted. If the server refuses the token of a login, repeats the request once with a renewed token. Thread-safe. */
 final class PasswordReadings implements Authenticator {
     /** A wrong password, and one after too many failed logins. The server has done nothing for such a request. */
     private static final Set<Integer> NOT_LOGGED_IN = Set.of(401, 429);
@@ -36,6 +37,11 @@ final class PasswordReadings implements Authenticator {
         if (!NOT_LOGGED_IN.contains(first.status())) {
             keepIfAccepted(tried, tried.header(), first);
             return first;
+        }
+        if (first.status() == HttpURLConnection.HTTP_UNAUTHORIZED && source instanceof RenewedLogin login) {
+            login.renewAfterRefusal(tried.header());
+            String renewed = login.get().header();
+            return renewed.equals(tried.header()) ? first : exchange(server, request, renewed);
         }
         for (String other : tried.otherHeaders()) {
             Answer answer = exchange(server, request, other);

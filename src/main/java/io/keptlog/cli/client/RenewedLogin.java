@@ -3,6 +3,7 @@ package io.keptlog.cli.client;
 
 import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.cli.terminal.Output;
+import io.keptlog.client.internal.RenewableToken;
 import io.keptlog.domain.Deadline;
 import java.io.IOException;
 import java.time.Duration;
@@ -15,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Supplies the token of a saved login, and renews it after half of its lifetime. A request waits for that only if the
- * token is about to end, so an issuer that hangs holds up no worker. Thread-safe.
+ * token is about to end, or if the server has refused it, so an issuer that hangs holds up no worker. Thread-safe.
  */
 final class RenewedLogin implements Supplier<Credentials> {
     private static final int RETRY_SECONDS = 5;
@@ -31,6 +32,9 @@ final class RenewedLogin implements Supplier<Credentials> {
     private final long startedAt = now();
     private volatile Login login;
     private volatile long retryAt;
+
+    /** The Authorization header that the server has last answered with 401. */
+    private volatile String refusedHeader = "";
 
     /** Guarded by this. */
     private CompletableFuture<Void> renewal = CompletableFuture.completedFuture(null);
@@ -57,6 +61,34 @@ final class RenewedLogin implements Supplier<Credentials> {
             }
         }
         return login.credentials();
+    }
+
+    /**
+     * Renews the token that the server has refused, whatever its expiry says, and waits for the result. Does nothing if
+     * the token was already replaced, or if the last renewal was only seconds ago.
+     *
+     * @param header the value of the refused Authorization header
+     */
+    void renewAfterRefusal(String header) {
+        if (header.equals(login.credentials().header()) && now() >= retryAt) {
+            refusedHeader = header;
+            Deadline.in(RENEWAL_MAX).parkUntilDone(beginRenewal());
+        }
+    }
+
+    /** Returns this login in the form that the Java client takes. */
+    RenewableToken forLibrary() {
+        return new RenewableToken() {
+            @Override
+            public String get() {
+                return RenewedLogin.this.get().secret();
+            }
+
+            @Override
+            public void renewAfterRefusal(String header) {
+                RenewedLogin.this.renewAfterRefusal(header);
+            }
+        };
     }
 
     private synchronized CompletableFuture<Void> beginRenewal() {
@@ -92,9 +124,9 @@ final class RenewedLogin implements Supplier<Credentials> {
                 .orElseThrow(() -> new IOException("You have logged out."));
         String refreshToken = saved.tokens().refreshToken();
         login = saved;
-        if (refreshToken != null
-                && !refreshToken.equals(refusedToken)
-                && now() >= saved.tokens().renewAt()) {
+        boolean isDue = now() >= saved.tokens().renewAt()
+                || saved.credentials().header().equals(refusedHeader);
+        if (isDue && refreshToken != null && !refreshToken.equals(refusedToken)) {
             try {
                 login = saved.with(new DeviceFlow(saved.client(), environment).renew(saved.tokens(), refreshToken));
             } catch (Impossible e) {

@@ -96,7 +96,11 @@ public final class ServerClient implements AutoCloseable {
     public KeptlogClient library() {
         KeptlogClient.Builder builder =
                 KeptlogClient.builder().urls(servers.stream().map(URI::toString).toArray(String[]::new));
-        Credentials.apply(readings::current, builder);
+        if (credentials instanceof RenewedLogin login) {
+            builder.token(login.forLibrary());
+        } else {
+            Credentials.apply(readings::current, builder);
+        }
         if (actAs != null) {
             builder.actAs(actAs);
         }

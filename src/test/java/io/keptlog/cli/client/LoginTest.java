@@ -3,13 +3,18 @@ package io.keptlog.cli.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.assertj.core.api.SoftAssertions.assertSoftly;
 
+import com.nimbusds.jwt.SignedJWT;
+import io.keptlog.client.KeptlogClient;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.TestIssuer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -104,6 +109,56 @@ class LoginTest {
         issuer.refusals.add("temporarily_unavailable");
         assertThat(new RenewedLogin(expire(), file, environment).get().header()).isEqualTo("Bearer expired");
         assertThat(new RenewedLogin(expire(), file, environment).get().header()).startsWith("Bearer eyJ");
+    }
+
+    @Test
+    void aBackdatedTokenIsRenewedBeforeItExpires() throws Exception {
+        logIn();
+        assertThat(saved().tokens().expiry())
+                .isEqualTo(SignedJWT.parse(saved().tokens().token())
+                        .getJWTClaimsSet()
+                        .getExpirationTime()
+                        .toInstant()
+                        .getEpochSecond());
+    }
+
+    @Test
+    void aTokenThatTheServerRefusesIsRenewedOnce() throws Exception {
+        logIn();
+        server.refusedBearers = saved().tokens().token()::equals;
+        assertThat(whoAmI()).isEqualTo("operators");
+        assertThat(issuer.refreshes).hasValue(1);
+
+        server.refusedBearers = token -> true;
+        assertThatThrownBy(this::whoAmI).hasMessageContaining("401");
+        assertThat(issuer.refreshes).hasValue(2);
+    }
+
+    /** 'keptlog work' sends its requests through the Java client. */
+    @Test
+    void theJavaClientOfACommandRenewsARefusedTokenToo() throws Exception {
+        logIn();
+        server.refusedBearers = saved().tokens().token()::equals;
+        server.documents.put("/streams", "[]");
+        try (ServerClient client = new ServerOptions(environment).connect();
+                KeptlogClient library = client.library()) {
+            assertThat(library.admin().streams()).isEmpty();
+        }
+        assertThat(issuer.refreshes).hasValue(1);
+    }
+
+    @Test
+    void aCodeThatNobodyConfirmsEndsWithAdviceAndGooglesAddressIsShown() throws Exception {
+        issuer.addressMember = "verification_url";
+        issuer.refusals.add("expired_token");
+        var client = new Login.Client(issuer.url(), "console", "keptlog", issuer.url() + "/token", null, null);
+        var shown = new ArrayList<String>();
+        Throwable end = catchThrowable(() -> new DeviceFlow(client, environment)
+                .signIn(issuer.url() + "/device", "openid", (address, code) -> shown.add(address)));
+        assertSoftly(softly -> {
+            softly.assertThat(shown).containsExactly(issuer.url() + "/confirm");
+            softly.assertThat(end).hasMessageContaining("Nobody has confirmed the code in time");
+        });
     }
 
     @Test

@@ -63,6 +63,14 @@ class ConsoleSignInIT extends ConsoleFixture {
             browser.page("/users/admins");
             browser.awaitText("main", "sub=ann");
             assertThat(issuer.refreshes).hasValue(3);
+            // The console believes that this token is still valid, so only the server's 401 can make it renew.
+            change("{token: 'refused'}");
+            browser.awaitText("main", "sub=ann");
+            assertThat(issuer.refreshes).hasValue(4);
+            // The token lasts an hour from now, although its iat lies five minutes back.
+            browser.awaitTrue(
+                    "const {expiry, token} = JSON.parse(sessionStorage['keptlog.session']);"
+                            + " return Math.abs(expiry - JSON.parse(atob(token.split('.')[1].replaceAll('-', '+').replaceAll('_', '/'))).exp) < 1");
             browser.screenshot("identities");
 
             browser.button("Remove");

@@ -21,6 +21,7 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
 import org.apache.commons.codec.digest.DigestUtils;
 import org.jspecify.annotations.Nullable;
 
@@ -42,8 +43,14 @@ public final class TestIssuer implements AutoCloseable {
 
     /** Whether a renewal brings only a new refresh token. */
     public volatile boolean renewsWithoutToken;
+    /** The member in which the device flow names the address that the person must open. */
+    public volatile String addressMember = "verification_uri";
+
     /** If set, the documents need this bearer token. */
     public volatile @Nullable String bearer;
+
+    /** The bearer tokens for which the documents answer 401. */
+    public volatile Predicate<String> refusedBearers = token -> false;
 
     private final HttpServer server;
     /** The codes and refresh tokens that were not used yet, with the challenge of each code. */
@@ -91,8 +98,8 @@ public final class TestIssuer implements AutoCloseable {
 
     private void document(HttpExchange call) throws IOException {
         String document = documents.get(call.getRequestURI().getPath());
-        if (bearer != null
-                && !("Bearer " + bearer).equals(call.getRequestHeaders().getFirst("Authorization"))) {
+        String sent = String.valueOf(call.getRequestHeaders().getFirst("Authorization"));
+        if ((bearer != null && !sent.equals("Bearer " + bearer)) || refusedBearers.test(sent.replace("Bearer ", ""))) {
             answer(call, 401, "{}");
         } else {
             answer(call, document == null ? 404 : 200, document == null ? "{}" : document);
@@ -116,8 +123,8 @@ public final class TestIssuer implements AutoCloseable {
                 call,
                 200,
                 Client.json(
-                        "{'device_code': '%s', 'user_code': 'WXYZ', 'verification_uri': '%s/confirm', 'interval': 1, 'expires_in': 600}",
-                        newGrant(asked.get("code_challenge")), url()));
+                        "{'device_code': '%s', 'user_code': 'WXYZ', '%s': '%s/confirm', 'interval': 1, 'expires_in': 600}",
+                        newGrant(asked.get("code_challenge")), addressMember, url()));
     }
 
     /** How many codes and refresh tokens still work. */
@@ -155,8 +162,15 @@ public final class TestIssuer implements AutoCloseable {
         refreshes.addAndGet(refresh ? 1 : 0);
         String token = refresh && renewsWithoutToken
                 ? ""
-                : Client.json("'access_token': '%s', 'expires_in': 3600, ", token(person));
+                : Client.json("'access_token': '%s', 'expires_in': 3600, ", backdatedToken());
         answer(call, 200, "{" + token + Client.json("'refresh_token': '%s'}", newGrant("")));
+    }
+
+    /** Like those of Entra ID, the token says that it was issued five minutes ago. */
+    private String backdatedToken() {
+        return TestTokens.sign(claims(person)
+                .claim("iat", Instant.now().getEpochSecond() - 300)
+                .jwtID(UUID.randomUUID().toString()));
     }
 
     private static Map<String, String> parse(String form) {

@@ -3,6 +3,7 @@ package io.keptlog.client;
 
 import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Authenticator;
+import io.keptlog.client.internal.RenewableToken;
 import io.keptlog.client.internal.Request;
 import java.io.IOException;
 import java.net.HttpURLConnection;
@@ -23,7 +24,13 @@ record TokenLogin(Supplier<String> token, boolean isFixed) implements Authentica
     public Answer send(Request request, Server server) throws IOException, InterruptedException {
         String used = header();
         Answer answer = server.exchange(request, used);
-        String latest = answer.status() == HttpURLConnection.HTTP_UNAUTHORIZED ? header() : used;
+        if (answer.status() != HttpURLConnection.HTTP_UNAUTHORIZED) {
+            return answer;
+        }
+        if (token instanceof RenewableToken renewable) {
+            renewable.renewAfterRefusal(used);
+        }
+        String latest = header();
         return latest.equals(used) ? answer : server.exchange(request, latest);
     }
 
