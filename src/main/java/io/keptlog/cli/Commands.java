@@ -45,6 +45,7 @@ import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.PasswordPrompt;
 import io.keptlog.cli.terminal.StandardOutput;
 import io.keptlog.cli.terminal.StopSignal;
+import io.keptlog.cli.terminal.Terminal;
 import io.keptlog.cli.work.WorkCommand;
 import io.keptlog.client.internal.ServerRefused;
 import io.keptlog.domain.FileNames;
@@ -332,12 +333,13 @@ public final class Commands {
         }
         String reason = Output.reason(failure);
         if (failure instanceof ServerRefused refused && !refused.error().isEmpty()) {
-            Output.error(refused.error(), reason, advice);
+            // The reason may quote what another user has stored.
+            Output.error(refused.error(), Terminal.oneLine(reason), advice);
         } else if (failure.getCause() instanceof ServerRefused refused
                 && refused.error().deepCopy() instanceof ObjectNode error
                 && !error.isEmpty()) {
             // The command knows more than the server, such as the number of a line in its file.
-            Output.error(error.put("reason", reason), reason);
+            Output.error(error.put("reason", reason), Terminal.oneLine(reason));
         } else {
             Output.error(failure instanceof Misuse ? Output.MISUSED : Output.FAILED, reason, advice);
         }

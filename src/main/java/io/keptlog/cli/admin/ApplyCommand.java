@@ -14,12 +14,12 @@ import io.keptlog.service.definitions.Outcome;
 import io.keptlog.settings.ProcessVariables;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -48,9 +48,7 @@ public final class ApplyCommand extends ServerCommand {
                 "/definitions",
                 Map.of("text", definitions.text(), "variables", definitions.variables(), "dry_run", dryRun));
         outcome.path("warnings").forEach(warning -> Output.warn(warning.asString()));
-        output.print(
-                outcome,
-                new String(Terminal.escaped(text(outcome).getBytes(StandardCharsets.UTF_8)), StandardCharsets.UTF_8));
+        output.print(outcome, text(outcome));
     }
 
     private DefinitionsFile read() throws IOException {
@@ -78,7 +76,7 @@ public final class ApplyCommand extends ServerCommand {
                 changes == 0
                         ? "Nothing to change."
                         : (dryRun ? "Would make " : "Made ") + Output.count(changes, "change") + ".");
-        return String.join("\n", lines);
+        return lines.stream().map(Terminal::oneLine).collect(Collectors.joining("\n"));
     }
 
     private static Outcome.Resource resource(JsonNode one) {

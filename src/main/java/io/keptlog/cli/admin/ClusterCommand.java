@@ -84,7 +84,7 @@ public final class ClusterCommand {
                 reason = Output.reason(e);
             }
             if (!reason.equals(told)) {
-                System.err.println("Waiting: " + reason);
+                Output.notice("Waiting: " + reason);
                 told = reason;
             }
             TimeUnit.NANOSECONDS.sleep(Math.min(ASK_EVERY.toNanos(), deadline.remainingNanos()));

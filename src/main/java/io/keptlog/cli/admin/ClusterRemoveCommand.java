@@ -70,7 +70,7 @@ final class ClusterRemoveCommand extends ServerCommand {
                 throw new Impossible(name + " is not removed yet; run this command again. " + progress);
             }
             if (!progress.equals(told)) {
-                System.err.println(progress);
+                Output.notice(progress);
                 told = progress;
             }
             TimeUnit.NANOSECONDS.sleep(ASK_EVERY.toNanos());

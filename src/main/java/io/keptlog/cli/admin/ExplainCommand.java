@@ -35,14 +35,14 @@ public final class ExplainCommand extends ServerCommand {
     protected void run(ServerClient client) throws IOException, InterruptedException {
         JsonNode reply = client.get(topic.path() + "/durability");
         if (output.isJson()) {
-            System.out.println(reply);
+            System.out.println(Output.json(reply));
             return;
         }
         System.out.println(topic + ": durability " + reply.path("durability").asString()
                 + ", consumer_offset_durability "
                 + reply.path("consumer_offset_durability").asString() + "\n");
         for (JsonNode problem : reply.path("problems")) {
-            System.out.println("PROBLEM: " + problem.asString() + "\n");
+            System.out.println("PROBLEM: " + GroupText.safe(problem) + "\n");
         }
         // Other partitions may hold messages that the server could not count.
         boolean counted = reply.path("partitions")
@@ -72,7 +72,7 @@ public final class ExplainCommand extends ServerCommand {
             System.out.println(
                     "The store has no conditional writes, so it cannot fence a second server (keptlog.archive.single-writer).");
         }
-        archive.path("problems").forEach(problem -> System.out.println("PROBLEM: " + problem.asString()));
+        archive.path("problems").forEach(problem -> System.out.println("PROBLEM: " + GroupText.safe(problem)));
     }
 
     private static String time(JsonNode instant) {

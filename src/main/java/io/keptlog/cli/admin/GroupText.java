@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.admin;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.Table;
 import io.keptlog.cli.terminal.Terminal;
@@ -85,7 +83,7 @@ final class GroupText {
     static String failure(JsonNode job, JsonNode failure) {
         String detail = failure.path("detail").asString("").replace("\r\n", "\n");
         return "\n" + message(job) + " failed at " + safe(failure.path("time")) + ": " + safe(failure.path("reason"))
-                + "\n" + new String(Terminal.escaped(detail.getBytes(UTF_8)), UTF_8).indent(4);
+                + "\n" + Terminal.escaped(detail).indent(4);
     }
 
     private static List<String> counts(JsonNode one) {
@@ -195,10 +193,6 @@ final class GroupText {
     /** Senders choose keys, and workers reasons, so each stays in its line and cannot control the terminal. */
     static String safe(JsonNode value) {
         String text = value.isNull() ? "" : value.asString("");
-        return text.isEmpty()
-                ? NONE
-                : new String(Terminal.escaped(text.getBytes(UTF_8)), UTF_8)
-                        .replace("\n", "\\x0a")
-                        .replace("\t", "\\x09");
+        return text.isEmpty() ? NONE : Terminal.oneLine(text);
     }
 }

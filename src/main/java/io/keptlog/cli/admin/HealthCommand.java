@@ -3,6 +3,7 @@ package io.keptlog.cli.admin;
 
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.client.ServerOptions;
+import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.settings.ProcessVariables;
 import java.io.IOException;
@@ -100,7 +101,7 @@ public final class HealthCommand implements Callable<Integer> {
         List<URI> urls = urls();
         Health health = check(urls.getFirst());
         for (int i = 1; i < urls.size() && !health.alive(); i++) {
-            System.err.println(health.text());
+            Output.notice(health.text());
             health = check(urls.get(i));
         }
         output.print(health, health.text());

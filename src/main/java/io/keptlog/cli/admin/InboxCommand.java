@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.admin;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.client.ServerCommand;
 import io.keptlog.cli.client.TopicName;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.Table;
-import io.keptlog.cli.terminal.Terminal;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -105,15 +102,16 @@ public final class InboxCommand {
         private static List<String> row(JsonNode inbox) {
             JsonNode called = inbox.path("last_called_at");
             JsonNode refusal = inbox.path("last_refusal");
-            // A reason may quote the sender.
-            byte[] reason = Terminal.escaped(refusal.path("reason").asString("").getBytes(UTF_8));
             return List.of(
                     inbox.path("name").asString(),
                     inbox.path("created_by").isString()
                             ? inbox.path("created_by").asString()
                             : "(deleted user)",
                     called.isNumber() ? Output.time(called) : "never",
-                    refusal.isObject() ? Output.time(refusal.path("at")) + " " + new String(reason, UTF_8) : "-");
+                    refusal.isObject()
+                            ? Output.time(refusal.path("at")) + " "
+                                    + refusal.path("reason").asString("")
+                            : "-");
         }
     }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.admin;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
+import static io.keptlog.cli.admin.GroupText.safe;
 
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.client.ServerCommand;
@@ -9,7 +9,6 @@ import io.keptlog.cli.client.TopicName;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.Table;
-import io.keptlog.cli.terminal.Terminal;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -79,9 +78,9 @@ public final class ScheduleCommand {
                     schedule,
                     String.join(
                             "\n",
-                            "Schedule: " + escaped(schedule.path("name")) + ", " + when(schedule),
-                            "Task:     " + (schedule.path("task").isString() ? escaped(schedule.path("task")) : "-"),
-                            "Payload:  " + escaped(schedule.path("payload")),
+                            "Schedule: " + safe(schedule.path("name")) + ", " + when(schedule),
+                            "Task:     " + safe(schedule.path("task")),
+                            "Payload:  " + safe(schedule.path("payload")),
                             "State:    " + state(schedule),
                             "Last job: " + lastJob(schedule),
                             "Missed:   " + schedule.path("missed").asString("?"),
@@ -89,22 +88,17 @@ public final class ScheduleCommand {
         }
     }
 
-    private static String escaped(JsonNode text) {
-        return new String(Terminal.escaped(text.asString("").getBytes(UTF_8)), UTF_8);
-    }
-
     private static String when(JsonNode schedule) {
         return schedule.path("cron").isString()
-                ? schedule.path("cron").asString() + " ("
-                        + schedule.path("zone").asString() + ")"
-                : "every " + schedule.path("every").asString();
+                ? safe(schedule.path("cron")) + " (" + schedule.path("zone").asString() + ")"
+                : "every " + safe(schedule.path("every"));
     }
 
     private static String state(JsonNode schedule) {
         if (schedule.path("paused").asBoolean()) {
             return "paused";
         }
-        return schedule.path("problem").isString() ? escaped(schedule.path("problem")) : "active";
+        return schedule.path("problem").isString() ? safe(schedule.path("problem")) : "active";
     }
 
     private static String lastJob(JsonNode schedule) {
@@ -187,7 +181,7 @@ public final class ScheduleCommand {
                     client.get(topic.path() + SCHEDULES),
                     TABLE,
                     one -> List.of(
-                            escaped(one.path("name")),
+                            safe(one.path("name")),
                             when(one),
                             one.path("next").path(0).asString("-"),
                             lastJob(one),

@@ -9,6 +9,7 @@ import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.SecretLine;
 import io.keptlog.cli.terminal.Table;
+import io.keptlog.cli.terminal.Terminal;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -88,8 +89,9 @@ public final class TokenCommand {
         String token = SecretLine.of(file).value();
         try (ServerClient client = server.connect()) {
             JsonNode found = client.json("POST", "/identities/explain", Map.of("token", token));
-            var text = new StringBuilder(found.path("reason").asString());
-            found.path("claims").forEachEntry((name, values) -> text.append("\n  " + name + ": " + values));
+            var text = new StringBuilder(GroupText.safe(found.path("reason")));
+            found.path("claims")
+                    .forEachEntry((name, values) -> text.append("\n  " + Terminal.oneLine(name + ": " + values)));
             output.print(found, text.toString());
             return found.path("accepted").asBoolean() ? 0 : 1;
         }

@@ -154,14 +154,14 @@ public final class TopicCommand {
                 if (open.stream()
                         .anyMatch(report -> report.path("stream_id").equals(streamId)
                                 && report.path("topic_id").equals(topic.path("id")))) {
-                    System.err.println("PROBLEM: Topic " + topic.path("name").asString()
+                    Output.notice("PROBLEM: Topic " + topic.path("name").asString()
                             + " has an open recovery report, so messages may be missing. 'keptlog explain' says more.");
                 }
             }
         } catch (ServerRefused e) {
             // Listing topics needs fewer permissions.
             if (e.status() >= HttpURLConnection.HTTP_INTERNAL_ERROR) {
-                System.err.println("Could not check the topics for damage: " + e.getMessage());
+                Output.notice("Could not check the topics for damage: " + e.getMessage());
             }
         }
     }

@@ -2,6 +2,7 @@
 package io.keptlog.cli.client;
 
 import io.keptlog.cli.terminal.Impossible;
+import io.keptlog.cli.terminal.Output;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.net.HttpURLConnection;
@@ -75,12 +76,12 @@ public final class TopicName {
     public void warnOfProblems(ServerClient client) throws IOException {
         try {
             for (JsonNode problem : client.get(path() + "/durability").path("problems")) {
-                System.err.println("PROBLEM: " + problem.asString());
+                Output.notice("PROBLEM: " + problem.asString());
             }
         } catch (ServerRefused e) {
             // Polling needs fewer permissions. A missing topic or wrong credentials fail the next request too.
             if (e.status() >= HttpURLConnection.HTTP_INTERNAL_ERROR) {
-                System.err.println("Could not check " + this + " for damage: " + e.getMessage());
+                Output.notice("Could not check " + this + " for damage: " + e.getMessage());
             }
         }
     }

@@ -62,7 +62,7 @@ final class Follower {
     private synchronized void failed(IOException why, boolean isFirstFailure) {
         boolean begins = isFirstFailure && failing++ == 0;
         if (outage.shouldReport(why, begins)) {
-            System.err.println(Output.reason(why).replaceFirst("\\.?$", ".")
+            Output.notice(Output.reason(why).replaceFirst("\\.?$", ".")
                     + (!begins
                             ? " Still retrying."
                             : Retry.isRefusal(why) ? " Retrying for a minute." : " Retrying until it works."));

@@ -118,7 +118,7 @@ final class ReadOptions {
                 line.put("id", header.path("id"));
                 line.put("user_headers", message.path("user_headers"));
                 line.put("payload", message.path("payload"));
-                out.write(Output.JSON.writeValueAsBytes(line));
+                out.write(Output.json(line).getBytes(StandardCharsets.UTF_8));
             }
         }
         if (format != Format.raw) {

@@ -4,6 +4,7 @@ package io.keptlog.cli.offline;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.Size;
+import io.keptlog.cli.terminal.Terminal;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.tools.Dumper;
@@ -90,10 +91,10 @@ public final class DumpCommand implements Callable<Integer> {
         if (output.isJson()) {
             return Output.json(values);
         }
-        return values.entrySet().stream()
+        return Terminal.oneLine(values.entrySet().stream()
                 .map(one -> one.getKey().equals("what")
                         ? String.valueOf(one.getValue())
                         : one.getKey() + "=" + one.getValue())
-                .collect(Collectors.joining("  "));
+                .collect(Collectors.joining("  ")));
     }
 }

@@ -4,6 +4,7 @@ package io.keptlog.cli.offline;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.Progress;
+import io.keptlog.cli.terminal.Terminal;
 import io.keptlog.domain.Offsets;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import io.keptlog.storage.file.FileLayer;
@@ -67,7 +68,7 @@ public final class VerifyCommand implements Callable<Integer> {
                 Output.size(report.bytes()),
                 seconds,
                 Output.size((long) (report.bytes() / seconds)));
-        report.findings().forEach(finding -> System.out.println(line(finding)));
+        report.findings().forEach(finding -> System.out.println(Terminal.escaped(line(finding))));
         long damages = report.findings().stream()
                 .filter(f -> f.severity() == Finding.Severity.DAMAGE)
                 .count();

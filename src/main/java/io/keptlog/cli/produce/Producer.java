@@ -70,7 +70,7 @@ final class Producer {
         return (failure, isFirstFailure) -> {
             boolean again = inTime.again(failure, isFirstFailure);
             if (again && isFirstFailure && !(failure instanceof ServerRefused)) {
-                System.err.println(Output.reason(failure) + " Retrying for " + time.toSeconds() + " s.");
+                Output.notice(Output.reason(failure) + " Retrying for " + time.toSeconds() + " s.");
             }
             return again;
         };

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.terminal;
 
-import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
+import java.util.regex.Pattern;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.PropertyNamingStrategies;
 import tools.jackson.databind.json.JsonMapper;
@@ -27,6 +28,8 @@ public final class Output {
     private static final double UNIT_STEP = 1024;
     private static final List<String> API_UNITS = List.of("B", "KB", "MB", "GB", "TB", "PB");
     private static final double API_UNIT_STEP = 1000;
+
+    private static final Pattern ALLOWED_CONTROL = Pattern.compile("[\\x7f-\\x9f]");
 
     /** Whether the command that is running was asked for JSON. */
     private static volatile boolean jsonErrors;
@@ -47,17 +50,29 @@ public final class Output {
     }
 
     public static void error(JsonNode json, String reason, String... advice) {
-        System.err.println(jsonErrors ? json.toString() : (reason + "\n" + String.join("\n", advice)).strip());
+        System.err.println(
+                jsonErrors ? json(json) : Terminal.escaped((reason + "\n" + String.join("\n", advice)).strip()));
     }
 
-    /** Prints a line on standard error. The text may come from a server. */
+    /** Prints one line on standard error. The text may come from a server. */
+    public static void notice(String text) {
+        System.err.println(Terminal.oneLine(text));
+    }
+
     public static void warn(String text) {
-        byte[] safe = Terminal.escaped(text.getBytes(StandardCharsets.UTF_8));
-        System.err.println("Warning: " + new String(safe, StandardCharsets.UTF_8));
+        notice("Warning: " + text);
     }
 
     public static String json(Object value) {
-        return JSON.writeValueAsString(value);
+        return withoutControls(JSON.writeValueAsString(value));
+    }
+
+    /** Escapes the control characters that JSON allows in its strings. A terminal obeys some of them. */
+    static String withoutControls(String json) {
+        return ALLOWED_CONTROL
+                .matcher(json)
+                .replaceAll(found ->
+                        "\\\\u" + HexFormat.of().toHexDigits(found.group().charAt(0)));
     }
 
     public static String size(long bytes) {

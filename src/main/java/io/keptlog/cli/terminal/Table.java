@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
-/** A table whose columns are as wide as their widest cell. */
+/** A table whose columns are as wide as their widest cell. Control characters in a cell are escaped. */
 public final class Table {
     private static final String BETWEEN = "  ";
 
@@ -26,7 +26,8 @@ public final class Table {
     /** The head, and a line for each element. */
     public <T> String text(Iterable<T> elements, Function<T, List<String>> row) {
         List<List<String>> rows = new ArrayList<>(List.of(head));
-        elements.forEach(one -> rows.add(row.apply(one)));
+        elements.forEach(
+                one -> rows.add(row.apply(one).stream().map(Terminal::oneLine).toList()));
         int[] widths = new int[head.size()];
         for (List<String> one : rows) {
             for (int i = 0; i < widths.length; i++) {

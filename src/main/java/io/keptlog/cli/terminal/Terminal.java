@@ -64,6 +64,16 @@ public final class Terminal {
         return text.toString().getBytes(StandardCharsets.UTF_8);
     }
 
+    /** Writes control characters other than tab and line feed in the form {@code \x1b}. */
+    public static String escaped(String text) {
+        return new String(escaped(text.getBytes(StandardCharsets.UTF_8)), StandardCharsets.UTF_8);
+    }
+
+    /** Writes all control characters in the form {@code \x1b}, so that no part of the text can pass for a line of its own. */
+    public static String oneLine(String text) {
+        return escaped(text).replace("\n", "\\x0a").replace("\t", "\\x09");
+    }
+
     /** The width of the terminal; empty when it is not known. */
     static Optional<Integer> columns() {
         return shell("stty size < /dev/tty")
