@@ -205,10 +205,12 @@ public final class Commands {
             return OptionalInt.of(CommandLine.ExitCode.USAGE);
         }
         // For an unknown command picocli suggests similar ones.
-        return OptionalInt.of(commands(arguments)
-                // In the command of a worker, an argument such as @body.json belongs to that command.
-                .setExpandAtFiles(!arguments[0].equals("work"))
-                .execute(arguments));
+        CommandLine commands = commands(arguments).setExpandAtFiles(false);
+        try {
+            return OptionalInt.of(commands.execute(ArgumentFiles.expand(commands.getCommandSpec(), arguments)));
+        } catch (Misuse e) {
+            return OptionalInt.of(failed(e, ""));
+        }
     }
 
     /** Does not use the parser, because its errors must be JSON too. The --json of bench takes a file. */
