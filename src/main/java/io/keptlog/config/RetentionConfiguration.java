@@ -72,10 +72,20 @@ class RetentionConfiguration {
             RetriedCopies retriedCopies,
             DeletionGuard guard,
             ArchiveService archive,
+            DiskSpace disk,
             BufferPool pool,
             KeptlogProperties properties) {
         return new CarryCleaner(
-                catalog, openLogs, needs, carrier, retriedCopies, guard, archive, pool, properties.retentionInterval());
+                catalog,
+                openLogs,
+                needs,
+                carrier,
+                retriedCopies,
+                guard,
+                archive,
+                disk,
+                pool,
+                properties.retentionInterval());
     }
 
     @Bean

@@ -19,6 +19,8 @@ import io.keptlog.service.RewindLock;
 import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.groups.JobMessages;
 import io.keptlog.service.retention.DeletionGuard;
+import io.keptlog.service.retention.DiskSpace;
+import io.keptlog.service.retention.JobGrace;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
@@ -27,11 +29,14 @@ import io.keptlog.storage.carry.CarryLog;
 import io.keptlog.storage.carry.CarryLog.Entry;
 import io.keptlog.storage.carry.CarryWriter;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
@@ -41,14 +46,21 @@ import org.slf4j.LoggerFactory;
 /**
  * Gives back the space of carried messages that nobody needs any more. When they are more than half of a carry log, the others are written again, and the old
  * segments are deleted as soon as the new ones are durable and archived. That writes less than was carried, however long a job waits, and
- * a crash leaves a message twice at worst. In a topic with an expiry, a single such message is reason enough, but only four times in each expiry.
+ * a crash leaves a message twice at worst. In a topic with an expiry, a single such message is reason enough, but only about eight times in each expiry.
+ *
+ * <p>A job can be looked up only while its message exists, so a finished job's message stays for a {@link JobGrace grace period}. The
+ * cleaner notes which messages are finished, and drops those only when that note is as old as the period. Then it takes
+ * the next note, so a message stays for one to two periods. A restart loses the notes, which only keeps messages longer.
  *
  * <p>It also carries the dead letters whose originals an earlier release has deleted, from their copies.
  */
 public final class CarryCleaner implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(CarryCleaner.class);
     private static final int PAGE_BATCHES = 64;
-    private static final int REWRITES_PER_EXPIRY = 4;
+
+    /** A finished job leaves the disk within one part in so many of the topic's expiry. */
+    private static final int LEAVES_PER_EXPIRY = 4;
+
     /** Counting and rewriting take one part in so many of the time, unless that would delay them for too long. */
     private static final int PAUSE_FACTOR = 50;
 
@@ -65,6 +77,7 @@ public final class CarryCleaner implements AutoCloseable {
     private final RetriedCopies retriedCopies;
     private final DeletionGuard guard;
     private final ArchiveService archive;
+    private final DiskSpace disk;
     private final BufferPool pool;
     private final PeriodicTask task;
     /** By the incarnation of the partition. */
@@ -74,6 +87,15 @@ public final class CarryCleaner implements AutoCloseable {
     private static final class Progress {
         long countedAtMicros;
         long tookMicros;
+
+        /** The messages that were finished at {@link #notedAtMicros}; null if there is no note whose period still runs. */
+        @Nullable
+        FinishedCopies inGrace;
+
+        long notedAtMicros;
+
+        /** The messages whose grace period is over. */
+        FinishedCopies afterGrace = FinishedCopies.NONE;
 
         @Nullable
         Rewritten rewritten;
@@ -93,6 +115,7 @@ public final class CarryCleaner implements AutoCloseable {
             RetriedCopies retriedCopies,
             DeletionGuard guard,
             ArchiveService archive,
+            DiskSpace disk,
             BufferPool pool,
             Duration interval) {
         this.catalog = catalog;
@@ -102,6 +125,7 @@ public final class CarryCleaner implements AutoCloseable {
         this.retriedCopies = retriedCopies;
         this.guard = guard;
         this.archive = archive;
+        this.disk = disk;
         this.pool = pool;
         this.task = new PeriodicTask("carry-cleaner", interval, this::round);
     }
@@ -162,10 +186,27 @@ public final class CarryCleaner implements AutoCloseable {
             state.tookMicros = 0;
             CarryLog carry = carryLog(log);
             long storedMessages = carry.storedMessages();
-            Needed needed = count(topic, log, carry);
-            if (status.sizeBytes() + status.savedBytes() > 2 * needed.bytes
-                    || (storedMessages > needed.messages && isOld(carry, topic))) {
-                state.rewritten = rewrite(log, stored);
+            if (isGraceOver(state, topic)) {
+                state.afterGrace = Objects.requireNonNull(state.inGrace);
+                state.inGrace = null;
+            }
+            boolean isShort = disk.isShort();
+            Predicate<Entry> mayGo = entry -> isShort || state.afterGrace.contains(entry.offset());
+            Count count = count(topic, log, carry, mayGo);
+            if (state.inGrace == null && count.inGrace > 0) {
+                state.inGrace = count.finished;
+                state.notedAtMicros = needs.nowMicros();
+            }
+            long leaveMicros = leaveMicros(topic);
+            // Messages have stayed for up to two grace periods when they may go, so the rewrite must come that much
+            // earlier.
+            boolean isDue = !isShort
+                    && count.droppable > 0
+                    && isOlder(carry, leaveMicros - 2 * JobGrace.micros(topic.options()));
+            if (status.sizeBytes() + status.savedBytes() > 2 * count.keptBytes
+                    || (storedMessages > count.kept && isOlder(carry, leaveMicros))
+                    || isDue) {
+                state.rewritten = rewrite(log, stored, mayGo);
             }
             state.tookMicros = needs.nowMicros() - state.countedAtMicros;
         }
@@ -178,20 +219,26 @@ public final class CarryCleaner implements AutoCloseable {
         }
     }
 
-    /** A pass may have been slow only because the machine stalled, so the pause never exceeds the time in which a finished job must leave the disk. */
+    /** A pass may have been slow only because the machine stalled, so the pause never delays the start or the end of a grace period. */
     private boolean hasRested(Progress state, PartitionSpec partition) {
         if (state.tookMicros < QUICK_MICROS) {
             return true;
         }
-        long pause = Math.min(
-                PAUSE_FACTOR * state.tookMicros,
-                Math.min(PAUSE_MAX_MICROS, rewriteAfterMicros(needs.latestTopic(partition))));
-        return Math.abs(needs.nowMicros() - state.countedAtMicros) >= pause;
+        TopicEntry topic = needs.latestTopic(partition);
+        long pause =
+                Math.min(PAUSE_FACTOR * state.tookMicros, Math.min(PAUSE_MAX_MICROS, JobGrace.micros(topic.options())));
+        return isGraceOver(state, topic) || Math.abs(needs.nowMicros() - state.countedAtMicros) >= pause;
     }
 
-    private static long rewriteAfterMicros(TopicEntry topic) {
+    private boolean isGraceOver(Progress state, TopicEntry topic) {
+        return state.inGrace != null
+                && Math.abs(needs.nowMicros() - state.notedAtMicros) >= JobGrace.micros(topic.options());
+    }
+
+    /** The time within which a finished job must leave the disk; {@link Long#MAX_VALUE} if the topic has no expiry. */
+    private static long leaveMicros(TopicEntry topic) {
         long expiry = topic.options().messageExpiryMicros();
-        return expiry == TopicOptions.NEVER ? Long.MAX_VALUE : Long.divideUnsigned(expiry, REWRITES_PER_EXPIRY);
+        return expiry == TopicOptions.NEVER ? Long.MAX_VALUE : Long.divideUnsigned(expiry, LEAVES_PER_EXPIRY);
     }
 
     private CarryLog carryLog(PartitionLog log) {
@@ -205,36 +252,58 @@ public final class CarryCleaner implements AutoCloseable {
     }
 
     /** A date in the future comes from a wrong clock, and counts as old. */
-    private boolean isOld(CarryLog carry, TopicEntry topic) {
-        return Math.abs(needs.nowMicros() - carry.oldestWrittenMicros()) >= rewriteAfterMicros(topic);
+    private boolean isOlder(CarryLog carry, long micros) {
+        return Math.abs(needs.nowMicros() - carry.oldestWrittenMicros()) >= micros;
     }
 
-    private record Needed(long messages, long bytes) {}
+    /**
+     * @param kept the messages that a rewrite would keep, including those in their grace period
+     * @param inGrace the finished messages that must still stay
+     * @param droppable the finished messages that may go
+     * @param finished both of these kinds
+     */
+    private record Count(long kept, long keptBytes, long inGrace, long droppable, FinishedCopies finished) {}
 
-    private Needed count(TopicEntry topic, PartitionLog log, CarryLog carry) {
+    private Count count(TopicEntry topic, PartitionLog log, CarryLog carry, Predicate<Entry> mayGo) {
         long first = log.status().firstOffset();
         long dueAfterMillis = needs.dueAfterMillis(topic, log, first);
-        long messages = 0;
-        long bytes = 0;
+        var finished = new FinishedCopies.Builder();
+        long keptCount = 0;
+        long keptBytes = 0;
+        long inGrace = 0;
+        long droppable = 0;
         for (long from = carry.firstOffset(); carry.has(from); ) {
             Needs.Page page =
                     needs.page(topic, log.spec(), from, carry.endOfBatches(from, PAGE_BATCHES), dueAfterMillis);
-            List<Entry> needed = needed(log, carry, from, page, first);
-            messages += needed.size();
-            bytes += CarryWriter.storedBytes(needed);
+            var kept = new ArrayList<Entry>();
+            for (Entry entry : list(log, carry, from, page)) {
+                if (isNeeded(entry, page, first)) {
+                    finished.addNeeded();
+                    kept.add(entry);
+                } else if (mayGo.test(entry)) {
+                    finished.addFinished(entry.offset());
+                    droppable++;
+                } else {
+                    finished.addFinished(entry.offset());
+                    kept.add(entry);
+                    inGrace++;
+                }
+            }
+            keptCount += kept.size();
+            keptBytes += CarryWriter.storedBytes(kept);
             from = page.endOffset();
         }
-        return new Needed(messages, bytes);
+        return new Count(keptCount, keptBytes, inGrace, droppable, finished.build());
+    }
+
+    private static List<Entry> list(PartitionLog log, CarryLog carry, long fromOffset, Needs.Page page) {
+        // A recovery may have cut off messages that were already copied.
+        return carry.list(fromOffset, Math.min(page.endOffset(), endOf(log)));
     }
 
     /** @param firstInPlace the carrier relies on the copies from this offset on, whose segments it is about to delete */
-    private static List<Entry> needed(
-            PartitionLog log, CarryLog carry, long fromOffset, Needs.Page page, long firstInPlace) {
-        // A recovery may have cut off messages that were already copied.
-        return carry.list(fromOffset, Math.min(page.endOffset(), endOf(log))).stream()
-                .filter(entry ->
-                        entry.offset() >= firstInPlace || page.includes(entry.offset(), entry.deliverAtMillis()))
-                .toList();
+    private static boolean isNeeded(Entry entry, Needs.Page page, long firstInPlace) {
+        return entry.offset() >= firstInPlace || page.includes(entry.offset(), entry.deliverAtMillis());
     }
 
     /** A damaged log may have more than it shows. */
@@ -243,7 +312,7 @@ public final class CarryCleaner implements AutoCloseable {
         return status.state() == LogStatus.State.OPEN ? status.endOffset() : Long.MAX_VALUE;
     }
 
-    private Rewritten rewrite(PartitionLog log, PartitionLog stored) {
+    private Rewritten rewrite(PartitionLog log, PartitionLog stored, Predicate<Entry> mayGo) {
         guard.requireNoDoubt(log.spec());
         guard.requireRestoreSeen(log.spec());
         stored.sealActive(Deadline.in(SEAL_WAIT));
@@ -262,7 +331,9 @@ public final class CarryCleaner implements AutoCloseable {
                     Math.min(end, carry.endOfBatches(from, PAGE_BATCHES)),
                     needs.dueAfterMillis(topic, log, first));
             guard.requireNoDoubt(log.spec());
-            List<Entry> kept = needed(log, carry, from, page, first);
+            List<Entry> kept = list(log, carry, from, page).stream()
+                    .filter(entry -> isNeeded(entry, page, first) || !mayGo.test(entry))
+                    .toList();
             // A page that is left as it is keeps its segment until the next pass.
             writer.onlyWhile(
                     () -> needs.latestTopic(log.spec()).keepsMessagesLike(topic), RewindLock.DELETION_WAIT_MILLIS);

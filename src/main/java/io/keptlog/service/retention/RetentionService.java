@@ -92,6 +92,7 @@ public final class RetentionService implements AutoCloseable {
     private final PeriodicTask rounds;
     private final PeriodicTask watch = new PeriodicTask("retention-watch", WATCH_EVERY, this::watch);
     private final SegmentAges ages = new SegmentAges();
+    private final JobGrace grace = new JobGrace();
     private final Map<TopicKey, Outcome> outcomes = new ConcurrentHashMap<>();
     /** Held for one topic at a time. */
     private final ReentrantLock applying = new ReentrantLock(true);
@@ -403,6 +404,7 @@ public final class RetentionService implements AutoCloseable {
             }
             return;
         }
+        freeEnd = Math.min(freeEnd, endOfGrace(topic, spec, plan, outcome));
         expire(log, permit, Math.min(freeEnd, plan.sealedDueEnd()), plan.cause(), outcome);
         boolean held = log.status().firstOffset() < plan.sealedDueEnd();
         if (!held && freeEnd == plan.dueEnd() && plan.dueEnd() > plan.sealedDueEnd()) {
@@ -411,6 +413,18 @@ public final class RetentionService implements AutoCloseable {
         } else if (held ? plan.sealsActiveWhileHeld() : plan.sealsActive()) {
             log.sealActive(Deadline.in(SYNC_WAIT));
         }
+    }
+
+    /** Returns the offset before which no job of a former backlog must stay known. A lack of space comes first. */
+    private long endOfGrace(TopicEntry topic, PartitionSpec spec, RetentionPlan plan, Outcome outcome) {
+        long backlogStart = outcome.holders.getOrDefault(spec.incarnation(), List.of()).stream()
+                .filter(holder -> holder.kind() == Holder.Kind.BACKLOG)
+                .mapToLong(Holder::offset)
+                .min()
+                .orElse(plan.dueEnd());
+        long end =
+                grace.deletableEnd(spec.incarnation(), topic.options(), backlogStart, plan.dueEnd(), Micros.now(clock));
+        return end < plan.dueEnd() && (plan.isAboveSizeLimit() || disk.isShort()) ? plan.dueEnd() : end;
     }
 
     /** @return the due messages before this offset are held by nobody */

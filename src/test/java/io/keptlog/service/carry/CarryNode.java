@@ -230,6 +230,7 @@ final class CarryNode implements AutoCloseable {
                 copies,
                 new DeletionGuard(store.catalog, openLogs, store.reports, archive),
                 archive,
+                space,
                 POOL,
                 Duration.ofHours(1));
     }
@@ -326,6 +327,13 @@ final class CarryNode implements AutoCloseable {
     void cleanUp() {
         retention.round();
         cleaner.round();
+    }
+
+    /** Cleans up, lets the grace period of finished jobs pass, and cleans up again. */
+    void cleanUpAfter(Duration grace) {
+        cleanUp();
+        passes(grace);
+        cleanUp();
     }
 
     TopicEntry topic() {

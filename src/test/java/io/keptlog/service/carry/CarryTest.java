@@ -113,7 +113,7 @@ class CarryTest {
         assertThat(node.work(GROUP)).containsExactly(dead, held);
         assertThat(node.progress(GROUP).lost()).isZero();
 
-        node.cleanUp();
+        node.cleanUpAfter(Duration.ofHours(1));
         assertThat(node.carriedBytes()).isLessThan(256);
     }
 
@@ -239,7 +239,7 @@ class CarryTest {
         node.cleanUp();
         assertThat(node.carriedBytes()).isGreaterThan(256);
         node.passes(Duration.ofSeconds(2));
-        node.cleanUp();
+        node.cleanUpAfter(Duration.ofMillis(375));
         node.cleanUp();
         assertThat(node.carriedBytes()).isZero();
     }
@@ -428,7 +428,7 @@ class CarryTest {
         assertThat(node.first()).isPositive();
         node.passes(Duration.ofDays(1));
         node.work(GROUP);
-        node.cleanUp();
+        node.cleanUpAfter(Duration.ofHours(1));
         assertThat(node.carryLog().status().firstOffset()).isZero();
         archivedPosition.set(9);
         node.cleanUp();

@@ -39,6 +39,9 @@ class OwedJobsTest {
             new GroupName(new Identifier.Numeric(0), new Identifier.Name("t1"), new Identifier.Name("late"));
     private static final Duration DAY = Duration.ofDays(1);
 
+    /** An eighth of the expiry, for which a finished job stays. */
+    private static final Duration GRACE = Duration.ofMillis(7_500);
+
     private final CarryNode node = new CarryNode(1, 60_000_000, TopicOptions.UNLIMITED);
 
     @AfterEach
@@ -247,7 +250,7 @@ class OwedJobsTest {
         node.group("late", "start", "now");
         assertThat(node.work("late")).isEmpty();
         node.kill();
-        node.cleanUp();
+        node.cleanUpAfter(GRACE);
 
         assertThat(node.carryLog().status().messages())
                 .as("a directory and the dead letters")
@@ -471,8 +474,8 @@ class OwedJobsTest {
         node.cleaner.round();
         node.decide(GROUP, Action.SKIP, JobState.DEAD);
 
-        node.passes(Duration.ofSeconds(15));
-        node.cleanUp();
+        node.passes(GRACE);
+        node.cleanUpAfter(GRACE);
 
         assertThat(node.carriedBytes()).isLessThan(256);
     }
