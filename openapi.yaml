@@ -10651,7 +10651,8 @@ components:
           type: string
           format: date-time
           description: "While there is a cursor: all messages since this time have\
-            \ been searched. Absent until the last ten minutes have been searched."
+            \ been searched. Absent until the newest messages of all partitions have\
+            \ been searched."
         unsearched:
           type: array
           description: The partitions that this page could not read.

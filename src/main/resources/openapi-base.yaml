@@ -820,7 +820,7 @@ components:
         jobs: {type: array, items: {$ref: "#/components/schemas/Job"}}
         complete: {type: boolean, description: "Whether this is the last page, and all partitions were searched. Only then do pages without jobs mean that no job has this id."}
         cursor: {type: string, description: Absent on the last page.}
-        searched_back_to: {type: string, format: date-time, description: "While there is a cursor: all messages since this time have been searched. Absent until the last ten minutes have been searched."}
+        searched_back_to: {type: string, format: date-time, description: "While there is a cursor: all messages since this time have been searched. Absent until the newest messages of all partitions have been searched."}
         unsearched:
           type: array
           description: The partitions that this page could not read.

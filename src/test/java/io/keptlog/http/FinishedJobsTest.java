@@ -322,7 +322,7 @@ class FinishedJobsTest {
                     .expect(201);
         }
 
-        assertThat(states(root.get(stream + "/jobs?id=" + id))).containsExactly("mail ready", "sms ready");
+        assertThat(states(root.get(stream + "/jobs?id=" + id))).containsExactlyInAnyOrder("mail ready", "sms ready");
     }
 
     @Test
@@ -347,12 +347,13 @@ class FinishedJobsTest {
         Reply first = root.get(search)
                 .has("/complete", false)
                 .has("/jobs/0/task", "mail.send")
-                .has("/jobs/99/offset", 100);
+                .has("/jobs/0/offset", 101)
+                .has("/jobs/99/offset", 2);
         Reply last = root.get(search + "&cursor=" + first.text("/cursor"))
                 .has("/complete", true)
                 .hasMembers("", "jobs", "complete");
 
-        assertThat(last.at("/jobs").findValuesAsString("offset")).containsExactly("101");
+        assertThat(last.at("/jobs").findValuesAsString("offset")).containsExactly("1");
     }
 
     @Test
@@ -373,7 +374,7 @@ class FinishedJobsTest {
 
         assertThat(received.at("/Messages/0/MessageAttributes")).isEmpty();
         assertThat(states(root.get(stream + "/jobs?id=" + id)))
-                .containsExactly("raw done", "wrapped ready", "purged discarded");
+                .containsExactlyInAnyOrder("raw done", "wrapped ready", "purged discarded");
         root.get(stream + "/jobs?id=" + received.text("/Messages/0/MessageId"))
                 .has("/jobs/0/user", Client.USERNAME)
                 .has("/jobs/0/delivery_count", 1);

@@ -4,8 +4,10 @@ package io.keptlog.http.edge;
 import io.keptlog.access.AccessControl;
 import io.keptlog.access.Authenticator;
 import io.keptlog.access.Caller;
+import io.keptlog.domain.ComputePlaces;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.http.edge.BoundedRequest.Bounds;
 import io.keptlog.http.edge.BoundedRequest.LineLength;
@@ -42,6 +44,7 @@ final class AdmissionFilter extends HttpFilter {
     private final Authenticator authenticator;
     private final CatalogLease lease;
     private final RequestBudget budget;
+    private final ComputePlaces places;
     private final Semaphore longReplies = new Semaphore(Runtime.getRuntime().availableProcessors());
 
     AdmissionFilter(
@@ -49,12 +52,14 @@ final class AdmissionFilter extends HttpFilter {
             AccessControl access,
             Authenticator authenticator,
             CatalogLease lease,
-            RequestBudget budget) {
+            RequestBudget budget,
+            ComputePlaces places) {
         this.settings = settings;
         this.access = access;
         this.authenticator = authenticator;
         this.lease = lease;
         this.budget = budget;
+        this.places = places;
     }
 
     @Override
@@ -87,13 +92,30 @@ final class AdmissionFilter extends HttpFilter {
         try {
             if (budget.enter(caller.share(), caller.inbox())) {
                 HttpProtocol.countsForUser(true);
-                serve(caller, kind, request, response, chain);
+                serveWithPlaces(caller, kind, request, response, chain);
             } else {
                 ErrorWriter.refuse(request, response, budget.tooManyRequests());
             }
         } finally {
             HttpProtocol.countsForUser(false);
             budget.leave(caller.share(), caller.inbox());
+        }
+    }
+
+    /** Serves the request so that its long computations wait in the caller's line for a place. */
+    private void serveWithPlaces(
+            Caller caller, Body kind, HttpServletRequest request, HttpServletResponse response, FilterChain chain)
+            throws ServletException, IOException {
+        try {
+            LongComputation.forUser(places, caller.share()).call(() -> {
+                serve(caller, kind, request, response, chain);
+                return true;
+            });
+        } catch (ServletException | IOException | RuntimeException e) {
+            throw e;
+        } catch (Exception e) {
+            // The compiler infers Exception for a call that throws two kinds of checked exceptions.
+            throw new ServletException(e);
         }
     }
 

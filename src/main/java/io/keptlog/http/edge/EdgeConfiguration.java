@@ -3,6 +3,7 @@ package io.keptlog.http.edge;
 
 import io.keptlog.access.AccessControl;
 import io.keptlog.access.Authenticator;
+import io.keptlog.domain.ComputePlaces;
 import io.keptlog.domain.DevelopmentMode;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
@@ -140,6 +141,12 @@ public class EdgeConfiguration implements WebMvcConfigurer {
                 settings.writesPerUser());
     }
 
+    /** Half of the cores stay free for sends and claims. */
+    @Bean
+    ComputePlaces computePlaces() {
+        return new ComputePlaces(Math.max(1, Runtime.getRuntime().availableProcessors() / 2), Duration.ofSeconds(30));
+    }
+
     @Bean
     @FilterRegistration(order = AFTER_SECURITY)
     AdmissionFilter admissionFilter(
@@ -147,8 +154,9 @@ public class EdgeConfiguration implements WebMvcConfigurer {
             AccessControl access,
             Authenticator authenticator,
             CatalogLease lease,
-            RequestBudget budget) {
-        return new AdmissionFilter(settings, access, authenticator, lease, budget);
+            RequestBudget budget,
+            ComputePlaces places) {
+        return new AdmissionFilter(settings, access, authenticator, lease, budget, places);
     }
 
     @Bean

@@ -4,6 +4,7 @@ package io.keptlog.service.filter;
 import com.google.common.collect.Range;
 import com.google.common.net.InetAddresses;
 import com.google.common.primitives.Ints;
+import io.keptlog.domain.LongComputation;
 import io.keptlog.service.sqs.SqsException;
 import java.math.BigInteger;
 import java.util.ArrayList;
@@ -55,7 +56,10 @@ final class Conditions {
     }
 
     private static Predicate<Set<Object>> anyValue(Predicate<Object> test) {
-        return values -> values.stream().anyMatch(test);
+        return values -> {
+            LongComputation.awaitTimeSlice();
+            return values.stream().anyMatch(test);
+        };
     }
 
     /** As at AWS, null and an empty text match neither true nor false. */
@@ -74,7 +78,11 @@ final class Conditions {
             List<Predicate<Object>> tests = oneOrMore(operand.path(operator))
                     .map(each -> onText(operator, each))
                     .toList();
-            return value -> tests.stream().anyMatch(test -> test.test(value));
+            return value -> tests.stream().anyMatch(test -> {
+                // These tests do not count towards a policy's combinations, so there can be hundreds.
+                LongComputation.awaitTimeSlice();
+                return test.test(value);
+            });
         }
         if (oneOrMore(operand).anyMatch(JsonNode::isContainer)) {
             throw invalid("the array of anything-but can have only plain values");

@@ -4,6 +4,7 @@ package io.keptlog.service.groups;
 import io.keptlog.claims.GroupStart;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.EndedOffsets;
@@ -62,6 +63,10 @@ public final class EndedJobs {
 
     /** Lists the jobs that follow a place. A search that takes long returns a short page. */
     public Page list(GroupName name, Filter filter, Place after, int limit) {
+        return LongComputation.run(() -> listInSlices(name, filter, after, limit));
+    }
+
+    private Page listInSlices(GroupName name, Filter filter, Place after, int limit) {
         Group group = Group.find(catalog.state(), name);
         lookup.requireUpgraded();
         var sources = new PriorityQueue<Source>(Comparator.comparing(source -> source.first().place, Place.ORDER));
@@ -152,6 +157,7 @@ public final class EndedJobs {
         }
 
         private void read() {
+            LongComputation.awaitTimeSlice();
             EndedOffsets found = lookup.call(
                     log.spec(), group.entry(), new ClaimCall.ListEnded(filter.end, fromOffset, toOffset, batch));
             batch = Math.min(JobService.JOBS_MAX, 2 * batch);
@@ -186,6 +192,7 @@ public final class EndedJobs {
         }
 
         private boolean matches(RecordReader message) {
+            LongComputation.awaitTimeSlice();
             return message.isFor(group.entry().id())
                     && !beforeStart.test(message)
                     && (filter.key == null || Arrays.equals(filter.key, message.key()))

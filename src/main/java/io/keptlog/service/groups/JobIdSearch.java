@@ -6,6 +6,7 @@ import com.google.common.graph.Traverser;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -34,6 +35,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -43,15 +45,25 @@ import org.jspecify.annotations.Nullable;
  * Finds the jobs of all messages in a stream that have an id. An id that the server has made says when its message was
  * sent, so a few reads find the original. Only its dead letter topics are then scanned for copies, unless a copy may
  * have gone elsewhere. Messages have no index, so any other id needs a scan. A scan begins with the most recent period
- * in all partitions, goes on with ever older ones, and returns a page whenever its time is over. Thread-safe.
+ * in all partitions, goes on with ever older ones, and returns a page whenever its time is over. In each partition, it
+ * takes the newest messages of a period first. Thread-safe.
  */
 public final class JobIdSearch {
     private static final int PAGE_MAX_MILLIS = 2_000;
     private static final int PAGE_MAX_JOBS = 100;
 
-    /** How far back each period of a scan reaches. One more period has all older messages. */
-    private static final List<Duration> PERIODS =
-            List.of(Duration.ofMinutes(10), Duration.ofHours(3), Duration.ofDays(2), Duration.ofDays(14));
+    /**
+     * How far back each period of a scan reaches. One more period has all older messages. The first ones are short, so
+     * that a busy partition does not delay the search for a message that was just sent to another.
+     */
+    private static final List<Duration> PERIODS = List.of(
+            Duration.ofSeconds(2),
+            Duration.ofSeconds(10),
+            Duration.ofMinutes(1),
+            Duration.ofMinutes(10),
+            Duration.ofHours(3),
+            Duration.ofDays(2),
+            Duration.ofDays(14));
 
     /** The most by which the clocks of two brokers are assumed to differ, and a send to be delayed. */
     private static final Duration SKEW_MAX = Duration.ofMinutes(1);
@@ -96,7 +108,7 @@ public final class JobIdSearch {
     public Page find(
             Identifier stream, MessageSearch id, Predicate<TopicEntry> mayPoll, @Nullable SearchCursor cursor) {
         Search search = prepare(stream, id, mayPoll);
-        return cursor != null ? search.scan(cursor) : search.begin();
+        return LongComputation.run(() -> cursor != null ? search.scan(cursor) : search.begin());
     }
 
     /**
@@ -106,7 +118,7 @@ public final class JobIdSearch {
      * @param mayPoll the search leaves out all other topics
      */
     public Page findByHint(Identifier stream, MessageSearch id, Predicate<TopicEntry> mayPoll) {
-        return prepare(stream, id, mayPoll).hintOnly();
+        return LongComputation.run(prepare(stream, id, mayPoll)::hintOnly);
     }
 
     private Search prepare(Identifier stream, MessageSearch id, Predicate<TopicEntry> mayPoll) {
@@ -143,6 +155,9 @@ public final class JobIdSearch {
         /** The partitions whose reads have failed. This page does not wait for them again. */
         private final Set<PartitionSpec> failed = new HashSet<>();
 
+        /** The partition in which the time for the hint has run out; null if it has not. */
+        private @Nullable Place hintEndedIn;
+
         Search(StreamEntry stream, MessageSearch id, List<Place> places) {
             this.stream = stream;
             this.id = id;
@@ -167,6 +182,12 @@ public final class JobIdSearch {
 
         Page hintOnly() {
             Hit hit = byHint(Micros.now(clock));
+            if (hintEndedIn != null) {
+                unsearched.putIfAbsent(
+                        hintEndedIn.partition,
+                        hintEndedIn.unsearched(
+                                "The search without a scan ran out of time here. Search again with a scan."));
+            }
             return hit == null
                     ? new Page(List.of(), null, false, null, List.copyOf(unsearched.values()))
                     : new Page(
@@ -187,33 +208,39 @@ public final class JobIdSearch {
             List<Place> likeliestFirst = places.stream()
                     .sorted(Comparator.comparing(place -> !TimedIds.pointsToTopic(wanted, place.topic.id())))
                     .toList();
-            var enough = Deadline.inMillis(PAGE_MAX_MILLIS);
+            // Waits for a place do not count, because other searches must not make the hint miss its message.
+            long endNanos = Deadline.inMillis(PAGE_MAX_MILLIS).atNanos();
+            BooleanSupplier isOver = () -> new Deadline(endNanos + LongComputation.waitedNanos()).passed();
             for (Duration distance : HINT_DISTANCES) {
                 // With one clock, a message is appended after its id was made. So the first attempt looks only forward.
                 long fromMicros =
                         distance.equals(HINT_DISTANCES.getFirst()) ? madeMicros : madeMicros - micros(distance);
                 for (Place place : likeliestFirst) {
-                    Hit hit = enough.passed()
-                            ? null
-                            : between(
-                                    place,
-                                    fromMicros,
-                                    madeMicros + micros(distance),
-                                    distance.equals(HINT_DISTANCES.getLast()),
-                                    enough);
+                    Hit hit = between(
+                            place,
+                            fromMicros,
+                            madeMicros + micros(distance),
+                            distance.equals(HINT_DISTANCES.getLast()),
+                            isOver);
                     if (hit != null) {
                         return hit;
+                    }
+                    if (isOver.getAsBoolean()) {
+                        hintEndedIn = place;
+                        return null;
                     }
                 }
             }
             return null;
         }
 
-        private @Nullable Hit between(Place place, long fromMicros, long toMicros, boolean orCarried, Deadline enough) {
+        private @Nullable Hit between(
+                Place place, long fromMicros, long toMicros, boolean orCarried, BooleanSupplier isOver) {
             var hits = new ArrayList<Hit>();
             search(place, scan -> {
                 long end = scan.offsetAt(toMicros, false);
-                for (long at = scan.offsetAt(fromMicros, orCarried); at < end && hits.isEmpty() && !enough.passed(); ) {
+                for (long at = scan.offsetAt(fromMicros, orCarried);
+                        at < end && hits.isEmpty() && !isOver.getAsBoolean(); ) {
                     at = scan.visitSome(at, end, message -> {
                         if (id.isIdOf(message) && !isCopy(message, place.topic)) {
                             hits.add(new Hit(place, message.offset(), message.timestampMicros()));
@@ -277,7 +304,7 @@ public final class JobIdSearch {
         }
 
         /**
-         * Returns the offset at which the next page must go on, or null if the partition is finished for this period.
+         * Returns the offset below which the next page must go on, or null if the partition is finished for this period.
          */
         private @Nullable Long scanPeriod(Place place, MessageScan scan, SearchCursor cursor, Deadline enough) {
             if (scan.endsAtDamage()) {
@@ -286,36 +313,28 @@ public final class JobIdSearch {
                         place.unsearched(
                                 "The partition is damaged, and the messages behind the damage cannot be read."));
             }
-            long end = scan.offsetAt(periodEnd(cursor), false);
-            long at = Math.max(
-                    cursor.offset(),
-                    scan.offsetAt(Math.max(periodStart(cursor), cursor.sinceMicros()), isLastPeriod(cursor)));
-            while (at < end) {
-                Matches batch = matches(scan, at, end);
-                for (long offset : batch.offsets) {
+            long end = Math.min(cursor.offset(), scan.offsetAt(periodEnd(cursor), false));
+            var backwards = new BackwardScan(
+                    scan,
+                    scan.offsetAt(Math.max(periodStart(cursor), cursor.sinceMicros()), isLastPeriod(cursor)),
+                    end,
+                    id::matches,
+                    damage -> unsearched.put(place.partition, place.unsearched(damage)));
+            while (backwards.hasMore()) {
+                for (long offset : backwards.next()) {
                     if (jobs.size() >= PAGE_MAX_JOBS) {
-                        return offset;
+                        return offset + 1;
                     }
                     if (!cursor.hasReported(place.topic.id(), place.partitionId(), offset)) {
+                        LongComputation.awaitTimeSlice();
                         jobs.addAll(lookup.ofMessage(place.topic, place.partition, offset));
                     }
                 }
-                at = batch.nextOffset;
-                if (at < end && enough.passed()) {
-                    return at;
+                if (backwards.hasMore() && enough.passed()) {
+                    return backwards.searchedFrom();
                 }
             }
             return null;
-        }
-
-        private Matches matches(MessageScan scan, long fromOffset, long toOffset) {
-            var offsets = new ArrayList<Long>();
-            long next = scan.visitSome(fromOffset, toOffset, message -> {
-                if (id.matches(message)) {
-                    offsets.add(message.offset());
-                }
-            });
-            return new Matches(offsets, next);
         }
 
         private Page unfinishedPage(SearchCursor next) {
@@ -334,6 +353,7 @@ public final class JobIdSearch {
          * searched.
          */
         private @Nullable Long search(Place place, Function<MessageScan, @Nullable Long> work) {
+            LongComputation.awaitTimeSlice();
             try {
                 return failed.contains(place.partition)
                         ? null
@@ -346,8 +366,6 @@ public final class JobIdSearch {
             }
         }
     }
-
-    private record Matches(List<Long> offsets, long nextOffset) {}
 
     /**
      * A dead letter names its origin. A moved message has a recipient, as has a copy of SNS, whose id points to its own

@@ -5,6 +5,7 @@ import io.keptlog.claims.ClaimRouter;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.UserEntry;
@@ -83,8 +84,14 @@ public final class JobService {
 
     /** By partition and offset. A search that takes long returns a short page. */
     public Listing list(GroupName name, JobChoice choice, Position from, int limit) {
+        return LongComputation.run(() -> listInSlices(name, choice, from, limit));
+    }
+
+    private Listing listInSlices(GroupName name, JobChoice choice, Position from, int limit) {
         Group group = Group.find(catalog.state(), name);
         requireUpgraded(choice.searchesReady());
+        // The time begins with the first time slice, so that every page gets somewhere.
+        LongComputation.awaitTimeSlice();
         var enough = Deadline.inMillis(LISTING_MAX_MILLIS);
         var parts = new ArrayList<Part>();
         int room = limit;
@@ -121,6 +128,10 @@ public final class JobService {
      * a page ends at the first match.
      */
     public Listing find(GroupName name, JobChoice among, MessageSearch search, Position from, int limit) {
+        return LongComputation.run(() -> findInSlices(name, among, search, from, limit));
+    }
+
+    private Listing findInSlices(GroupName name, JobChoice among, MessageSearch search, Position from, int limit) {
         var choice = new JobChoice(null, among.state(), among.key(), among.reason(), true);
         var enough = Deadline.inMillis(LISTING_MAX_MILLIS);
         var found = new ArrayList<Part>();
@@ -157,6 +168,7 @@ public final class JobService {
     private static List<Listed> matches(Part part, MessageSearch search) {
         var matches = new ArrayList<Listed>();
         var unused = part.messages().forEach((index, message, attributes) -> {
+            LongComputation.awaitTimeSlice();
             if (search.matches(message)) {
                 matches.add(part.jobs().get(index));
             }
@@ -220,6 +232,13 @@ public final class JobService {
 
     /** One call passes each job once, so it does not retry again what fails meanwhile. */
     public Outcome decide(GroupName name, Action action, Selection selection, boolean dryRun) {
+        // A decision about named jobs is short, so it does not wait behind searches.
+        return selection.named != null
+                ? decideInSteps(name, action, selection, dryRun)
+                : LongComputation.run(() -> decideInSteps(name, action, selection, dryRun));
+    }
+
+    private Outcome decideInSteps(GroupName name, Action action, Selection selection, boolean dryRun) {
         Group group = Group.find(catalog.state(), name);
         requireUpgraded(selection.state == JobState.READY);
         Map<PartitionSpec, JobChoice> choices = choices(group, selection);
@@ -312,6 +331,7 @@ public final class JobService {
     }
 
     private <R> R call(Group group, PartitionSpec partition, ClaimCall<R> call) {
+        LongComputation.awaitTimeSlice();
         return router.call(partition, group.entry().id(), call, Deadline.in(writeTimeout));
     }
 }

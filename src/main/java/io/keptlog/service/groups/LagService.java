@@ -6,6 +6,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Lag;
+import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.claims.Progress;
@@ -24,6 +25,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -34,6 +36,9 @@ public final class LagService {
     private static final Logger LOG = LoggerFactory.getLogger(LagService.class);
     /** Blocked messages, and keys that block, in the details of a group. */
     private static final int LISTED_MAX = 100;
+
+    /** A request that looks at more partitions, counted once for each group, is a {@link LongComputation}. */
+    private static final int SHORT_MAX_PARTITIONS = 500;
 
     private final Catalog catalog;
     private final OpenLogs openLogs;
@@ -50,6 +55,17 @@ public final class LagService {
     public record GroupLag(GroupView group, Lag lag) {}
 
     public List<GroupLag> of(List<GroupView> groups) {
+        return inSlicesIfLong(groups, () -> lagsOf(groups));
+    }
+
+    private static <T> T inSlicesIfLong(List<GroupView> groups, Supplier<T> work) {
+        long partitions = groups.stream()
+                .mapToLong(group -> group.topic().partitions().size())
+                .sum();
+        return partitions > SHORT_MAX_PARTITIONS ? LongComputation.run(work) : work.get();
+    }
+
+    private List<GroupLag> lagsOf(List<GroupView> groups) {
         var deadline = Deadline.in(timeout);
         var views = new IdentityHashMap<TopicEntry, List<View>>();
         return groups.stream()
@@ -71,8 +87,10 @@ public final class LagService {
     }
 
     private static Stream<Standing> standings(GroupView group, List<View> views) {
-        return views.stream()
-                .map(view -> view.of(new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, group.id()), group.entry()));
+        return views.stream().map(view -> {
+            LongComputation.awaitTimeSlice();
+            return view.of(new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, group.id()), group.entry());
+        });
     }
 
     public static Lag total(Stream<Standing> standings) {
@@ -90,6 +108,10 @@ public final class LagService {
             List<Named<Progress.Blocking>> blockingKeys) {}
 
     public GroupDetails details(GroupView group) {
+        return inSlicesIfLong(List.of(group), () -> detailsOf(group));
+    }
+
+    private GroupDetails detailsOf(GroupView group) {
         var deadline = Deadline.in(timeout);
         List<Standing> standings = standings(
                         group,

@@ -2,6 +2,7 @@
 package io.keptlog.service.groups;
 
 import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.PartitionLog;
@@ -45,12 +46,13 @@ final class MessageScan {
     }
 
     /**
-     * Visits one batch of the messages in a range.
+     * Visits one batch of the messages in a range, as one step of a {@link LongComputation}.
      *
      * @param toOffset exclusive
      * @return the offset at which the scan goes on
      */
     long visitSome(long fromOffset, long toOffset, Consumer<RecordReader> visitor) {
+        LongComputation.awaitTimeSlice();
         try (Slice slice = log.scan(fromOffset, (int) Math.min(READ_MESSAGES, toOffset - fromOffset), READ_BYTES)) {
             Slice.Gap gap = slice.gap();
             CarryLog carry = gap == null ? null : carryLog.get();

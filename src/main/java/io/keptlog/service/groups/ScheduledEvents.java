@@ -7,6 +7,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
@@ -36,6 +37,9 @@ public final class ScheduledEvents {
     private static final int COUNTING_MAX_MILLIS = 2_000;
     private static final int READ_MESSAGES = 100_000;
     private static final long READ_BYTES = 1 << 20;
+
+    /** A count that has looked at more messages goes on as a {@link LongComputation}. */
+    private static final int SHORT_MAX_MESSAGES = 5_000;
 
     private final Catalog catalog;
     private final OpenLogs openLogs;
@@ -158,6 +162,7 @@ public final class ScheduledEvents {
         private long startMicros;
         private long events;
         private long jobs;
+        private long looked;
         private boolean complete = true;
 
         Counter(long startMicros, GroupEntry group, boolean hasJobs, long dueAfterMillis) {
@@ -167,7 +172,11 @@ public final class ScheduledEvents {
             this.group = group;
         }
 
+        /** Returns whether the count may go on. A count that has become long first waits for a time slice. */
         private boolean hasTime() {
+            if (looked > SHORT_MAX_MESSAGES) {
+                LongComputation.awaitTimeSlice();
+            }
             complete &= !enough.passed();
             return !enough.passed();
         }
@@ -175,7 +184,11 @@ public final class ScheduledEvents {
         void count(PartitionSpec partition, ToLongFunction<PartitionLog> endOffset, boolean keepsCarried) {
             try {
                 PartitionLog log = openLogs.require(partition, enough, ErrorCode.TRANSIENT_NOT_ACCEPTED);
-                countBefore(hasTime() ? endOffset.applyAsLong(log) : 0, log, keepsCarried);
+                long end = hasTime() ? endOffset.applyAsLong(log) : 0;
+                LongComputation.run(() -> {
+                    countBefore(end, log, keepsCarried);
+                    return true;
+                });
             } catch (KeptlogException e) {
                 LOG.debug("Scheduled events are not counted: partition={}: {}", partition.ref(), e.reason());
                 complete = false;
@@ -230,6 +243,7 @@ public final class ScheduledEvents {
         }
 
         private void add(long appendMicros, long deliverAtMillis) {
+            looked++;
             if (appendMicros < startMicros && deliverAtMillis > dueAfterMillis) {
                 events++;
             } else if (appendMicros < startMicros && hasJobs) {

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param beganMicros when the search began. Its periods count back from this time
  * @param sinceMicros the search leaves out the messages that were appended before this time
  * @param original the message that the first page has found by its hint, or {@link Position#NONE}
- * @param next the first place of the period that has not been searched
+ * @param next the partition in which the period goes on, and the offset below which it has not been searched
  * @param hasSkipped whether an earlier page could not read a partition
  */
 public record SearchCursor(
@@ -25,10 +25,19 @@ public record SearchCursor(
         int period,
         Position next,
         boolean hasSkipped) {
-    private static final int BYTES = 4 * Long.BYTES + 4 * Integer.BYTES + 3;
+    private static final int BYTES = 4 * Long.BYTES + 4 * Integer.BYTES + 4;
+
+    /**
+     * The cursors of 0.7.0 lack the last byte, which is this number. They describe a scan in the other direction, so
+     * neither release may take the other's cursor for its own.
+     */
+    private static final byte VERSION = 1;
+
+    /** Stands for the end of a partition, at which its search begins. */
+    private static final long NEWEST = Long.MAX_VALUE;
 
     public record Position(int topicId, int partitionId, long offset) {
-        static final Position FIRST = new Position(0, 0, 0);
+        static final Position FIRST = new Position(0, 0, NEWEST);
         static final Position NONE = new Position(-1, -1, -1);
 
         private static Position read(ByteBuffer in) {
@@ -100,7 +109,7 @@ public record SearchCursor(
         int order = topicId != next.topicId
                 ? Integer.compare(topicId, next.topicId)
                 : Integer.compare(partitionId, next.partitionId);
-        return order < 0 ? null : order == 0 ? this : to(scope, period, new Position(topicId, partitionId, 0));
+        return order < 0 ? null : order == 0 ? this : to(scope, period, new Position(topicId, partitionId, NEWEST));
     }
 
     long offset() {
@@ -112,7 +121,7 @@ public record SearchCursor(
     }
 
     SearchCursor nextPartition() {
-        return to(scope, period, new Position(next.topicId, next.partitionId + 1, 0));
+        return to(scope, period, new Position(next.topicId, next.partitionId + 1, NEWEST));
     }
 
     SearchCursor nextPeriod() {
@@ -133,13 +142,18 @@ public record SearchCursor(
         next.write(out);
         out.put((byte) List.of(Scope.values()).indexOf(scope))
                 .put((byte) period)
-                .put((byte) (hasSkipped ? 1 : 0));
+                .put((byte) (hasSkipped ? 1 : 0))
+                .put(VERSION);
         return Base64.getUrlEncoder().withoutPadding().encodeToString(out.array());
+    }
+
+    private static int characters(int bytes) {
+        return Math.ceilDiv(4 * bytes, 3);
     }
 
     /** @throws KeptlogException INVALID_FORMAT */
     public static SearchCursor parse(String text) {
-        if (text.matches("[\\w-]{" + Math.ceilDiv(4 * BYTES, 3) + "}")) {
+        if (text.matches("[\\w-]{" + characters(BYTES) + "}|[\\w-]{" + characters(BYTES - 1) + "}")) {
             ByteBuffer in = ByteBuffer.wrap(Base64.getUrlDecoder().decode(text));
             long beganMicros = in.getLong();
             long sinceMicros = in.getLong();
@@ -147,7 +161,7 @@ public record SearchCursor(
             Position next = Position.read(in);
             int scope = Byte.toUnsignedInt(in.get());
             if (beganMicros >= 0 && sinceMicros >= 0 && next.offset >= 0 && scope < Scope.values().length) {
-                return new SearchCursor(
+                var cursor = new SearchCursor(
                         beganMicros,
                         sinceMicros,
                         original,
@@ -155,6 +169,8 @@ public record SearchCursor(
                         Byte.toUnsignedInt(in.get()),
                         next,
                         in.get() != 0);
+                // A search that has begun on 0.7.0 reads its topics again, and may report a job twice.
+                return in.hasRemaining() ? cursor : cursor.to(cursor.scope, 0, Position.FIRST);
             }
         }
         throw new KeptlogException(

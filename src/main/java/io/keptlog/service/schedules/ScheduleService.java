@@ -5,6 +5,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.Secrets;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
@@ -87,7 +88,8 @@ public final class ScheduleService {
         TopicEntry found = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
         return found.schedules().isEmpty()
                 ? List.of()
-                : views(state, found, found.schedules().values());
+                : LongComputation.run(
+                        () -> views(state, found, found.schedules().values()));
     }
 
     public View get(Identifier stream, Identifier topic, String name) {
@@ -158,6 +160,7 @@ public final class ScheduleService {
         Deadline forStates = Deadline.in(STATES_MAX);
         var views = new ArrayList<View>();
         for (ScheduleEntry schedule : schedules) {
+            LongComputation.awaitTimeSlice();
             LastJob last = lastJobs.get(schedule.name());
             Standing standing =
                     Standing.of(schedule, last == null ? null : last.job().stamp(), now);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.sns;
 
+import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.SnsTopicEntry;
 import io.keptlog.domain.catalog.SnsTopicEntry.Subscription;
@@ -27,6 +28,12 @@ record DeliveryPlan(SnsMessage message, List<Target> targets, List<Subscription>
     private static final byte[] NO_BODY = {};
 
     /**
+     * At worst, each condition of a filter is tested against each value of a message. Filtering is a {@link
+     * LongComputation} if the characters of the filters times the bytes that they look at exceed this number.
+     */
+    private static final long SHORT_MAX_WORK = 16_000_000;
+
+    /**
      * One queue that gets a copy of the message.
      *
      * @param copy the message for the queue. Its body is empty if the queue gets a JSON envelope, which is built later
@@ -40,10 +47,25 @@ record DeliveryPlan(SnsMessage message, List<Target> targets, List<Subscription>
 
     /** @throws SnsException INVALID_PARAMETER if a subscribed queue cannot take its copy */
     static DeliveryPlan of(CatalogState state, int streamId, SnsTopicEntry topic, SnsMessage message) {
+        long attributesBytes = message.metadata().attributesBytes();
+        long work = 0;
+        for (Subscription one : topic.subscriptions().values()) {
+            work += one.filterPolicy().length()
+                    * (one.filtersBody() ? message.body().length() : attributesBytes);
+        }
+        if (work <= SHORT_MAX_WORK) {
+            return make(state, streamId, topic, message);
+        }
+        // A parsed message takes many times its size.
+        return LongComputation.runToEnd(() -> make(state, streamId, topic, message));
+    }
+
+    private static DeliveryPlan make(CatalogState state, int streamId, SnsTopicEntry topic, SnsMessage message) {
         var plan = new DeliveryPlan(message, new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
         var input = new FilterInput(message.body(), message.metadata().attributes());
         var copies = new HashMap<Kind, SqsMessage>();
         for (Subscription one : topic.subscriptions().values()) {
+            LongComputation.awaitTimeSlice();
             Queue queue = Queue.find(state, streamId, one.queue());
             if (!one.filterPolicy().isEmpty()
                     && !FilterPolicy.of(one.filterPolicy(), SnsRules.scopeOf(one))

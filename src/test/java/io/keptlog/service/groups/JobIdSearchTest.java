@@ -20,9 +20,13 @@ import io.keptlog.domain.message.PastedId;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Base64;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -78,6 +82,77 @@ class JobIdSearchTest {
                 .isBetween(server.clock.instant().minus(Duration.ofDays(1)), server.clock.instant());
         assertThat(last.jobs()).map(FoundJob::offset).containsExactly(5L, 3L, 1L);
         assertThat(last.complete()).isTrue();
+    }
+
+    /** Returns the offsets of the jobs of all pages. */
+    private List<Long> allOffsets() {
+        var offsets = new ArrayList<Long>();
+        JobIdSearch.Page page = null;
+        while (page == null || page.next() != null) {
+            page = page(page == null ? null : page.next());
+            page.jobs().forEach(job -> offsets.add(job.offset()));
+        }
+        assertThat(page.complete()).isTrue();
+        return offsets;
+    }
+
+    @Test
+    void amongRecentMessagesOfAnySizeTheNewestComeFirstAndEachComesOnce() {
+        var wanted = new ArrayList<Long>();
+        for (int batch = 0; batch < 3; batch++) {
+            // The large messages need more reads than one chunk of a scan may take.
+            for (int large = 0; batch == 1 && large < 18; large++) {
+                server.produce("x".repeat(1 << 20));
+            }
+            long first = server.log(0).status().endOffset();
+            server.produce(IntStream.range(0, 2_000)
+                    .mapToObj(i -> i % 32 == 0 ? WANTED : "other")
+                    .toArray(String[]::new));
+            IntStream.range(0, 2_000).filter(i -> i % 32 == 0).forEach(i -> wanted.add(first + i));
+        }
+
+        assertThat(allOffsets()).isEqualTo(wanted.reversed());
+    }
+
+    @Test
+    void aTaskThatWasJustSentComesBeforeTheLastMinutesOfAnotherPartition() {
+        server.produce(Collections.nCopies(100, WANTED).toArray(String[]::new));
+        server.passes(Duration.ofSeconds(5));
+        var unused = server.log(1).append(ServiceFixture.batch(WANTED), Deadline.in(ServiceFixture.TIMEOUT));
+
+        assertThat(page(null).jobs().getFirst().partition().ref().partitionId()).isEqualTo(1);
+    }
+
+    @Test
+    void theCursorOfTheEarlierReleaseMissesNoJob() {
+        server.produce(Collections.nCopies(101, WANTED).toArray(String[]::new));
+        byte[] cursor = Base64.getUrlDecoder().decode(page(null).next().text());
+        String earlier =
+                Base64.getUrlEncoder().withoutPadding().encodeToString(Arrays.copyOf(cursor, cursor.length - 1));
+
+        assertThat(page(SearchCursor.parse(earlier)).jobs().getFirst().offset()).isEqualTo(100);
+    }
+
+    @Test
+    void damageInTheMiddleOfALogHidesNoJobOnEitherSide() {
+        server.produce(WANTED, "other", WANTED);
+        PartitionLog log = server.log(0);
+        PartitionLog damaged = Mockito.mock(PartitionLog.class, AdditionalAnswers.delegatesTo(log));
+        Mockito.doAnswer(call -> {
+                    long from = call.getArgument(0);
+                    if (from == 1) {
+                        throw new KeptlogException(ErrorCode.PARTITION_DAMAGED, "It is damaged.").with("to_offset", 2L);
+                    }
+                    return log.scan(from, 1, 1);
+                })
+                .when(damaged)
+                .scan(Mockito.anyLong(), Mockito.anyInt(), Mockito.anyLong());
+        Mockito.doReturn(damaged).when(lookup).open(log.spec());
+
+        JobIdSearch.Page page = page(null);
+
+        assertThat(page.jobs()).map(FoundJob::offset).containsExactly(2L, 0L);
+        assertThat(page.complete()).isFalse();
     }
 
     @Test

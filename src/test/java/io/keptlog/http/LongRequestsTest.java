@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.domain.ComputePlaces;
+import io.keptlog.domain.LongComputation;
+import io.keptlog.system.harness.Await;
+import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.Reply;
+import io.keptlog.system.harness.SnsClient;
+import io.keptlog.system.harness.SqsClient;
+import io.keptlog.system.harness.WorkGroup;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.web.server.LocalServerPort;
+
+/** Which requests need one of the places for long computations, and which do not. */
+@ServerTest
+class LongRequestsTest {
+    private static final Duration PATIENCE = Duration.ofSeconds(30);
+    private static final Executor OWN_THREAD =
+            task -> Thread.ofPlatform().daemon().start(task);
+    private static final int PLACES = Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
+
+    @Autowired
+    Client root;
+
+    @Autowired
+    ComputePlaces places;
+
+    @LocalServerPort
+    int port;
+
+    /** Sends the request while another user computes in all places, and returns whether it has waited for one. */
+    private boolean waits(Supplier<Reply> request) {
+        var mayEnd = new AtomicBoolean();
+        var taken = new AtomicInteger();
+        for (int i = 0; i < PLACES; i++) {
+            OWN_THREAD.execute(() -> LongComputation.forUser(places, -1)
+                    .call(() -> LongComputation.run(() -> {
+                        LongComputation.awaitTimeSlice();
+                        taken.incrementAndGet();
+                        while (!mayEnd.get()) {
+                            Thread.onSpinWait();
+                        }
+                        return true;
+                    })));
+        }
+        CompletableFuture<Reply> reply;
+        boolean waited;
+        try {
+            Await.until("all places are taken", PATIENCE, () -> taken.get() == PLACES);
+            reply = CompletableFuture.supplyAsync(request, OWN_THREAD);
+            Await.until("the request waits or is answered", PATIENCE, () -> places.waiting() > 0 || reply.isDone());
+            waited = !reply.isDone();
+        } finally {
+            mayEnd.set(true);
+        }
+        assertThat(reply.join().status()).isIn(200, 204);
+        return waited;
+    }
+
+    @Test
+    void searchesListsAndDecisionsAboutManyJobsWaitButTheCallsForOneJobDoNot() {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fill("a", "b");
+        group.say(group.claim(""), "ack", "").expect(200);
+        String jobs = group.path() + "/jobs";
+        String id = root.get(jobs + "/0/0").text("/message_id");
+
+        assertThat(waits(() -> root.get(Client.streamOf(group.topic()) + "/jobs?scan=false&id=" + id)))
+                .isTrue();
+        assertThat(waits(() -> root.get(jobs + "?reason=timeout"))).isTrue();
+        assertThat(waits(() -> root.get(jobs + "?task=mail"))).isTrue();
+        assertThat(waits(() -> root.get(jobs + "?state=done&task=mail"))).isTrue();
+        assertThat(waits(() -> group.post("/jobs/retry", "{'state': 'dead', 'dry_run': true}")))
+                .isTrue();
+        assertThat(waits(() -> root.get(jobs + "/0/0"))).isFalse();
+        assertThat(waits(() -> group.post("/jobs/skip", "{'jobs': [{'partition_id': 0, 'offset': 1}]}")))
+                .isFalse();
+    }
+
+    @Test
+    void aListOfSchedulesWaitsButOneScheduleDoesNot() {
+        String schedules = root.newTopic(1) + "/schedules";
+        root.put(schedules + "/leap", "{'cron': '0 0 29 2 *', 'payload': 'x'}").expect(200);
+
+        assertThat(waits(() -> root.get(schedules))).isTrue();
+        assertThat(waits(() -> root.get(schedules + "/leap"))).isFalse();
+        root.delete(schedules + "/leap").expect(204);
+    }
+
+    @Test
+    void aResetWaitsOnlyIfItCountsManyMessages() {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fill("a");
+        Supplier<Reply> reset = () -> group.post("/reset", "{'to': 'now', 'dry_run': true}");
+
+        assertThat(waits(reset)).isFalse();
+        for (int i = 0; i < 2; i++) {
+            root.send("POST", group.topic() + "/events", "1\n".repeat(60_000), "Content-Type", Client.NDJSON)
+                    .expect(201);
+        }
+        assertThat(waits(reset)).isTrue();
+        root.delete(group.topic()).expect(204);
+    }
+
+    @Test
+    void aListOfGroupsWaitsOnlyIfItLooksAtManyPartitions() {
+        String topic = root.newTopic(32);
+        Supplier<Reply> list = () -> root.get(topic + "/consumer-groups");
+
+        WorkGroup.create(root, topic, "");
+        assertThat(waits(list)).isFalse();
+        for (int i = 0; i < 15; i++) {
+            WorkGroup.create(root, topic, "");
+        }
+        assertThat(waits(list)).isTrue();
+        root.delete(topic).expect(204);
+    }
+
+    @Test
+    void aPublishWaitsOnlyIfItsFiltersAndItsMessageAreLarge() {
+        String stream = "/streams/" + Client.freshName("filters");
+        root.createStream(stream.substring("/streams/".length()));
+        String server = "http://127.0.0.1:" + port;
+        SqsClient sqs = SqsClient.of(server, new Client(server), stream);
+        var sns = new SnsClient(sqs);
+        sns.create("news").expect(200);
+        sqs.create("mail", "").expect(200);
+        String policy = "{\"k\": [{\"wildcard\": \"*" + "a".repeat(200) + "*\"}]}";
+        sns.subscribe("news", "mail", "FilterPolicyScope", "MessageBody", "FilterPolicy", policy)
+                .expect(200);
+
+        assertThat(waits(() -> sns.publish("news", "{\"k\": \"b\"}"))).isFalse();
+        assertThat(waits(() -> sns.publish("news", "{\"k\": \"" + "b".repeat(100_000) + "\"}")))
+                .isTrue();
+        root.delete("/access-keys/" + sqs.keyName());
+        root.delete(stream).expect(204);
+    }
+}
