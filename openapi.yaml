@@ -7081,6 +7081,112 @@ paths:
       summary: Delete a schedule
       tags:
       - Schedules
+  /streams/{stream_id}/topics/{topic_id}/schedules/{name}/pause:
+    post:
+      description: "Needs manage_topic and send_messages. Sets paused to true, and\
+        \ changes no other setting."
+      operationId: pauseSchedule
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: daily
+        in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ScheduleInfo"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Pause a schedule
+      tags:
+      - Schedules
+  /streams/{stream_id}/topics/{topic_id}/schedules/{name}/resume:
+    post:
+      description: "Needs manage_topic and send_messages. Sets paused to false, and\
+        \ changes no other setting."
+      operationId: resumeSchedule
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: daily
+        in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ScheduleInfo"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Resume a schedule
+      tags:
+      - Schedules
   /streams/{stream_id}/topics/{topic_id}/schedules/{name}/run:
     post:
       description: "Needs manage_topic and send_messages. Stores one extra job, even\

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // The schedules of a topic or a queue, with their next times, their last jobs and their missed times.
 import * as format from './format.js';
-import {get, path, post, put, remove} from './api.js';
+import {call, get, path, post, remove, warningsOf} from './api.js';
 import {h, update} from './dom.js';
 import {ICONS} from './icons.js';
 import {repeat} from './repeat.js';
 import {attempt, button, card, confirmByName, dialog, errorBox, field, form, input, notice, pill, table} from './ui.js';
 
 const REFRESH_EVERY_MILLIS = 5_000;
-const SETTINGS = ['cron', 'every', 'zone', 'task', 'payload', 'key', 'headers', 'content_type', 'paused'];
 
 /**
  * @typedef {object} Schedule
@@ -70,8 +69,8 @@ export function schedulesCard(topic, signal) {
         await post(`${own}/run`, {});
         notice(`Schedule ${name} has made an extra job.`);
       }),
-      action(paused ? 'Resume' : 'Pause', name, async (schedule, own) => {
-        await put(own, {...settingsOf(schedule), paused: !paused});
+      action(paused ? 'Resume' : 'Pause', name, async (_, own) => {
+        await post(`${own}/${paused ? 'resume' : 'pause'}`, {});
         await refresh();
       }),
       action('Edit', name, (schedule) => edit(at, schedule, [], refresh)),
@@ -92,9 +91,6 @@ export function schedulesCard(topic, signal) {
   const create = button('Create schedule', () => edit(at, null, schedules.map((one) => one.name), refresh), {picture: ICONS.plus});
   return card('Schedules', list, h('div', {class: 'actions'}, create));
 }
-
-/** @param {Schedule} schedule */
-const settingsOf = (schedule) => Object.fromEntries(SETTINGS.map((name) => [name, schedule[name]]));
 
 /**
  * Keeps the schedule's own zone, in which its expression is written.
@@ -130,7 +126,7 @@ function edit(at, old, taken, refresh) {
         field('Every', text('every'), 'In place of cron, an interval such as 15m.'),
         field('Task', text('task'), 'The task that each job calls, if your workers have named tasks.'),
         field('Payload', payloadBox),
-        field('Key', text('key'), 'Jobs with the same key run one after the other.'),
+        field('Key', text('key'), 'Keeps the runs from overlapping in a FIFO queue or a group that orders by key, but not in a standard queue.'),
         field('Headers', headersBox, 'One on each line, such as team=office.'),
         field('Content type', text('content_type'), 'By default application/json for valid JSON, and otherwise text/plain.'),
       ],
@@ -139,14 +135,18 @@ function edit(at, old, taken, refresh) {
         if (taken.includes(values.name)) {
           throw new Error('The topic already has a schedule with this name.');
         }
-        await put(at + path`/${old?.name ?? values.name}`, {
+        const own = at + path`/${old?.name ?? values.name}`;
+        const body = {
           ...Object.fromEntries(['cron', 'zone', 'every', 'content_type'].map((name) => [name, values[name].trim() || null])),
           task: values.task.trim() || undefined,
           key: values.key || null,
           payload: old && payloadBox.value === shownPayload ? old.payload : payloadBox.value,
           headers: old && headersBox.value === shownHeaders ? old.headers : parseHeaders(headersBox.value),
-          paused: old?.paused ?? false,
-        });
+          // Somebody may have paused or resumed the schedule while this form was open.
+          paused: old !== null && (await get(own)).paused,
+        };
+        const reply = await call('PUT', own, {body});
+        warningsOf(reply.headers).forEach((warning) => notice(warning, 'bad'));
         close();
         await refresh();
       },

@@ -67,6 +67,9 @@ public final class ChangeWarnings {
         NO_DEAD_LETTER_QUEUE,
         DEAD_LETTER_QUEUE_NOT_NAMED,
         QUEUES_SHARE_TOPIC,
+        RUNS_CAN_OVERLAP,
+        CALENDAR_INTERVAL,
+        UNEVEN_STEP,
         SENDERS_STOPPED,
         BROAD_IDENTITY
     }
@@ -163,11 +166,16 @@ public final class ChangeWarnings {
      */
     public static List<Notice> ofGroup(
             TopicEntry topic, GroupEntry group, @Nullable TopicEntry deadLetterTopic, Set<String> named) {
+        var found = new ArrayList<Notice>();
+        if ((named.contains("queue") || named.contains("order"))
+                && topic.schedules().values().stream()
+                        .anyMatch(one -> one.settings().key() != null)) {
+            found.addAll(ofScheduleKey(group));
+        }
         QueueEntry queue = group.options().queue();
         if (queue == null) {
-            return List.of();
+            return found;
         }
-        var found = new ArrayList<Notice>();
         if (named.contains("queue") && topic.options().durability() != Durability.PERSISTED) {
             found.add(new Notice(
                     Code.QUEUE_NOT_PERSISTED,
@@ -200,6 +208,18 @@ public final class ChangeWarnings {
                             + " messages, give each queue its own topic."));
         }
         return found;
+    }
+
+    /** Warns if this group can run the jobs of a schedule side by side, although the schedule has a key. */
+    public static List<Notice> ofScheduleKey(GroupEntry group) {
+        GroupOptions options = group.options();
+        return options.order() == GroupOptions.Order.NONE && options.maxInFlight() != 1
+                ? List.of(new Notice(
+                        Code.RUNS_CAN_OVERLAP,
+                        "A schedule's key keeps its runs from overlapping only in a FIFO queue or in a group that orders by key. "
+                                + (options.queue() == null ? "The group '" : "The standard queue '") + group.name()
+                                + "' keeps no order."))
+                : List.of();
     }
 
     private static List<String> queuesOf(TopicEntry topic) {

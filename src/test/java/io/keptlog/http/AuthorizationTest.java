@@ -76,6 +76,8 @@ class AuthorizationTest {
                 "GET " + topic + "/schedules/daily",
                 "PUT " + topic + "/schedules/daily {'cron': '@daily', 'payload': 'x'}",
                 "POST " + topic + "/schedules/daily/run",
+                "POST " + topic + "/schedules/daily/pause",
+                "POST " + topic + "/schedules/daily/resume",
                 "DELETE " + topic + "/schedules/daily",
                 "GET /clients",
                 "GET /stats/history",

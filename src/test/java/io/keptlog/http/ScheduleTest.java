@@ -82,6 +82,79 @@ class ScheduleTest {
         root.put(path, settings).has("/set_by", "root").has("/problem", null);
     }
 
+    @Test
+    void pausingAndResumingChangeNothingElse() {
+        String path = root.newTopic(1) + "/schedules/yearly";
+        root.post(path + "/pause", "{}").refused(404);
+        root.put(path, "{'cron': '@yearly', 'task': 'report', 'payload': 'go'}").expect(200);
+
+        root.post(path + "/pause", "{}").expect(200).has("/paused", true).has("/task", "report");
+        root.post(path + "/pause", "{}").expect(200).has("/next", List.of());
+        root.post(path + "/resume", "{}").expect(200).has("/paused", false).has("/payload", "go");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "utc, UTC",
+        "europe/BERLIN, Europe/Berlin",
+        "' Asia/Tokyo ', Asia/Tokyo",
+        "gmt+2, GMT+2",
+        "+02:00, +02:00"
+    })
+    void aZoneIsStoredUnderItsProperName(String written, String proper) {
+        root.put(root.newTopic(1) + "/schedules/a", "{'cron': '@yearly', 'zone': '%s', 'payload': 'x'}", written)
+                .expect(200)
+                .has("/zone", proper);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '`',
+            textBlock =
+                    """
+            'every': '1 month'             | calendar_interval.* 30.44 days.*@monthly
+            'every': '15M'                 | calendar_interval.* 456.56 days.* 15m
+            'every': 'P1M'                 | calendar_interval.* 30.44 days.*@monthly
+            'every': '1y'                  | calendar_interval.* 365.25 days.*@yearly
+            'every': 'PT15M'               |
+            'every': '15Min'               |
+            'every': '2 days', 'zone': 'utc' |
+            'cron': '*/90 * * * *'         | uneven_step.*'every' to 90m
+            'cron': '0-59/90 * * * *'      | uneven_step.*'every' to 90m
+            'cron': '*/45 * * * *'         | uneven_step.*'every' to 45m
+            'cron': '0 */36 * * *'         | uneven_step.*'every' to 36h
+            'cron': '0 0 */2 * *'          | uneven_step.*'every' to 2d
+            'cron': '0 0 1 */5 *'          | uneven_step.*List the months
+            'cron': '*/15 8-18/5 * */3 *'  |
+            'cron': '*/60\u00A0*/24 * * *' |
+            """)
+    void settingsThatMayNotMeanWhatTheySeemToGetAWarning(String when, String warning) {
+        Reply set = root.put(root.newTopic(1) + "/schedules/a", "{%s, 'payload': 'x', 'paused': true}".formatted(when))
+                .expect(200);
+
+        assertThat(set.header("Keptlog-Warning")).matches(warning == null ? "" : warning + ".*");
+    }
+
+    @Test
+    void aKeyThatCannotPreventOverlappingRunsGetsAWarning() {
+        String topic = root.newTopic(1);
+        String group = topic + "/consumer-groups/workers";
+        String keyed = "{'cron': '@yearly', 'payload': 'x', 'key': 'k'}";
+        root.post(topic + "/consumer-groups", "{'name': 'workers'}").expect(200, 201);
+        assertThat(root.put(topic + "/schedules/a", keyed).header("Keptlog-Warning"))
+                .isEmpty();
+
+        assertThat(root.put(group, "{'options': {'order': 'none'}}").header("Keptlog-Warning"))
+                .contains("runs_can_overlap");
+        assertThat(root.put(topic + "/schedules/a", keyed).header("Keptlog-Warning"))
+                .contains("runs_can_overlap", "workers", "FIFO");
+
+        root.put(group, "{'options': {'max_in_flight': '1'}}").expect(204);
+        assertThat(root.put(topic + "/schedules/a", keyed).header("Keptlog-Warning"))
+                .isEmpty();
+    }
+
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -99,6 +172,11 @@ class ScheduleTest {
             {'payload': 'x', 'every': '999ms'}                            | from 1s
             {'payload': 'x', 'every': '1h', 'task': ''}                   | 'task' must have
             {'payload': 'x', 'every': '1h', 'headers': {'keptlog-task': 'a'}} | set 'task'
+            {'payload': 'x', 'cron': 'CRON_TZ=Europe/Berlin 0 6 * * *'}   | in 'zone'
+            {'payload': 'x', 'cron': 'TZ=UTC @daily'}                     | in 'zone'
+            {'payload': 'x', 'cron': '@every 5m'}                         | set 'every'
+            {'payload': 'x', 'cron': '*/120 * * * *'}                     | set 'every'
+            {'payload': 'x', 'cron': '0 6 * * * /bin/report'}             | command
             {'payload': 'x', 'every': '60'}                               | with a unit
             {'payload': 'x', 'every': '1h', 'headers': {'Keptlog-A': ''}} | keptlog-
             {'payload': 'x', 'every': '1h', 'headers': {'a': null}}       | null

@@ -27,7 +27,7 @@ enum Operation {
             "createSnsTopic",
             "subscribeQueue"),
     UNSUBSCRIBE(4, 1, SnsTopic::unsubscribe, "Unsubscribe", "DeleteTopic", "unsubscribeQueue", "deleteSnsTopic"),
-    SCHEDULE(4, 3, Schedules::act, "setSchedule", "runSchedule", "deleteSchedule"),
+    SCHEDULE(4, 3, Schedules::act, "setSchedule", "pauseSchedule", "resumeSchedule", "runSchedule", "deleteSchedule"),
     FLUSH(4, 1, Sends::flush, "flushPartition"),
 
     TAKE(2, 4, Workers::take, "claimMessages", "ReceiveMessage", "makeCalls"),

@@ -72,11 +72,12 @@ final class Schedules {
 
     static void act(Model model, Dice dice) {
         Schedules schedules = model.schedules;
-        switch (schedules.all.isEmpty() ? 0 : dice.below(10)) {
+        switch (schedules.all.isEmpty() ? 0 : dice.below(11)) {
             case 0, 1, 2, 3 -> schedules.set(dice);
             case 4 -> schedules.runNow(dice);
             case 5 -> schedules.resize(dice);
             case 6 -> schedules.delete(dice);
+            case 7 -> schedules.pauseOrResume(dice);
             default -> schedules.check();
         }
     }
@@ -127,6 +128,22 @@ final class Schedules {
         }
         if (schedule.periods.isEmpty() || !schedule.periods.getLast().settings.equals(settings)) {
             schedule.periods.add(new Period(settings, paused ? 0 : INTERVALS.get(when), earliest, model.now()));
+        }
+    }
+
+    private void pauseOrResume(Dice dice) {
+        String name = dice.pick(all.keySet().stream());
+        List<Period> periods = all.get(name).periods;
+        boolean paused = dice.oneIn(2);
+        var settings = new TreeMap<String, Object>(periods.getLast().settings);
+        settings.put("paused", paused);
+        long earliest = model.now();
+        model.api
+                .http("POST", path() + "/schedules/" + name + (paused ? "/pause" : "/resume"), "")
+                .insist();
+        if (!periods.getLast().settings.equals(settings)) {
+            long interval = paused ? 0 : INTERVALS.get((String) settings.getOrDefault("cron", settings.get("every")));
+            periods.add(new Period(settings, interval, earliest, model.now()));
         }
     }
 

@@ -9,7 +9,9 @@ import io.keptlog.cli.client.TopicName;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.Table;
+import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
+import java.net.HttpURLConnection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -62,11 +64,19 @@ public final class ScheduleCommand {
         }
 
         void setPaused(ServerClient client, boolean paused) throws IOException, InterruptedException {
-            var settings = (ObjectNode) client.get(path());
-            put(
-                    client,
-                    settings.retain("cron", "every", "zone", "task", "payload", "key", "headers", "content_type")
-                            .put("paused", paused));
+            topic.requireUnambiguous(client);
+            try {
+                print(client.json("POST", path() + (paused ? "/pause" : "/resume"), Output.JSON.createObjectNode()));
+            } catch (ServerRefused e) {
+                if (e.status() != HttpURLConnection.HTTP_NOT_FOUND) {
+                    throw e;
+                }
+                // Release 0.7.0 lacks these routes, and can only replace all settings. If the schedule is missing, the
+                // GET says so.
+                var settings = (ObjectNode) client.get(path());
+                settings.retain("cron", "every", "zone", "task", "payload", "key", "headers", "content_type");
+                print(client.json("PUT", path(), settings.put("paused", paused)));
+            }
         }
 
         void print(JsonNode schedule) {

@@ -32,6 +32,8 @@ public record ScheduleEntry(
         List<Place> places) {
     /** A schedule that moves more often than this without making a job goes on as after a purge. */
     private static final int PLACES_MAX = 16;
+    /** The clocks of two brokers may differ by this much without either being wrong. */
+    private static final long CLOCK_SKEW_MILLIS = 1_000;
 
     public ScheduleEntry {
         places = List.copyOf(places);
@@ -83,6 +85,22 @@ public record ScheduleEntry(
 
     public ScheduleEntry withUser(int newUserId) {
         return new ScheduleEntry(name, settings, newUserId, since, lost, newestId, places);
+    }
+
+    /**
+     * Returns this schedule with those of its recorded times set to now that a wrong clock has put in the future. The
+     * schedule would otherwise skip its times until the clock reaches them.
+     */
+    public ScheduleEntry withClockCorrected(long nowMillis) {
+        boolean sinceIsAhead = since.millis() > nowMillis + CLOCK_SKEW_MILLIS;
+        // The jobs up to 'lost' may have run. As after a last job, the schedule waits for that time unless it is far
+        // ahead.
+        boolean lostIsAhead = lost != null && ScheduleStamp.isFarAhead(lost.millis(), nowMillis);
+        var now = new Moment(nowMillis, since.times());
+        return sinceIsAhead || lostIsAhead
+                ? new ScheduleEntry(
+                        name, settings, userId, sinceIsAhead ? now : since, lostIsAhead ? now : lost, newestId, places)
+                : this;
     }
 
     /** The schedule in the partition of its key, or in the first one if it has no key. */

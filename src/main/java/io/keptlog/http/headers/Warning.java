@@ -44,6 +44,14 @@ public enum Warning {
     QUEUES_SHARE_TOPIC(
             "A queue was put on a topic that has another one. Each of them also gets what is sent to the other."),
 
+    // Schedules
+    RUNS_CAN_OVERLAP(
+            "A schedule has a `key`, but its topic has a standard queue or a group with `order=none`. Its jobs can run side by side there."),
+    CALENDAR_INTERVAL(
+            "A schedule's `every` is in months or years, which count as 30.44 and 365.25 days and do not follow the calendar. `15M` means months, and `15m` minutes."),
+    UNEVEN_STEP(
+            "A step in a schedule's `cron` does not divide its hour, day, week, month or year, so it is no fixed interval. `*/90 * * * *` runs hourly. Use `every` instead."),
+
     // The cluster
     BOOKIES_OUTDATED(
             "The broker cannot reach ZooKeeper, so `GET /bookies` shows what it knew last. The reason says how old that list is."),

@@ -9,6 +9,7 @@ import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.edge.ApiPaths;
 import io.keptlog.http.extras.StrictBody;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.service.schedules.ScheduleRules;
 import io.keptlog.service.schedules.ScheduleService;
 import io.swagger.v3.oas.annotations.Operation;
@@ -18,6 +19,7 @@ import io.swagger.v3.oas.annotations.media.Schema;
 import io.swagger.v3.oas.annotations.parameters.RequestBody;
 import io.swagger.v3.oas.annotations.tags.Tag;
 import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -83,16 +85,47 @@ class ScheduleController {
                                             mediaType = "application/json",
                                             schema = @Schema(implementation = SetSchedule.class))))
     @PutMapping("/{name}")
-    ScheduleInfo setSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
+    ScheduleInfo setSchedule(
+            HttpServletRequest http,
+            HttpServletResponse response,
+            @Parameter(example = "daily") @PathVariable("name") String name)
             throws IOException {
         Topic at = resources.topic(http, ScheduleController::manageAndSend);
         SetSchedule request = StrictBody.read(http, json, SetSchedule.class, MEMBERS, List::of);
-        return ScheduleInfo.of(schedules.set(
+        ScheduleService.Saved saved = schedules.set(
                 at.stream(),
                 at.topic(),
                 name,
                 request.written(),
-                access.caller().userId()));
+                access.caller().userId());
+        Warning.addEach(response, saved.warnings());
+        return ScheduleInfo.of(saved.view());
+    }
+
+    @Operation(
+            summary = "Pause a schedule",
+            description = "Needs manage_topic and send_messages. Sets paused to true, and changes no other setting.")
+    @PostMapping("/{name}/pause")
+    ScheduleInfo pauseSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
+            throws IOException {
+        return setPaused(http, name, true);
+    }
+
+    @Operation(
+            summary = "Resume a schedule",
+            description = "Needs manage_topic and send_messages. Sets paused to false, and changes no other setting.")
+    @PostMapping("/{name}/resume")
+    ScheduleInfo resumeSchedule(
+            HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
+            throws IOException {
+        return setPaused(http, name, false);
+    }
+
+    private ScheduleInfo setPaused(HttpServletRequest http, String name, boolean paused) throws IOException {
+        Topic at = resources.topic(http, ScheduleController::manageAndSend);
+        var unused = StrictBody.object(http, json, List.of(), List::of);
+        return ScheduleInfo.of(schedules.setPaused(
+                at.stream(), at.topic(), name, paused, access.caller().userId()));
     }
 
     @Operation(

@@ -160,6 +160,7 @@ final class Draft {
     Draft withoutChanges() {
         var unchanged = new Draft(before, applicant);
         unchanged.warnings.addAll(warnings);
+        unchanged.declared.addAll(declared);
         unchanged.secrets.keepObserved(secrets);
         return unchanged;
     }

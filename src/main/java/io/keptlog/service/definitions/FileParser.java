@@ -136,6 +136,11 @@ final class FileParser {
     }
 
     private static KeptlogException malformed(MarkedYAMLException e, String text) {
+        if ("while scanning an alias".equals(e.getContext()) || e.getProblem().startsWith("found character '@'")) {
+            return Entry.empty("", e.getProblemMark().getLine() + 1)
+                    .invalid(
+                            "In YAML, a value that begins with * or @ must be in quotes, as in cron: \"*/5 * * * *\".");
+        }
         // The parser takes these mistakes for text, and stumbles only on the next line.
         List<String> lines =
                 text.lines().limit(e.getProblemMark().getLine() + 1L).toList();
@@ -184,7 +189,7 @@ final class FileParser {
         pairs(key, node, 0).forEach((name, pair) -> {
             if (!key.name().isEmpty() || !Shape.IGNORED.matcher(name).matches()) {
                 Entry member = at(name, pair.getKeyNode());
-                members.put(name, read(member, pair.getValueNode(), shapeOf(member, shape)));
+                members.put(name, read(member, pair.getValueNode(), shapeOf(member, pair.getValueNode(), shape)));
             }
         });
         return new Entry(key.name(), key.line(), null, "", members);
@@ -203,14 +208,16 @@ final class FileParser {
         return new Entry(key.name(), key.line(), content, "", members);
     }
 
-    private static Shape shapeOf(Entry member, Shape parent) {
+    private static Shape shapeOf(Entry member, Node value, Shape parent) {
         if (parent instanceof Shape.Named named) {
             return named.each();
         }
         Map<String, Shape> allowed = ((Shape.Members) parent).members();
         Shape shape = allowed.get(member.name());
         if (shape == null) {
-            throw member.invalid("This key is unknown here. Allowed: " + String.join(", ", allowed.keySet()) + ".");
+            // Between braces, YAML reads the rest of a value after a comma as a key without a value.
+            throw member.invalid("This key is unknown here. Allowed: " + String.join(", ", allowed.keySet()) + "."
+                    + (isNull(value) ? " If it is part of a value with a comma, put that value in quotes." : ""));
         }
         return shape;
     }

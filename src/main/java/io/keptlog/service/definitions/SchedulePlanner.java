@@ -10,6 +10,7 @@ import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.service.definitions.Outcome.Resource;
 import io.keptlog.service.schedules.ScheduleRules;
+import io.keptlog.service.schedules.ScheduleWarnings;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -86,6 +87,7 @@ public final class SchedulePlanner {
             draft.put(topic.with(declared.located(
                     () -> rules.entry(draft.before, topic, declared.name(), settings, draft.userId()))));
             draft.report(resource, old == null, differences(present, headers, settings, old == null));
+            draft.warnOfChange(resource, ScheduleWarnings.of(topic, settings, declared.text(EVERY)));
         }
         var named = new HashSet<>(texts(settings).keySet());
         if (!settings.headers().isEmpty()) {

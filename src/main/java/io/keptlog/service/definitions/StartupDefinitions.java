@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.definitions;
 
+import com.google.common.collect.Iterables;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Finding;
 import io.keptlog.domain.KeptlogException;
@@ -11,6 +12,7 @@ import io.keptlog.storage.Catalog;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -24,6 +26,7 @@ public final class StartupDefinitions implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(StartupDefinitions.class);
     private static final Duration RETRY_EVERY = Duration.ofSeconds(5);
     private static final int FINDINGS_MAX = 10;
+    private static final int LOGGED_SCHEDULES_MAX = 100;
 
     private final DefinitionsService definitions;
     private final Catalog catalog;
@@ -98,12 +101,31 @@ public final class StartupDefinitions implements AutoCloseable {
             if (outcome.changes().isEmpty()) {
                 LOG.info("The definitions file has nothing new.");
             }
+            warnOfUndeclaredSchedules(outcome);
             status = new Status(State.APPLIED, outcome.warnings());
         } catch (KeptlogException e) {
             failed(e.code() == ErrorCode.BAD_REQUEST ? State.FAILED : State.RETRYING, e.reason());
         } catch (RuntimeException e) {
             LOG.error("Applying the definitions file has failed unexpectedly", e);
             failed(State.FAILED, "The server's log has the cause.");
+        }
+    }
+
+    /**
+     * A schedule that was renamed in the file, or removed from it, goes on making jobs. The warning is only logged, and is
+     * no finding, because applications may also set schedules of their own through the API.
+     */
+    private void warnOfUndeclaredSchedules(Outcome outcome) {
+        List<Outcome.Resource> schedules =
+                Undeclared.activeSchedules(catalog.state(), Set.copyOf(outcome.undeclared()));
+        for (Outcome.Resource schedule : Iterables.limit(schedules, LOGGED_SCHEDULES_MAX)) {
+            LOG.warn(
+                    "The definitions file does not declare the {}, which goes on making jobs. If you have renamed or"
+                            + " removed it, delete it with 'keptlog schedule delete'.",
+                    schedule.toString().replaceAll("\\p{Cc}", "?"));
+        }
+        if (schedules.size() > LOGGED_SCHEDULES_MAX) {
+            LOG.warn("{} more schedules are not declared.", schedules.size() - LOGGED_SCHEDULES_MAX);
         }
     }
 

@@ -47,6 +47,31 @@ final class Undeclared {
         return List.copyOf(search.found);
     }
 
+    /**
+     * Returns the unpaused schedules that a file does not declare, in the streams that it does declare.
+     *
+     * @param undeclared the result of {@link #find} for that file
+     */
+    static List<Resource> activeSchedules(CatalogState state, Set<Resource> undeclared) {
+        var active = new ArrayList<Resource>();
+        for (StreamEntry stream : state.streams().values()) {
+            Resource parent = Resource.stream(stream.name());
+            for (TopicEntry topic : stream.topics().values()) {
+                Resource resource = parent.topic(topic.name());
+                QueueEntry queue = topic.soleQueue();
+                // The list names an undeclared topic or queue, but not the schedules in it.
+                boolean wholeTopic = undeclared.contains(resource)
+                        || (queue != null && undeclared.contains(parent.queue(queue.name())));
+                topic.schedules().values().stream()
+                        .filter(schedule -> !schedule.settings().paused())
+                        .map(schedule -> resource.schedule(schedule.name()))
+                        .filter(schedule -> wholeTopic || undeclared.contains(schedule))
+                        .forEach(active::add);
+            }
+        }
+        return active;
+    }
+
     private void visit(Resource stream, TopicEntry topic, Permissions held) {
         Resource resource = stream.topic(topic.name());
         QueueEntry queue = topic.soleQueue();

@@ -22,11 +22,25 @@ import org.springframework.scheduling.support.CronExpression;
  * @param weekdays Monday is bit 1, and Sunday is bit 7
  * @param eitherDay whether a day matches if one of its two fields does. That is so unless one of them begins with a star
  * @param fixed whether neither the minute nor the hour begins with a star
+ * @param everyHour whether the hour is a single star
  */
-record CronFields(long minutes, long hours, long days, long months, long weekdays, boolean eitherDay, boolean fixed) {
+record CronFields(
+        long minutes,
+        long hours,
+        long days,
+        long months,
+        long weekdays,
+        boolean eitherDay,
+        boolean fixed,
+        boolean everyHour) {
     static final int TEXT_MAX_CHARS = 500;
 
     private static final int DAY_MINUTES = 24 * 60;
+    /** Shifted by a day from 1 to 7, this has the bits of all days of a month with that day's weekday. */
+    private static final long EVERY_SEVENTH_BIT = 1L | 1L << 7 | 1L << 14 | 1L << 21 | 1L << 28;
+
+    private static final Pattern ZONE_PREFIX = Pattern.compile("(?i)(CRON_)?TZ ?=");
+    private static final String USE_EVERY = "For a fixed interval, set 'every' in place of 'cron'.";
     private static final Map<String, String> NAMES = new TreeMap<>(Map.of(
             "@yearly", "0 0 1 1 *",
             "@annually", "0 0 1 1 *",
@@ -96,7 +110,8 @@ record CronFields(long minutes, long hours, long days, long months, long weekday
 
         private KeptlogException invalid(String text) {
             return refusal("The " + label + " in 'cron' cannot be '" + text + "'. It takes *, values from " + allowed
-                    + ", rising ranges such as 1-5, steps such as */2, and lists of these.");
+                    + ", rising ranges such as 1-5, steps such as */2, and lists of these."
+                    + (text.contains("/") ? " " + USE_EVERY : ""));
         }
     }
 
@@ -109,12 +124,15 @@ record CronFields(long minutes, long hours, long days, long months, long weekday
     }
 
     private static CronFields read(String text) {
+        if (ZONE_PREFIX.matcher(text).lookingAt()) {
+            throw refusal("'cron' cannot begin with CRON_TZ= or TZ=. Name the time zone in 'zone' instead.");
+        }
         List<String> parts = List.of(NAMES.getOrDefault(text.strip().toLowerCase(Locale.ROOT), text.strip())
                 .split("\\s+", -1));
         if (parts.size() != Field.values().length) {
             throw refusal(
                     "'cron' must have five fields (minute, hour, day of the month, month and day of the week), or be one of "
-                            + String.join(", ", NAMES.keySet()) + ". For seconds, use 'every'.");
+                            + String.join(", ", NAMES.keySet()) + ". It has no seconds, year or command. " + USE_EVERY);
         }
         return new CronFields(
                 Field.MINUTE.parse(parts.get(0)),
@@ -123,7 +141,8 @@ record CronFields(long minutes, long hours, long days, long months, long weekday
                 Field.MONTH.parse(parts.get(3)),
                 Field.WEEKDAY.parse(parts.get(4)),
                 /* eitherDay= */ !parts.get(2).startsWith("*") && !parts.get(4).startsWith("*"),
-                /* fixed= */ !parts.get(0).startsWith("*") && !parts.get(1).startsWith("*"));
+                /* fixed= */ !parts.get(0).startsWith("*") && !parts.get(1).startsWith("*"),
+                /* everyHour= */ parts.get(1).equals("*"));
     }
 
     private static KeptlogException refusal(String reason) {
@@ -131,35 +150,48 @@ record CronFields(long minutes, long hours, long days, long months, long weekday
     }
 
     /**
-     * Counts the matches a day at a time, so that years take only microseconds.
+     * Counts the matching minutes in a period of local time. The work grows with the number of months in the period.
      *
-     * @param fromSecond a local time, in seconds since the beginning of 1970
-     * @param toSecond exclusive
+     * @param fromSecond the beginning, in seconds of local time since the beginning of 1970
+     * @param toSecond the end, which is not included
      */
     long count(long fromSecond, long toSecond) {
+        long from = Math.ceilDiv(fromSecond, 60);
         long end = Math.ceilDiv(toSecond, 60);
         long count = 0;
-        for (long from = Math.ceilDiv(fromSecond, 60); from < end; ) {
-            long day = Math.floorDiv(from, DAY_MINUTES);
-            long midnight = day * DAY_MINUTES;
-            long to = Math.min(end, midnight + DAY_MINUTES);
-            if (matches(LocalDate.ofEpochDay(day))) {
-                count += countBefore((int) (to - midnight)) - countBefore((int) (from - midnight));
+        while (from < end) {
+            LocalDate firstDay =
+                    LocalDate.ofEpochDay(Math.floorDiv(from, DAY_MINUTES)).withDayOfMonth(1);
+            long monthStart = firstDay.toEpochDay() * DAY_MINUTES;
+            long to = Math.min(end, monthStart + (long) firstDay.lengthOfMonth() * DAY_MINUTES);
+            if (has(months, firstDay.getMonthValue())) {
+                long matchingDays = matchingDays(firstDay);
+                count += countBefore(matchingDays, (int) (to - monthStart))
+                        - countBefore(matchingDays, (int) (from - monthStart));
             }
             from = to;
         }
         return count;
     }
 
-    private long countBefore(int minuteOfDay) {
-        int hour = minuteOfDay / 60;
-        return below(hours, hour) * Long.bitCount(minutes) + (has(hours, hour) ? below(minutes, minuteOfDay % 60) : 0);
+    /** Returns one bit for each matching day of the month that begins on this date. Day 1 is bit 1. */
+    private long matchingDays(LocalDate firstDay) {
+        long byWeekday = 0;
+        for (int day = 1; day <= 7; day++) {
+            if (has(weekdays, firstDay.getDayOfWeek().plus(day - 1).getValue())) {
+                byWeekday |= EVERY_SEVENTH_BIT << day;
+            }
+        }
+        return eitherDay ? days | byWeekday : days & byWeekday;
     }
 
-    private boolean matches(LocalDate date) {
-        boolean day = has(days, date.getDayOfMonth());
-        boolean weekday = has(weekdays, date.getDayOfWeek().getValue());
-        return has(months, date.getMonthValue()) && (eitherDay ? day || weekday : day && weekday);
+    /** Counts the matches from the beginning of a month up to one of its minutes, which is not included. */
+    private long countBefore(long matchingDays, int minuteOfMonth) {
+        int day = minuteOfMonth / DAY_MINUTES + 1;
+        int hour = minuteOfMonth % DAY_MINUTES / 60;
+        long inHour = has(hours, hour) ? below(minutes, minuteOfMonth % 60) : 0;
+        long inDay = has(matchingDays, day) ? below(hours, hour) * Long.bitCount(minutes) + inHour : 0;
+        return below(matchingDays, day) * Long.bitCount(hours) * Long.bitCount(minutes) + inDay;
     }
 
     private static boolean has(long bits, int value) {

@@ -1,15 +1,58 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.schedules;
 
+import java.time.Duration;
 import java.time.Instant;
+import java.time.ZoneId;
+import java.time.ZoneOffset;
 import java.time.zone.ZoneOffsetTransition;
 import java.time.zone.ZoneRules;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The times of a cron expression in a zone. Times that the clocks skip become one time, at the end of the gap. When the
- * clocks go back, a fixed time counts only the first time, and an expression with a wildcard goes on as usual.
+ * The times of a cron expression in a time zone.
+ *
+ * <p>When the clocks go forward, all times in the skipped period become one time at its end. An expression whose hour is
+ * {@code *} does not get that time, because it runs in the next hour anyway. When the clocks go back, an expression with a
+ * fixed minute and hour runs only in the first of the two equal periods, and any other runs in both.
  */
-record CronTimetable(CronFields fields, ZoneRules zone) implements Timetable {
+record CronTimetable(CronFields fields, String zoneName, ZoneRules zone) implements Timetable {
+    /** New zone rules are assumed to move a local time by at most this much. */
+    private static final long SHIFT_MAX_MILLIS = Duration.ofHours(3).toMillis();
+
+    CronTimetable(String expression, String zoneName) {
+        this(CronFields.parse(expression), zoneName, TimeZones.rules(zoneName));
+    }
+
+    @Override
+    public long underPresentRules(long jobTime, @Nullable ZoneOffset jobOffset) {
+        // An expression that runs in every hour keeps running, because new rules must not silence it for an hour.
+        if (fields.everyHour() || (jobOffset == null && isTime(jobTime))) {
+            return jobTime;
+        }
+        Instant instant = Instant.ofEpochMilli(jobTime);
+        // If the job's offset is not known, the best guess is that of Java's rules, which release 0.7.0 used.
+        ZoneOffset former = jobOffset == null && TimeZones.isKnownToJava(zoneName)
+                ? ZoneId.of(zoneName).getRules().getOffset(instant)
+                : jobOffset;
+        long shift = former == null
+                ? 0
+                : (former.getTotalSeconds() - zone.getOffset(instant).getTotalSeconds()) * 1_000L;
+        // If the result is no time of this expression, the job was made with other settings, and not with other rules.
+        return Math.abs(shift) <= SHIFT_MAX_MILLIS && isTime(jobTime + shift) ? jobTime + shift : jobTime;
+    }
+
+    @Override
+    public boolean needsOffset(long jobTime) {
+        // New rules can only have moved the job's local time to another time of the expression that is near it.
+        long nearby = count(jobTime - SHIFT_MAX_MILLIS - 1, jobTime + SHIFT_MAX_MILLIS);
+        return !fields.everyHour() && !zoneName.equals(ScheduleRules.UTC) && nearby > (isTime(jobTime) ? 1 : 0);
+    }
+
+    private boolean isTime(long millis) {
+        return count(millis - 1, millis) > 0;
+    }
+
     /** Works in seconds, through one span of constant offset after the other. */
     @Override
     public long count(long after, long upTo) {
@@ -33,7 +76,7 @@ record CronTimetable(CronFields fields, ZoneRules zone) implements Timetable {
             return fields.count(from + offset, to + offset);
         }
         long formerEnd = began.toEpochSecond() + began.getOffsetBefore().getTotalSeconds();
-        if (began.isGap() && began.toEpochSecond() == from) {
+        if (began.isGap() && !fields.everyHour() && began.toEpochSecond() == from) {
             return Math.min(1, fields.count(formerEnd, from + offset + 1))
                     + fields.count(from + offset + 1, to + offset);
         }

@@ -13,15 +13,17 @@ import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.EventAttributes.Header;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.TaskName;
 import io.keptlog.domain.message.TimedIds;
 import io.keptlog.service.send.ProduceService.Route;
 import java.time.Instant;
-import java.time.ZoneId;
+import java.time.OffsetDateTime;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -72,8 +74,18 @@ final class JobMessage {
 
     /** A time in ISO 8601 with the offset of the schedule's zone, so that it begins with the local date. */
     static String written(Settings settings, long timeMillis) {
+        Instant time = Instant.ofEpochMilli(timeMillis);
         return DateTimeFormatter.ISO_OFFSET_DATE_TIME.format(
-                Instant.ofEpochMilli(timeMillis).atZone(ZoneId.of(settings.zone())));
+                time.atOffset(TimeZones.rules(settings.zone()).getOffset(time)));
+    }
+
+    /** Returns the time for which a stored job was made, with the offset that its zone then had, or null if the message is not such a job. */
+    static @Nullable OffsetDateTime scheduledFor(RecordReader message) {
+        return message.attributes().headers().stream()
+                .filter(header -> new String(header.name(), UTF_8).equals(SCHEDULED_FOR))
+                .map(header -> OffsetDateTime.parse(new String(header.value(), UTF_8)))
+                .findFirst()
+                .orElse(null);
     }
 
     private static Header header(String name, String value) {

@@ -3,17 +3,21 @@ package io.keptlog.service.schedules;
 
 import com.google.common.util.concurrent.Striped;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.ScheduleEntry.Place;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.ScheduleStamp;
 import io.keptlog.domain.message.ScheduledJob;
+import io.keptlog.domain.message.Slice;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.Senders;
@@ -23,6 +27,8 @@ import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionOwners;
 import java.time.Duration;
+import java.time.OffsetDateTime;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -106,6 +112,43 @@ public final class JobStore {
             }
         }
         return null;
+    }
+
+    /**
+     * Reads the zone offset with which a schedule's last job was made from that job's header.
+     *
+     * @return null if the job is in another partition, or if its message is deleted or damaged
+     */
+    @Nullable
+    ZoneOffset offsetOfLastJob(ScheduleEntry schedule, PartitionLog own, Deadline deadline) {
+        ScheduledJob job = own.lastScheduled(schedule.newestId(), deadline);
+        if (job == null) {
+            return null;
+        }
+        try (Slice slice = own.read(job.offset(), 1, 1, Visibility.TOPIC)) {
+            RecordReader message = slice.first();
+            OffsetDateTime time =
+                    message != null && message.offset() == job.offset() ? JobMessage.scheduledFor(message) : null;
+            return time == null ? null : time.getOffset();
+        } catch (KeptlogException e) {
+            if (e.code() != ErrorCode.PARTITION_DAMAGED) {
+                throw e;
+            }
+            return null;
+        }
+    }
+
+    /** Stores the result of {@link ScheduleEntry#withClockCorrected}, without undoing a change that a user makes meanwhile. */
+    void correctClock(TopicEntry topic, ScheduleEntry schedule, long nowMillis) {
+        catalog.change(state -> {
+            TopicEntry latest = state.findTopic(topic.streamId(), topic.id());
+            if (latest == null || !schedule.equals(latest.schedules().get(schedule.name()))) {
+                throw KeptlogException.retryable(
+                        ErrorCode.TRANSIENT_NOT_ACCEPTED, "The schedule has just been changed.", 1);
+            }
+            return new CatalogChange.ScheduleSaved(
+                    topic.streamId(), topic.id(), schedule.withClockCorrected(nowMillis));
+        });
     }
 
     /** The last jobs of these schedules by their names. Each partition's owner is asked once. */

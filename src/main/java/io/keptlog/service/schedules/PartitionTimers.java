@@ -13,7 +13,9 @@ import io.keptlog.service.OpenLogs;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.send.ProduceService.Pending;
 import io.keptlog.storage.PartitionLog;
+import java.time.Duration;
 import java.time.InstantSource;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -31,6 +33,11 @@ import org.slf4j.LoggerFactory;
 final class PartitionTimers {
     private static final Logger LOG = LoggerFactory.getLogger(PartitionTimers.class);
     private static final long RETRY_MILLIS = 1_000;
+    /**
+     * A time in a schedule's entry is corrected only when it is at most this far in the future. If it is further ahead,
+     * the present clock may be the wrong one, as on a machine that has just started in 1970.
+     */
+    private static final long CORRECTED_WITHIN_MILLIS = Duration.ofDays(1).toMillis();
 
     private final OpenLogs openLogs;
     private final ProduceService produce;
@@ -162,6 +169,7 @@ final class PartitionTimers {
                 if (pending != null) {
                     sent.add(new Sent(schedule, timer, pending));
                 }
+                correctClock(present, schedule, timer, now);
             } catch (KeptlogException e) {
                 failed.put(schedule.name(), e.reason());
                 timer.dueAt = now + RETRY_MILLIS;
@@ -194,7 +202,12 @@ final class PartitionTimers {
             // This job was stored while the purge was under way.
             last = new ScheduleStamp(sent.id(), sent.timeMillis(), sent.times(), 0);
         }
-        Standing standing = Standing.of(schedule, last, now);
+        Timetable timetable = Timetable.of(schedule.settings());
+        // A job that this server has not made itself may come from a release with other zone rules.
+        ZoneOffset lastOffset = last != null && !last.equals(sent) && timetable.needsOffset(last.timeMillis())
+                ? store.offsetOfLastJob(schedule, log, deadline)
+                : null;
+        Standing standing = Standing.of(schedule, last, lastOffset, now);
         ScheduleStamp due = standing.due();
         Pending pending = null;
         if (due != null) {
@@ -207,9 +220,19 @@ final class PartitionTimers {
             }
             timer.sent = due;
         }
-        timer.dueAt =
-                Timetable.of(schedule.settings()).next(standing.nextAfter()).orElse(Long.MAX_VALUE);
+        timer.dueAt = timetable.next(standing.nextAfter()).orElse(Long.MAX_VALUE);
         return pending;
+    }
+
+    /** Corrects the schedule's entry if the schedule was set or purged while the clock was ahead. */
+    private void correctClock(Plan present, ScheduleEntry schedule, Timer timer, long now) {
+        ScheduleEntry.Moment lost = schedule.lost();
+        long latest = Math.max(schedule.since().millis(), lost == null ? 0 : lost.millis());
+        if (latest - now > CORRECTED_WITHIN_MILLIS) {
+            timer.dueAt = Math.min(timer.dueAt, latest - CORRECTED_WITHIN_MILLIS);
+        } else if (!schedule.withClockCorrected(now).equals(schedule)) {
+            store.correctClock(present.topic, schedule, now);
+        }
     }
 
     /** The schedules whose last attempt has failed. */

@@ -16,10 +16,8 @@ import io.keptlog.service.FormatGate;
 import io.keptlog.service.Senders;
 import io.keptlog.storage.Format;
 import java.nio.charset.StandardCharsets;
-import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.InstantSource;
-import java.time.ZoneId;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Locale;
@@ -66,17 +64,18 @@ public final class ScheduleRules {
 
     /** @throws KeptlogException BAD_REQUEST, or the error of a send with such a key or header */
     public Settings check(Written written) {
-        String cron = written.cron;
+        String cron = written.cron == null
+                ? null
+                : written.cron.replaceAll("[\\s\\h]+", " ").strip();
         if ((cron == null) == (written.every == null)) {
             throw invalid("A schedule needs either 'cron' or 'every', but not both.", cron == null ? "cron" : "every");
         }
-        String zone = Objects.requireNonNullElse(written.zone, UTC);
-        requireZone(zone, cron != null);
+        String zone = zone(Objects.requireNonNullElse(written.zone, UTC), cron != null);
         if (written.payload == null || written.payload.isEmpty()) {
             throw invalid("A schedule needs a 'payload', which must not be empty.", "payload");
         }
         var settings = new Settings(
-                cron == null ? null : cron.strip().replaceAll("\\s+", " "),
+                cron,
                 written.every == null ? 0 : everyMillis(written.every),
                 zone,
                 written.task == null ? null : TaskName.checked(written.task, "task"),
@@ -86,24 +85,20 @@ public final class ScheduleRules {
                 written.contentType,
                 written.paused);
         requireSendable(settings);
-        if (cron != null
-                && new CronTimetable(CronFields.parse(cron), ZoneId.of(zone).getRules())
-                        .next(clock.millis())
-                        .isEmpty()) {
+        if (cron != null && new CronTimetable(cron, zone).next(clock.millis()).isEmpty()) {
             throw invalid("'cron' never fires, because none of its months has such a day.", "cron");
         }
         return settings;
     }
 
-    private static void requireZone(String zone, boolean hasCron) {
+    private static String zone(String written, boolean hasCron) {
+        String zone = TimeZones.properName(written)
+                .orElseThrow(
+                        () -> invalid("'zone' must be the name of a time zone, such as UTC or Europe/Berlin.", "zone"));
         if (!hasCron && !zone.equals(UTC)) {
             throw invalid("'zone' works only with 'cron', because 'every' does not follow local time.", "zone");
         }
-        try {
-            var unused = ZoneId.of(zone);
-        } catch (DateTimeException unknown) {
-            throw invalid("'zone' must be the name of a time zone, such as UTC or Europe/Berlin.", "zone");
-        }
+        return zone;
     }
 
     private static long everyMillis(String text) {
@@ -178,6 +173,9 @@ public final class ScheduleRules {
         format.require(Format.JOB_HISTORY, "Schedules");
         if (settings.task() != null) {
             format.require(Format.RESULTS, "Schedules with a task");
+        }
+        if (!TimeZones.isKnownToJava(settings.zone())) {
+            format.require(Format.RESULTS, "Schedules in this time zone");
         }
         requireRoom(topic.withoutSchedule(name), settings);
         long now = clock.millis();

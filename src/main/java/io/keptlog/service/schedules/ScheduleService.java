@@ -15,6 +15,7 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
+import io.keptlog.service.ChangeWarnings.Notice;
 import io.keptlog.service.Senders;
 import io.keptlog.service.groups.JobLookup;
 import io.keptlog.service.schedules.JobStore.LastJob;
@@ -28,6 +29,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -98,17 +100,37 @@ public final class ScheduleService {
         return views(state, found, List.of(require(found, name))).getFirst();
     }
 
+    /** A schedule that has just been set, and the warnings about its settings. */
+    public record Saved(View view, List<Notice> warnings) {}
+
     /** Creates or replaces a schedule. The caller has checked that this user may send to the topic. */
-    public View set(Identifier stream, Identifier topic, String name, ScheduleRules.Written written, int userId) {
+    public Saved set(Identifier stream, Identifier topic, String name, ScheduleRules.Written written, int userId) {
         Settings settings = rules.check(written);
+        TopicEntry before = CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC);
+        return new Saved(
+                save(stream, topic, name, parent -> settings, userId),
+                ScheduleWarnings.of(before, settings, written.every()));
+    }
+
+    /** Changes only whether the schedule is paused, even if another user changes its settings at the same time. */
+    public View setPaused(Identifier stream, Identifier topic, String name, boolean paused, int userId) {
+        return save(
+                stream, topic, name, parent -> require(parent, name).settings().withPaused(paused), userId);
+    }
+
+    /** @param settings is called again with the newest state of the topic when the change is stored */
+    private View save(
+            Identifier stream, Identifier topic, String name, Function<TopicEntry, Settings> settings, int userId) {
         CatalogState state = catalog.state();
         TopicEntry present = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
-        if (!rules.entry(state, present, name, settings, userId)
+        if (!rules.entry(state, present, name, settings.apply(present), userId)
                 .equals(present.schedules().get(name))) {
             catalog.change(latest -> {
                 TopicEntry parent = CatalogLookup.topic(latest, stream, topic, Missing.SPECIFIC);
                 return new CatalogChange.ScheduleSaved(
-                        parent.streamId(), parent.id(), rules.entry(latest, parent, name, settings, userId));
+                        parent.streamId(),
+                        parent.id(),
+                        rules.entry(latest, parent, name, settings.apply(parent), userId));
             });
         }
         return get(stream, topic, name);
@@ -163,7 +185,7 @@ public final class ScheduleService {
             LongComputation.awaitTimeSlice();
             LastJob last = lastJobs.get(schedule.name());
             Standing standing =
-                    Standing.of(schedule, last == null ? null : last.job().stamp(), now);
+                    Standing.of(schedule, last == null ? null : last.job().stamp(), null, now);
             UserEntry user = state.users().get(schedule.userId());
             String problem = Senders.maySend(state, topic, schedule)
                     ? reasons.of(topic, schedule)

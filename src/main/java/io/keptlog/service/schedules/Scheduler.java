@@ -24,12 +24,16 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Makes the jobs of the schedules whose partitions this server owns. It keeps nothing that a restart or another broker
  * would need. One thread calls {@link #round}; the other methods are thread-safe.
  */
 public final class Scheduler {
+    private static final Logger LOG = LoggerFactory.getLogger(Scheduler.class);
+
     /** The time between two rounds, and so the usual limit of a job's lateness. */
     private static final Duration TICK = Duration.ofMillis(200);
 
@@ -72,6 +76,7 @@ public final class Scheduler {
     record Failure(int streamId, int topicId, String name, String reason) {}
 
     public void start() {
+        LOG.info("Schedules use the time zone rules {}", TimeZones.version());
         task.start(Duration.ZERO);
     }
 

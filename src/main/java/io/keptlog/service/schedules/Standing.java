@@ -4,6 +4,7 @@ package io.keptlog.service.schedules;
 import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.ScheduleEntry.Moment;
 import io.keptlog.domain.message.ScheduleStamp;
+import java.time.ZoneOffset;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,7 +20,8 @@ record Standing(@Nullable ScheduleStamp due, long missed, long nextAfter) {
     private static final long RECENT_MILLIS = 60_000;
 
     /** @param stored the stamp of the schedule's last job, or null */
-    static Standing of(ScheduleEntry schedule, @Nullable ScheduleStamp stored, long now) {
+    static Standing of(
+            ScheduleEntry schedule, @Nullable ScheduleStamp stored, @Nullable ZoneOffset storedOffset, long now) {
         Timetable timetable = Timetable.of(schedule.settings());
         Moment since = schedule.since();
         Moment lost = schedule.lost();
@@ -38,6 +40,8 @@ record Standing(@Nullable ScheduleStamp due, long missed, long nextAfter) {
         boolean forgotten = ScheduleStamp.isFarAhead(from, now);
         if (forgotten) {
             from = Math.max(now - RECENT_MILLIS, ScheduleStamp.isFarAhead(since.millis(), now) ? 0 : since.millis());
+        } else if (stored != null && from > since.millis()) {
+            from = Math.max(since.millis(), timetable.underPresentRules(from, storedOffset));
         }
         long open = timetable.count(from, now);
         if (open == 0) {

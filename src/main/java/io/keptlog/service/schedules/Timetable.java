@@ -3,8 +3,9 @@ package io.keptlog.service.schedules;
 
 import io.keptlog.domain.catalog.ScheduleEntry.Settings;
 import java.time.Duration;
-import java.time.ZoneId;
+import java.time.ZoneOffset;
 import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
 
 /** The times of a schedule, in Unix milliseconds. The searches follow from {@link #count}, so they agree with it. */
 interface Timetable {
@@ -21,11 +22,25 @@ interface Timetable {
             return (after, upTo) -> 0;
         }
         if (cron != null) {
-            return new CronTimetable(
-                    CronFields.parse(cron), ZoneId.of(settings.zone()).getRules());
+            return new CronTimetable(cron, settings.zone());
         }
         long every = settings.everyMillis();
         return (after, upTo) -> Math.max(0, Math.floorDiv(upTo, every) - Math.floorDiv(after, every));
+    }
+
+    /**
+     * Returns when the local time of an earlier job occurs by the present zone rules. That differs from the job's own
+     * time if an upgrade has brought new rules since. Continuing from the result keeps that local time from running twice.
+     *
+     * @param jobOffset the zone's offset by the rules that made the job, or null if it is not known
+     */
+    default long underPresentRules(long jobTime, @Nullable ZoneOffset jobOffset) {
+        return jobTime;
+    }
+
+    /** Returns whether {@link #underPresentRules} needs the job's offset to tell which local time the job was made for. */
+    default boolean needsOffset(long jobTime) {
+        return false;
     }
 
     /** The first time after this moment; empty if none ever comes. */

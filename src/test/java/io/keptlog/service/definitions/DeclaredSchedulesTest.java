@@ -3,10 +3,20 @@ package io.keptlog.service.definitions;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
+import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.system.harness.Client;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.LoggerFactory;
+import org.springframework.beans.factory.annotation.Autowired;
 import org.yaml.snakeyaml.Yaml;
 
 class DeclaredSchedulesTest extends DefinitionsFixture {
@@ -73,6 +83,58 @@ class DeclaredSchedulesTest extends DefinitionsFixture {
                         .text())
                 .contains("Line 6 (cron)", "day of the week");
         root.get("/streams/" + shop).refused(404);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"*/5 * * * *", "* * * * *", "@daily", "0 6,18 * * *", "0 6 * * MON,FRI"})
+    void anExpressionThatLacksItsQuotesIsToldSo(String cron) {
+        assertThat(send(root, file(SCHEDULES.replace("\"0 6 * * MON-FRI\"", cron)), false)
+                        .refused(400)
+                        .text())
+                .contains("Line 6", "in quotes")
+                .doesNotContain("indentation");
+    }
+
+    @Test
+    void aFileGetsTheWarningsOfTheApiWhenItChangesASchedule() {
+        String text = "streams: {shop: {queues: {reports: {schedules: {a: {every: 1 month, key: k, payload: x}}}}}}";
+
+        assertThat(warnings(apply(text)))
+                .satisfiesExactlyInAnyOrder(
+                        warning -> assertThat(warning).contains("reports/a", "@monthly"),
+                        warning -> assertThat(warning).contains("reports/a", "FIFO"));
+        assertThat(warnings(apply(text))).isEmpty();
+    }
+
+    @Test
+    void eachStartWarnsOfAScheduleThatTheFileNoLongerDeclares(@Autowired DefinitionsService definitions) {
+        Function<String, List<String>> start = text -> {
+            var logged = new ListAppender<ILoggingEvent>();
+            logged.start();
+            var logger = (Logger) LoggerFactory.getLogger(StartupDefinitions.class);
+            logger.addAppender(logged);
+            try (var startup = new StartupDefinitions(definitions, catalog, CatalogLease.OF_ONE_NODE)) {
+                startup.apply(() -> file(text), shop);
+            } finally {
+                logger.detachAppender(logged);
+            }
+            return logged.list.stream()
+                    .filter(line -> line.getLevel().equals(Level.WARN))
+                    .map(ILoggingEvent::getFormattedMessage)
+                    .filter(line -> line.contains("does not declare") && line.contains(shop))
+                    .toList();
+        };
+        String renamed = SCHEDULES.replace("daily:", "morning:");
+
+        assertThat(start.apply(SCHEDULES)).isEmpty();
+        assertThat(start.apply(renamed)).singleElement().asString().contains("reports/daily");
+        assertThat(start.apply(renamed)).singleElement().asString().contains("reports/daily");
+        root.delete(daily).expect(204);
+        assertThat(start.apply(renamed)).isEmpty();
+        assertThat(start.apply(renamed.replace("reports:", "exports:")))
+                .singleElement()
+                .asString()
+                .contains("reports/morning");
     }
 
     @Test

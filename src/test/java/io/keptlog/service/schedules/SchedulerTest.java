@@ -13,6 +13,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.ScheduleStamp;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.service.FormatGate;
@@ -25,14 +26,22 @@ import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.StoreNode;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.ZoneId;
+import java.time.ZonedDateTime;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.mockito.Mockito;
 
 /** The clock begins at 10:00 on November 30, 2026. */
@@ -73,6 +82,11 @@ class SchedulerTest {
                         "tick",
                         new ScheduleRules.Written(null, every, null, null, "x", key, Map.of(), null, paused),
                         UserEntry.ROOT_ID);
+    }
+
+    private void setCron(String cron, String zone) {
+        var written = new ScheduleRules.Written(cron, null, zone, null, "x", null, Map.of(), null, false);
+        service().set(id(0), id(0), "tick", written, UserEntry.ROOT_ID);
     }
 
     private void runAfter(String time) {
@@ -206,6 +220,112 @@ class SchedulerTest {
         runAfter("PT1M");
         assertThat(jobs()).isEqualTo(3);
         assertThat(missed()).isEqualTo(59);
+    }
+
+    /** Each round of these tests takes one minute. The clock is corrected before the schedule has had a time. */
+    @ParameterizedTest
+    @CsvSource({"* * * * *, 120, 125", "* * * * *, 3, 8", "58 11 * * *, 120, 1"})
+    void aScheduleThatWasSetWhileTheClockWasAheadSkipsNoTime(String cron, int minutesAhead, int expected) {
+        server.passes(Duration.ofMinutes(minutesAhead));
+        setCron(cron, "UTC");
+        runAfter("-PT" + minutesAhead + "M");
+        long before = jobs();
+
+        for (int minute = 0; minute < minutesAhead + 5; minute++) {
+            runAfter("PT1M");
+        }
+
+        assertThat(jobs() - before).isEqualTo(expected);
+        assertThat(missed()).isZero();
+    }
+
+    @Test
+    void aClockThatWasAheadByDaysOrDuringAPurgeHidesNoTime() {
+        server.passes(Duration.ofDays(3));
+        setCron("58 9 3 12 *", "UTC");
+        runAfter("-P3D");
+        runAfter("P2DT1H");
+        runAfter("PT22H58M");
+        assertThat(jobs()).isOne();
+
+        setCron("58 11 * * *", "UTC");
+        server.passes(Duration.parse("PT2H2M"));
+        server.catalog.purgeTopic(id(0), id(0));
+        runAfter("-PT2H");
+        runAfter("PT1H58M");
+        assertThat(jobs()).isOne();
+    }
+
+    @Test
+    void aClockThatIsFarBehindForAMomentCostsNothing() {
+        setCron("0 12 * * *", "UTC");
+        runAfter("-P10000D");
+        runAfter("P10000D");
+
+        assertThat(jobs()).isZero();
+        assertThat(missed()).isZero();
+    }
+
+    /** A release with older zone rules has made the first job. By the present rules, both zones have the offset 0. */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+            Africa/Casablanca | 0 12 * * *    | 2026-11-30T12:00+01:00 | 2026-12-01T12:00:00Z | 0
+            Africa/Abidjan    | 0 12 * * *    | 2026-11-30T12:00+01:00 | 2026-12-01T12:00:00Z | 0
+            Africa/Abidjan    | 0 11-13 * * * | 2026-11-30T12:00+01:00 | 2026-11-30T13:00:00Z | 0
+            Africa/Abidjan    | 0 11-13 * * * | 2026-11-30T11:00+00:00 | 2026-11-30T12:00:00Z | 0
+            Africa/Abidjan    | 0 * * * *     | 2026-11-30T12:00+01:00 | 2026-11-30T12:00:00Z | 0
+            Africa/Abidjan    | 0 11,13 * * * | 2026-11-30T11:00-01:00 | 2026-11-30T13:00:00Z | 0
+            Africa/Abidjan    | 0 11-13 * * * | 2026-11-30T11:00-01:00 | 2026-11-30T13:00:00Z | 1
+            """)
+    void newZoneRulesRunNoLocalTimeTwice(String zone, String cron, OffsetDateTime first, String second, long missed) {
+        setCron(cron, zone);
+        server.passes(Duration.between(server.clock.instant(), first.toInstant()));
+        ScheduleEntry schedule = topic().schedules().get("tick");
+        var formerRules = new ScheduleEntry.Settings(
+                cron, 0, first.getOffset().getId(), null, "x", null, new TreeMap<>(), null, false);
+        long time = server.clock.millis();
+        MessageBatch job = JobMessage.of(
+                topic(), new ScheduleEntry("tick", formerRules, 0, schedule.since(), null, 0, List.of()), time, time);
+        server.log(0)
+                .append(
+                        job.scheduled(new ScheduleStamp(schedule.newestId(), time, 1, 0)),
+                        Deadline.in(ServiceFixture.TIMEOUT));
+
+        for (int round = 0; round < 60 && jobs() == 1; round++) {
+            runAfter("PT30M");
+        }
+
+        assertThat(service().get(id(0), id(0), "tick").last().scheduledFor()).isEqualTo(second);
+        assertThat(missed()).isEqualTo(missed);
+    }
+
+    @Test
+    void aJobThatWasStoredDuringAChangeHidesNoTimeOfTheNewSettings() {
+        setCron("0 12 * * *", "Europe/Berlin");
+        server.passes(Duration.ofSeconds(1));
+        var stamp = new ScheduleStamp(topic().schedules().get("tick").newestId(), server.clock.millis(), 1, 0);
+        server.log(0)
+                .append(ServiceFixture.batch("every second").scheduled(stamp), Deadline.in(ServiceFixture.TIMEOUT));
+
+        runAfter("PT1H");
+
+        assertThat(jobs()).isEqualTo(2);
+    }
+
+    /** The message of the last job is not needed as long as Java has the rules that made it. */
+    @Test
+    void theRulesOfJavaStandInForAJobThatIsGone() {
+        var zone = ZoneId.of("Africa/Casablanca");
+        var settings = new ScheduleEntry.Settings(
+                "0 12 * * *", 0, zone.getId(), null, "x", null, new TreeMap<>(), null, false);
+        long byJava =
+                ZonedDateTime.of(2026, 11, 30, 12, 0, 0, 0, zone).toInstant().toEpochMilli();
+
+        assertThat(Instant.ofEpochMilli(Timetable.of(settings).underPresentRules(byJava, null)))
+                .isEqualTo("2026-11-30T12:00:00Z");
     }
 
     @Test

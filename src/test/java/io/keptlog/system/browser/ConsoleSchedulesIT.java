@@ -38,9 +38,10 @@ class ConsoleSchedulesIT extends ConsoleFixture {
         browser.awaitText("body", "has made an extra job");
         client.get(topic + "/events").has("/events/0/headers/team", "a=b");
         browser.button("td", "Edit");
-        browser.type("cron", "@yearly");
+        browser.type("cron", "0 0 1 */5 *");
         browser.button("dialog", "Save");
-        browser.awaitText("main", "@yearly");
+        browser.awaitText("body", "begins anew in each year");
+        browser.awaitText("main", "0 0 1 */5 *");
         client.get(topic + "/schedules")
                 .has("/0/paused", true)
                 .has("/0/task", "leap")
