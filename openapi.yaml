@@ -3452,6 +3452,12 @@ paths:
           type: integer
           format: uint64
           minimum: 0
+      - description: "The id of the job's message. If the offset now holds another\
+          \ message, the reply is a 404."
+        in: query
+        name: id
+        schema:
+          type: string
       responses:
         "200":
           content:
@@ -3524,6 +3530,12 @@ paths:
           type: integer
           format: uint64
           minimum: 0
+      - description: "The id of the job's message. If the offset now holds another\
+          \ message, the reply is a 404."
+        in: query
+        name: id
+        schema:
+          type: string
       responses:
         "200":
           content:
@@ -3656,6 +3668,16 @@ paths:
           type: integer
           format: int32
           minimum: 0
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              example: {}
+              properties:
+                results:
+                  $ref: "#/components/schemas/JobResults"
+        description: "Optional, and JSON whatever its content type says."
       responses:
         "200":
           content:
@@ -3722,6 +3744,8 @@ paths:
           $ref: "#/components/responses/Refused404"
         "406":
           $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
         "409":
           content:
             application/json:
@@ -3729,6 +3753,10 @@ paths:
                 $ref: "#/components/schemas/Error"
           description: "claim_expired: the claim in ack has ended, or somebody else\
             \ has its messages. Nothing was changed."
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
         "429":
           $ref: "#/components/responses/Refused429"
         "500":
@@ -3788,6 +3816,8 @@ paths:
                     format: int64
                     minimum: 0
                   maxItems: 1000
+                results:
+                  $ref: "#/components/schemas/JobResults"
         description: "Optional, and JSON whatever its content type says."
       responses:
         "200":
@@ -3878,6 +3908,25 @@ paths:
                 lease:
                   type: string
                   description: "1s to 1h. Default: the claim's lease once more."
+                progress:
+                  type: array
+                  description: "The progress of some of the claim's jobs, which they\
+                    \ show while they run."
+                  items:
+                    type: object
+                    additionalProperties: false
+                    properties:
+                      offset:
+                        type: integer
+                        format: int64
+                        minimum: 0
+                      progress:
+                        description: Any JSON of up to 1 KiB. Larger progress is dropped
+                          with a warning.
+                    required:
+                    - offset
+                    - progress
+                  maxItems: 1000
         description: "Optional, and JSON whatever its content type says."
       responses:
         "200":
@@ -4403,6 +4452,12 @@ paths:
           type: string
           enum:
           - base64
+      - description: "The id of the job's message. If the offset now holds another\
+          \ message, the reply is a 404."
+        in: query
+        name: id
+        schema:
+          type: string
       responses:
         "200":
           content:
@@ -4428,6 +4483,86 @@ paths:
         "503":
           $ref: "#/components/responses/Refused503"
       summary: Show what has become of one job
+      tags:
+      - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/{partition_id}/{offset}/cancel:
+    post:
+      description: "Needs poll_messages. The job is never handed out again. A waiting\
+        \ job ends as skipped. A running job is marked as cancelled, and ends as skipped\
+        \ unless its worker acknowledges it. A finished job and a dead letter stay\
+        \ as they are. It is safe to repeat."
+      operationId: cancelJob
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      - example: 0
+        in: path
+        name: partition_id
+        required: true
+        schema:
+          type: string
+      - example: 0
+        in: path
+        name: offset
+        required: true
+        schema:
+          type: integer
+          format: int64
+          minimum: 0
+      - description: "The id of the job's message. If the offset now holds another\
+          \ message, the reply is a 404."
+        in: query
+        name: id
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Job"
+          description: The job afterwards. The decision is stored as the topic's consumer_offset_durability
+            says.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Cancel a job
       tags:
       - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/{partition_id}/{offset}/failures:
@@ -4468,6 +4603,15 @@ paths:
           type: integer
           format: int64
           minimum: 0
+      - description: "The id of the job's message. If the offset now holds another\
+          \ message, the reply is a 404."
+        in: query
+        name: id
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
       responses:
         "200":
           content:
@@ -8797,6 +8941,13 @@ components:
     ClaimReceipt:
       type: object
       properties:
+        cancelled:
+          type: array
+          description: "Only after an extension, if jobs of the claim are cancelled:\
+            \ their offsets. Stop and release them."
+          items:
+            type: integer
+            format: int64
         copies:
           type: integer
           format: int32
@@ -9201,8 +9352,8 @@ components:
           description: "order (key, partition or none), start (first, now or a time),\
             \ lease, backoff, backoff_max, max_deliveries, dead_letter_topic, dead_letter_queue,\
             \ on_dead_letter (block or skip), delay, paused, pause_after, rate_limit\
-            \ (such as 10/s), max_in_flight, fair, keep_scheduled, queue. Durations\
-            \ need a unit."
+            \ (such as 10/s), max_in_flight, fair, keep_scheduled, result_expiry,\
+            \ queue. Durations need a unit."
           example:
             lease: 1m
             max_deliveries: 5
@@ -10587,6 +10738,9 @@ components:
             type: string
             description: "That of the worker that has acknowledged the job. Only for\
               \ its own user, and with read_servers."
+          cancelled:
+            type: boolean
+            description: "Only if true: the running job is cancelled."
           due:
             type: string
             format: date-time
@@ -10617,15 +10771,29 @@ components:
             type: boolean
             description: "Only if true: it is a dead letter that was copied to the\
               \ dead_letter_topic."
+          progress:
+            description: The JSON that the worker of a running job has last reported.
           queue:
             type: string
             description: "The name of the queue, if the group is an SQS queue."
           reason:
             type: string
             description: Why it last failed.
+          result:
+            description: The JSON with which the job was acknowledged. Not in lists
+              and searches.
+          result_gone:
+            type: boolean
+            description: "Only if true: the job's result may have expired or been\
+              \ dropped. Not in lists and searches."
           source_queue:
             type: string
             description: The queue that a letter in a dead letter queue comes from.
+          started:
+            type: string
+            format: date-time
+            description: When a running job was handed out. Absent if that was before
+              a restart or a failover.
           state:
             $ref: "#/components/schemas/AnyJobState"
           task:
@@ -10739,6 +10907,24 @@ components:
             $ref: "#/components/schemas/Job"
       required:
       - jobs
+    JobResults:
+      type: array
+      description: The results of some of the acknowledged jobs. The whole body can
+        have 2 MB.
+      items:
+        type: object
+        additionalProperties: false
+        properties:
+          offset:
+            type: integer
+            format: int64
+            minimum: 0
+          result:
+            description: Any JSON of up to 64 KiB and 100 levels.
+        required:
+        - offset
+        - result
+      maxItems: 1000
     JobSearch:
       type: object
       properties:
@@ -12763,8 +12949,8 @@ components:
           description: "order (key, partition or none), start (first, now or a time),\
             \ lease, backoff, backoff_max, max_deliveries, dead_letter_topic, dead_letter_queue,\
             \ on_dead_letter (block or skip), delay, paused, pause_after, rate_limit\
-            \ (such as 10/s), max_in_flight, fair, keep_scheduled, queue. Durations\
-            \ need a unit. Null returns an option to its default."
+            \ (such as 10/s), max_in_flight, fair, keep_scheduled, result_expiry,\
+            \ queue. Durations need a unit. Null returns an option to its default."
           example:
             paused: false
         reset:

@@ -62,6 +62,15 @@ paths:
         - {name: prefer_partition, in: query, description: "Try this partition first, and the others if it has no work or does not exist. Name each partition in turn, or the others may wait.", schema: {type: integer, format: int64, minimum: 0, maximum: 4294967295}}
         - {name: wait_only, in: query, description: "With true, nothing is claimed: the reply is 204 as soon as a claim is worth trying, or when the wait is over. Such a request can be abandoned at any time.", schema: {type: boolean}}
         - {name: prefetch, in: query, description: "Instead of max_messages: further messages that the worker may never begin. If the lease runs out, the delivery counts for none of them. More than 999 counts as 999.", schema: {type: integer, format: int32, minimum: 0}}
+      requestBody:
+        description: Optional, and JSON whatever its content type says.
+        content:
+          application/json:
+            schema:
+              type: object
+              example: {}
+              properties:
+                results: {$ref: "#/components/schemas/JobResults"}
       responses:
         "200":
           description: The claim. The headers that describe it come only with application/octet-stream.
@@ -93,6 +102,7 @@ paths:
               example: {}
               properties:
                 offsets: {type: array, maxItems: 1000, items: {type: integer, format: int64, minimum: 0}, description: Some of the claim's messages. Default all.}
+                results: {$ref: "#/components/schemas/JobResults"}
       responses:
         "200":
           description: The messages are acknowledged, as durably as the topic's consumer_offset_durability says.
@@ -119,6 +129,17 @@ paths:
               example: {"lease": "30s"}
               properties:
                 lease: {type: string, description: "1s to 1h. Default: the claim's lease once more."}
+                progress:
+                  type: array
+                  maxItems: 1000
+                  description: The progress of some of the claim's jobs, which they show while they run.
+                  items:
+                    type: object
+                    required: [offset, progress]
+                    additionalProperties: false
+                    properties:
+                      offset: {type: integer, format: int64, minimum: 0}
+                      progress: {description: "Any JSON of up to 1 KiB. Larger progress is dropped with a warning."}
       responses:
         "200":
           description: The lease runs for lease_ms.
@@ -189,6 +210,7 @@ paths:
         - {name: offset, in: path, required: true, example: 0, schema: {type: integer, format: int64, minimum: 0}}
         - {name: wait, in: query, description: "Waits up to this long, and at most 60s, until the job has ended or has become a dead letter. If the time runs out, the reply shows the job as it is.", schema: {type: string}}
         - {name: payload, in: query, description: base64 gives the exact bytes of the payload., schema: {type: string, enum: [base64]}}
+        - {name: id, in: query, description: "The id of the job's message. If the offset now holds another message, the reply is a 404.", schema: {type: string}}
       responses:
         "200":
           description: The job.
@@ -245,6 +267,21 @@ paths:
         "200":
           description: The decision is stored as the topic's consumer_offset_durability says.
           content: {application/json: {schema: {$ref: "#/components/schemas/JobsDecided"}}}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/{partition_id}/{offset}/cancel:
+    post:
+      operationId: cancelJob
+      tags: [Claims]
+      summary: Cancel a job
+      description: >-
+        Needs poll_messages. The job is never handed out again. A waiting job ends as skipped. A running job is marked as cancelled, and ends as skipped unless its worker
+        acknowledges it. A finished job and a dead letter stay as they are. It is safe to repeat.
+      parameters:
+        - {name: offset, in: path, required: true, example: 0, schema: {type: integer, format: int64, minimum: 0}}
+        - {name: id, in: query, description: "The id of the job's message. If the offset now holds another message, the reply is a 404.", schema: {type: string}}
+      responses:
+        "200":
+          description: The job afterwards. The decision is stored as the topic's consumer_offset_durability says.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Job"}}}
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/blocked/{partition_id}/{offset}/retry:
     post:
       operationId: retryBlockedMessage
@@ -254,6 +291,7 @@ paths:
         Needs manage_topic. Its count starts anew. In the example, replace partition and offset by one of the group's blocked_messages.
       parameters:
         - {name: offset, in: path, required: true, example: 0, schema: {type: integer, format: uint64, minimum: 0}}
+        - {name: id, in: query, description: "The id of the job's message. If the offset now holds another message, the reply is a 404.", schema: {type: string}}
       responses:
         "200":
           description: The decision is stored as the topic's consumer_offset_durability says.
@@ -267,6 +305,7 @@ paths:
         Needs manage_topic. The group goes on without it. In the example, replace partition and offset by one of the group's blocked_messages.
       parameters:
         - {name: offset, in: path, required: true, example: 0, schema: {type: integer, format: uint64, minimum: 0}}
+        - {name: id, in: query, description: "The id of the job's message. If the offset now holds another message, the reply is a 404.", schema: {type: string}}
       responses:
         "200":
           description: The decision is stored as the topic's consumer_offset_durability says.
@@ -853,6 +892,11 @@ components:
             source_queue: {type: string, description: "The queue that a letter in a dead letter queue comes from."}
             due: {type: string, format: date-time, description: When a scheduled or retrying job comes.}
             reason: {type: string, description: Why it last failed.}
+            started: {type: string, format: date-time, description: "When a running job was handed out. Absent if that was before a restart or a failover."}
+            progress: {description: "The JSON that the worker of a running job has last reported."}
+            cancelled: {type: boolean, description: "Only if true: the running job is cancelled."}
+            result: {description: "The JSON with which the job was acknowledged. Not in lists and searches."}
+            result_gone: {type: boolean, description: "Only if true: the job's result may have expired or been dropped. Not in lists and searches."}
             user: {type: string, description: "Who has claimed a running job, or has acknowledged a job that is done."}
             ended: {type: string, format: date-time, description: "When a finished job ended. This member, and delivery_count, user, user_agent and address of a finished job, are absent once the server no longer has these details."}
             user_agent: {type: string, description: That of the worker that has acknowledged the job.}
@@ -864,6 +908,17 @@ components:
             group_id: {type: integer, format: int32}
             queue: {type: string, description: "The name of the queue, if the group is an SQS queue."}
             moved: {type: boolean, description: "Only if true: it is a dead letter that was copied to the dead_letter_topic."}
+    JobResults:
+      type: array
+      maxItems: 1000
+      description: The results of some of the acknowledged jobs. The whole body can have 2 MB.
+      items:
+        type: object
+        required: [offset, result]
+        additionalProperties: false
+        properties:
+          offset: {type: integer, format: int64, minimum: 0}
+          result: {description: Any JSON of up to 64 KiB and 100 levels.}
     JobChoice:
       type: object
       description: Either jobs, or state with key and reason if wanted.
@@ -895,6 +950,7 @@ components:
         messages: {type: integer, format: int32, description: How many messages the call was about.}
         stored_offset: {type: [integer, "null"], format: int64, description: The group's last offset with no unfinished message before it.}
         lease_ms: {type: integer, format: int64, description: Only after an extension.}
+        cancelled: {type: array, items: {type: integer, format: int64}, description: "Only after an extension, if jobs of the claim are cancelled: their offsets. Stop and release them."}
         durability: {type: string, enum: [replicated, persisted]}
         stored_in: {type: string, enum: [page_cache, stable_storage, ack_quorum]}
         copies: {type: integer, format: int32}

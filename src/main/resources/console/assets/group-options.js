@@ -19,6 +19,7 @@ const OPTIONS = {
   rate_limit: {label: 'Rate limit', hint: 'The most deliveries over all workers, such as 10/s or 500/1h.'},
   max_in_flight: {label: 'Most jobs in flight', hint: 'So many jobs can run at once; 0 means no limit.'},
   fair: {label: 'Fair', hint: 'Whether keys take turns, so that one with a backlog does not delay the others.', choices: ['false', 'true']},
+  result_expiry: {label: 'Keep results for', hint: 'How long the result of a job is kept, such as 1h or 7d.'},
 };
 
 const offered = (options) => Object.entries(OPTIONS).filter(([key]) => key in options);

@@ -2,8 +2,11 @@
 package io.keptlog.claims;
 
 import io.keptlog.domain.claims.DeadLetterCopy;
+import io.keptlog.domain.claims.JobResult;
+import io.keptlog.storage.results.ResultIndex;
 import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -195,4 +198,19 @@ sealed interface Change {
 
     /** The history has reached its limit, and no longer says how the jobs before this offset have ended. */
     record Forgotten(long offset) implements SinceJobsFormat {}
+
+    /**
+     * The results of jobs that are done, by offset. The change is in the same record as the jobs' {@link Finished}. It and
+     * the following changes exist only from {@link io.keptlog.storage.Format#RESULTS} on.
+     */
+    record Results(SortedMap<Long, JobResult> byOffset) implements SinceJobsFormat {}
+
+    /** The results of the jobs at these offsets have moved from the group's records to its result log, which now has this index. */
+    record ResultsLogged(OffsetRanges offsets, ResultIndex index) implements SinceJobsFormat {}
+
+    /** Some jobs before this offset were finished with results that could not be kept. */
+    record ResultsDropped(long endOffset) implements SinceJobsFormat {}
+
+    /** These running jobs are cancelled. Each ends as skipped when it stops running, unless its worker finishes it. */
+    record Cancelled(OffsetRanges offsets) implements SinceJobsFormat {}
 }

@@ -6,12 +6,17 @@ import com.google.protobuf.CodedOutputStream;
 import io.keptlog.claims.Change.Claim.Status;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.JobEnd;
+import io.keptlog.domain.claims.JobResult;
+import io.keptlog.storage.results.ResultIndex;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 
 /**
  * Encodes {@link Change}s as the body of a {@link io.keptlog.storage.ClaimRecord}. A body has the time in milliseconds
@@ -52,6 +57,11 @@ import java.util.List;
  * 26 outcomes   spans: their number, and for each its distance from the previous one, its length, and twice the
  *               number of its {@link JobEnd}, plus 1 if the jobs were moved as dead letters
  * 27 forgotten  offset
+ * 28 results    their number, and for each its distance from the previous offset, its time as a difference from the
+ *               previous one (zigzag), and its JSON
+ * 29 logged     offsets, and the result index: 1 + the position of its root, its height, its end offset
+ * 30 dropped    offset
+ * 31 cancelled  offsets
  * </pre>
  */
 final class ChangeCodec {
@@ -79,6 +89,10 @@ final class ChangeCodec {
     private static final int HISTORY = 25;
     private static final int OUTCOMES = 26;
     private static final int FORGOTTEN = 27;
+    private static final int RESULTS = 28;
+    private static final int RESULTS_LOGGED = 29;
+    private static final int RESULTS_DROPPED = 30;
+    private static final int CANCELLED = 31;
     private static final int BUFFER_BYTES = 128;
     private static final List<Status> STATUSES = List.of(Status.ENDED, Status.OPEN, Status.PREFETCHED);
 
@@ -231,6 +245,25 @@ final class ChangeCodec {
                 out.writeUInt32NoTag(FORGOTTEN);
                 out.writeUInt64NoTag(c.offset());
             }
+            case Change.Results c -> {
+                out.writeUInt32NoTag(RESULTS);
+                write(out, c.byOffset());
+            }
+            case Change.ResultsLogged c -> {
+                out.writeUInt32NoTag(RESULTS_LOGGED);
+                write(out, c.offsets());
+                out.writeUInt64NoTag(c.index().root() + 1);
+                out.writeUInt32NoTag(c.index().height());
+                out.writeUInt64NoTag(c.index().endOffset());
+            }
+            case Change.ResultsDropped c -> {
+                out.writeUInt32NoTag(RESULTS_DROPPED);
+                out.writeUInt64NoTag(c.endOffset());
+            }
+            case Change.Cancelled c -> {
+                out.writeUInt32NoTag(CANCELLED);
+                write(out, c.offsets());
+            }
             case Change.Delivered c -> {
                 out.writeUInt32NoTag(DELIVERED);
                 out.writeUInt64NoTag(c.firstMillis());
@@ -264,6 +297,31 @@ final class ChangeCodec {
             out.writeUInt32NoTag(
                     2 * span.outcome().end().stored() + (span.outcome().wasMoved() ? 1 : 0));
         }
+    }
+
+    private static void write(CodedOutputStream out, SortedMap<Long, JobResult> results) throws IOException {
+        out.writeUInt32NoTag(results.size());
+        long offset = 0;
+        long millis = 0;
+        for (Map.Entry<Long, JobResult> result : results.entrySet()) {
+            out.writeUInt64NoTag(result.getKey() - offset);
+            offset = result.getKey();
+            out.writeSInt64NoTag(result.getValue().endedMillis() - millis);
+            millis = result.getValue().endedMillis();
+            out.writeByteArrayNoTag(result.getValue().json());
+        }
+    }
+
+    private static Change results(CodedInputStream in) throws IOException {
+        var results = new TreeMap<Long, JobResult>();
+        long offset = 0;
+        long millis = 0;
+        for (int left = in.readUInt32(); left > 0; left--) {
+            offset += in.readUInt64();
+            millis += in.readSInt64();
+            results.put(offset, new JobResult(millis, in.readByteArray()));
+        }
+        return new Change.Results(results);
     }
 
     private static DeliveryState deliveryState(CodedInputStream in) throws IOException {
@@ -367,6 +425,12 @@ final class ChangeCodec {
             case HISTORY -> new Change.History(in.readUInt64(), in.readUInt64(), spans(in));
             case OUTCOMES -> new Change.Outcomes(spans(in));
             case FORGOTTEN -> new Change.Forgotten(in.readUInt64());
+            case RESULTS -> results(in);
+            case RESULTS_LOGGED ->
+                new Change.ResultsLogged(
+                        offsets(in), new ResultIndex(in.readUInt64() - 1, in.readUInt32(), in.readUInt64()));
+            case RESULTS_DROPPED -> new Change.ResultsDropped(in.readUInt64());
+            case CANCELLED -> new Change.Cancelled(offsets(in));
             case DELIVERED -> new Change.Delivered(in.readUInt64(), in.readUInt64(), in.readUInt64());
             case FIRST_JOB -> new Change.FirstJob(in.readUInt64());
             case TOTALS -> new Change.Totals(in.readUInt64(), in.readUInt64());

@@ -44,7 +44,7 @@ public final class ClaimCoordinator implements AutoCloseable {
 
     public ClaimCoordinator(ClaimEnvironment environment, JobTimer.Listener durations, Ending.Listener endings) {
         this.endings = endings;
-        this.timer = new JobTimer(environment::nowMillis, durations);
+        this.timer = new JobTimer(environment.clock(), durations);
         this.environment = environment;
         this.memory = new ClaimMemory(environment.memoryBytes());
     }
@@ -68,7 +68,7 @@ public final class ClaimCoordinator implements AutoCloseable {
                 claims = replace(
                         key,
                         claims,
-                        new PartitionClaims(log, records, groupId, environment, memory, endings),
+                        new PartitionClaims(log, records, groupId, environment, memory, timer, endings),
                         deadline);
             }
             if (closed) {

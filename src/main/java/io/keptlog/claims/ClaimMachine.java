@@ -12,6 +12,8 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.JobResult;
+import io.keptlog.domain.claims.JobValue;
 import io.keptlog.domain.claims.LimitUsage;
 import io.keptlog.domain.claims.RateLimit;
 import java.util.ArrayList;
@@ -19,6 +21,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -51,6 +54,7 @@ final class ClaimMachine {
     final JobDecisions decisions;
     final QueueRules queue;
     final CrashGuard guard;
+    final ProgressTable progress = new ProgressTable();
 
     private final ClaimState state;
     private final Window window;
@@ -81,7 +85,7 @@ final class ClaimMachine {
         this.changes = new PendingChanges(state, jobsFormat, now);
         this.ends = new JobEnds(state, changes);
         this.intake = new JobIntake(state, changes, ends, options, now);
-        this.transitions = new JobTransitions(state, changes);
+        this.transitions = new JobTransitions(state, changes, ends);
         this.decisions = new JobDecisions(state, changes, transitions, ends, this::options);
         this.queue = new QueueRules(state, changes, transitions, ends, random);
         this.guard = new CrashGuard(state, changes, bootId, now);
@@ -146,6 +150,7 @@ final class ClaimMachine {
         intake.advance(time, current, shortOfMemory, setByMillis < -CLOCK_SET_MILLIS);
         if (window.nextDueMillis() <= now.wallMillis()) {
             changes.make(new Change.Due(now.wallMillis()));
+            transitions.skipStoppedCancelled();
         }
         for (Claim claim = state.claims.expired(now.millis());
                 claim != null;
@@ -153,6 +158,7 @@ final class ClaimMachine {
             expire(claim);
         }
         state.claims.forgetOld(now.millis());
+        progress.forgetStopped(window);
         queue.reviveIfUnlimited(options);
     }
 
@@ -206,12 +212,12 @@ final class ClaimMachine {
             transitions.apply(
                     jobs, job -> waiting(job).uncounted().comingAlone().because(Reason.LEASE_EXPIRED));
         } else {
+            transitions.countFailed(transitions.notCancelled(jobs).size());
             transitions.apply(
                     jobs,
                     job -> job.deliveries >= options.maxDeliveries()
                             ? dead(job).because(Reason.LEASE_EXPIRED)
                             : waiting(job).comingAlone().because(Reason.LEASE_EXPIRED));
-            transitions.countFailed(jobs.size());
         }
         changes.make(new Change.Ended(claim.token()));
     }
@@ -355,10 +361,27 @@ final class ClaimMachine {
                 .orElse(0);
     }
 
-    /** @return how many messages the acknowledgement covered, including those that were finished already */
     int acknowledge(ClaimCall.Acknowledge call) {
+        return acknowledge(call, true);
+    }
+
+    /**
+     * @param keepsResults if false, the jobs that have results in the call show them as gone
+     * @return how many messages the acknowledgement covered, including those that were finished already
+     */
+    int acknowledge(ClaimCall.Acknowledge call, boolean keepsResults) {
         Claim claim = find(call.token(), call.userId());
         OffsetRanges named = call.offsets() != null ? named(claim, call.offsets()) : unreleased(claim);
+        List<JobValue> results = Objects.requireNonNullElse(call.results(), List.of());
+        for (JobValue result : results) {
+            if (!named.contains(result.offset())) {
+                throw new KeptlogException(
+                        ErrorCode.INVALID_OFFSET,
+                        "Message " + result.offset()
+                                + " has a result, but this call does not acknowledge it. Nothing was changed.",
+                        "results");
+            }
+        }
         long[] offsets = named.toArray();
         var unfinished = new ArrayList<Job>(offsets.length);
         for (long offset : offsets) {
@@ -382,12 +405,29 @@ final class ClaimMachine {
         }
         if (!unfinished.isEmpty()) {
             decisions.removeCopiesOf(unfinished);
-            ends.done(
-                    unfinished.size() == offsets.length ? named : OffsetRanges.of(unfinished.stream()), call.worker());
+            OffsetRanges done = unfinished.size() == offsets.length ? named : OffsetRanges.of(unfinished.stream());
+            ends.done(done, call.worker());
+            if (!results.isEmpty()) {
+                storeResults(results, done, keepsResults);
+            }
             transitions.resetConsecutiveDead();
             transitions.endIfEmpty(claim);
         }
         return offsets.length;
+    }
+
+    /** Only the jobs that this acknowledgement has finished get a result, so a repeated or late one changes none. */
+    private void storeResults(List<JobValue> results, OffsetRanges done, boolean keepsResults) {
+        var byOffset = new TreeMap<Long, JobResult>();
+        for (JobValue result : results) {
+            if (done.contains(result.offset())) {
+                byOffset.put(result.offset(), new JobResult(now.wallMillis(), result.json()));
+            }
+        }
+        if (!byOffset.isEmpty()) {
+            changes.make(
+                    keepsResults ? new Change.Results(byOffset) : new Change.ResultsDropped(byOffset.lastKey() + 1));
+        }
     }
 
     /**
@@ -419,6 +459,33 @@ final class ClaimMachine {
         return extended;
     }
 
+    /** Keeps the progress of the jobs that the claim still holds. Returns null, or the reason why some of it was not kept. */
+    @Nullable
+    String report(Claim claim, List<JobValue> reported) {
+        String notKept = null;
+        for (JobValue value : reported) {
+            Job job = window.get(value.offset());
+            if (!claim.offsets().contains(value.offset())) {
+                notKept = "Message " + value.offset() + " is not part of this claim.";
+            } else if (job != null
+                    && JobTransitions.holds(claim, job)
+                    && !progress.put(job, value.json(), intake.isMemoryShort())) {
+                notKept = "The group's memory for progress is full.";
+            }
+        }
+        return notKept;
+    }
+
+    /** Returns the offsets of the cancelled jobs that the claim holds. */
+    List<Long> cancelledIn(Claim claim) {
+        return state.cancelled.isEmpty()
+                ? List.of()
+                : transitions.leasedBy(claim).stream()
+                        .map(job -> job.offset)
+                        .filter(state.cancelled::contains)
+                        .toList();
+    }
+
     /** @return how many messages were released, which is 0 if the call repeats an earlier release */
     int release(ClaimCall.Release call) {
         Claim claim = find(call.token(), call.userId());
@@ -439,12 +506,13 @@ final class ClaimMachine {
             return 0;
         }
         double jitter = 1 + JITTER * random.nextDouble();
+        List<Job> goingOn = transitions.notCancelled(jobs);
         // A dead letter that is going to be moved or skipped does not hold back the later jobs of its key.
-        List<Job> comingAgain = jobs.stream()
+        List<Job> comingAgain = goingOn.stream()
                 .filter(job -> options.blocks() || released(job, call, jitter).phase() != Phase.DEAD)
                 .toList();
         transitions.apply(jobs, job -> released(job, call, jitter));
-        transitions.countFailed(call.outcome() == Outcome.RETURN ? 0 : jobs.size());
+        transitions.countFailed(call.outcome() == Outcome.RETURN ? 0 : goingOn.size());
         transitions.returnSuccessors(claim, jobs, comingAgain);
         return jobs.size();
     }

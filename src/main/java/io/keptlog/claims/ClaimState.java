@@ -3,6 +3,7 @@ package io.keptlog.claims;
 
 import com.google.common.collect.ImmutableMap;
 import com.google.common.collect.Iterables;
+import com.google.common.primitives.Longs;
 import io.keptlog.claims.Change.Claim;
 import io.keptlog.claims.Change.Counts;
 import io.keptlog.claims.Change.Guard;
@@ -14,11 +15,14 @@ import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.domain.claims.Progress.DeadLetter;
 import io.keptlog.storage.ClaimRecord;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
+import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.stream.LongStream;
 
@@ -34,10 +38,15 @@ final class ClaimState {
     private static final long AHEAD_MAX_MILLIS = 1_000;
 
     private static final int REMOVAL_BYTES = 128;
+    private static final int CANCELLED_BYTES = 64;
 
     final Window window;
     final ClaimTable claims = new ClaimTable();
     final JobHistory history = new JobHistory();
+    final ResultTable results = new ResultTable();
+
+    /** The offsets of the running jobs that are cancelled. See {@link Change.Cancelled}. */
+    final NavigableSet<Long> cancelled = new TreeSet<>();
     /**
      * The recent deliveries in this partition, dated in Unix time. A new {@link GroupLimiter} learns from them how much
      * of the rate limit was used under the previous limiter.
@@ -103,6 +112,8 @@ final class ClaimState {
                 state.countCut(record.end(), options);
                 window.cutAt(record.end());
                 state.history.cutAt(record.end());
+                state.results.cutAt(record.end());
+                state.cancelled.tailSet(record.end()).clear();
                 state.mayHaveJobsFrom(record.end());
                 state.claims.cutAt(record.end(), now.millis());
             }
@@ -239,6 +250,11 @@ final class ClaimState {
             case Change.Finished c -> {
                 for (int range = 0; range < c.offsets().ranges(); range++) {
                     window.finish(c.offsets().from(range), c.offsets().to(range), JobCategory.ALL);
+                    if (!cancelled.isEmpty()) {
+                        cancelled
+                                .subSet(c.offsets().from(range), c.offsets().to(range))
+                                .clear();
+                    }
                 }
             }
             case Transition c -> transition(c, then.wallMillis());
@@ -275,6 +291,10 @@ final class ClaimState {
             case Change.History c -> history.replace(c);
             case Change.Outcomes c -> history.add(c.spans());
             case Change.Forgotten c -> history.forgetBefore(c.offset());
+            case Change.Results c -> results.add(c);
+            case Change.ResultsLogged c -> results.logged(c);
+            case Change.ResultsDropped c -> results.dropped(c);
+            case Change.Cancelled c -> Arrays.stream(c.offsets().toArray()).forEach(cancelled::add);
             case Change.Moved c -> move(c);
             case Change.Ends c -> ends = c;
             case Change.Removals c -> {
@@ -383,6 +403,10 @@ final class ClaimState {
                 .forEach(some -> changes.add(new Change.Removals(ImmutableMap.copyOf(some), false)));
         changes.addAll(delivered.slices());
         claims.all().forEach(changes::add);
+        changes.addAll(results.snapshot());
+        if (!cancelled.isEmpty()) {
+            changes.add(new Change.Cancelled(OffsetRanges.of(Longs.toArray(cancelled))));
+        }
         // The history must come last. After a rewind or a purge, it holds only if the whole snapshot is stored.
         if (history.hasBegun()) {
             changes.add(history.snapshot());
@@ -444,6 +468,8 @@ final class ClaimState {
         return window.heapBytes()
                 + claims.heapBytes()
                 + history.heapBytes()
+                + results.heapBytes()
+                + (long) CANCELLED_BYTES * cancelled.size()
                 + delivered.heapBytes()
                 + (long) REMOVAL_BYTES * removals.size();
     }

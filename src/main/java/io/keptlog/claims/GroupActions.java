@@ -13,6 +13,7 @@ import io.keptlog.domain.claims.StartOffset;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.carry.CarryLog;
+import io.keptlog.storage.results.ResultLog;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -35,6 +36,13 @@ public interface GroupActions {
      */
     @Nullable
     CarryLog carryLog(PartitionSpec partition);
+
+    /** Returns the log that has the group's older results in this partition, or null if the group has never needed one. */
+    @Nullable
+    ResultLog resultLog(PartitionSpec partition, int groupId);
+
+    /** Gives the group a result log in this partition, unless it has one, and returns that log. */
+    ResultLog createResultLog(PartitionSpec partition, int groupId);
 
     /** Returns the losses of messages that the recovery reports record for this carry log, oldest first. */
     List<StartOffset.Loss> losses(CarryLog carry);

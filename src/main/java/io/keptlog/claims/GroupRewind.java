@@ -4,6 +4,7 @@ package io.keptlog.claims;
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
 import com.google.common.collect.TreeRangeSet;
+import com.google.common.primitives.Longs;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
@@ -58,6 +59,7 @@ final class GroupRewind {
         machine.decisions.removeCopiesOf(lettersThatRunAgain(cut, actions));
 
         window.cutAt(cut);
+        machine.state().cancelled.tailSet(cut).clear();
         for (long offset : jobs) {
             passUpTo(offset);
             window.extendTo(offset + 1);
@@ -154,5 +156,7 @@ final class GroupRewind {
         ClaimState.transitions(window.all(JobCategory.RUNNING, 0).toList(), job -> DeliveryState.waiting(job)
                         .uncounted())
                 .forEach(machine.changes::make);
+        // A cancelled job from before the target time is not reset, so it must not run again.
+        machine.ends.end(OffsetRanges.of(Longs.toArray(machine.state().cancelled)), JobEnds.Cause.SKIPPED);
     }
 }

@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param takesTurns whether several keys are waiting to be served round robin. Their order is not stored, so a group
  *     that was unloaded between its claims would always serve the same key
  * @param deliveriesAgedAt the time of the last step if deliveries still count against a rate limit, and otherwise null
+ * @param pendingResultBytes the heap of the results that have not moved to the result log yet
  */
 record GroupStatus(
         long nextExpiryMillis,
@@ -33,9 +34,10 @@ record GroupStatus(
         boolean canEvict,
         boolean fullOfMoved,
         boolean takesTurns,
-        @Nullable Now deliveriesAgedAt) {
+        @Nullable Now deliveriesAgedAt,
+        long pendingResultBytes) {
     static final GroupStatus NOT_LOADED =
-            new GroupStatus(Long.MAX_VALUE, 0, false, false, false, false, false, false, false, false, null);
+            new GroupStatus(Long.MAX_VALUE, 0, false, false, false, false, false, false, false, false, null, 0);
 
     private static final int LARGE_RECORDS_BYTES = 128 << 10;
 
@@ -55,6 +57,7 @@ record GroupStatus(
                 mostlyMoved || (manyJobs && machine.intake.rereadable() > 2 * JobIntake.JOBS_MIN),
                 mostlyMoved && machine.intake.limit() == JobIntake.Limit.JOBS,
                 window.hasKeysInLine(),
-                machine.state().delivered.total() > 0 ? machine.now() : null);
+                machine.state().delivered.total() > 0 ? machine.now() : null,
+                machine.state().results.heapBytes());
     }
 }

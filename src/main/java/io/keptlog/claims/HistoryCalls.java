@@ -9,6 +9,7 @@ import io.keptlog.domain.claims.EndedOffsets;
 import io.keptlog.domain.claims.JobChoice;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobPage;
+import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.JobStatus;
 import java.util.concurrent.TimeUnit;
@@ -25,11 +26,20 @@ final class HistoryCalls {
     private final GroupPartition partition;
     private final StepExecutor executor;
     private final OperatorCalls operators;
+    private final ResultStore results;
+    private final RunningJobs running;
 
-    HistoryCalls(GroupPartition partition, StepExecutor executor, OperatorCalls operators) {
+    HistoryCalls(
+            GroupPartition partition,
+            StepExecutor executor,
+            OperatorCalls operators,
+            ResultStore results,
+            RunningJobs running) {
         this.partition = partition;
         this.executor = executor;
         this.operators = operators;
+        this.results = results;
+        this.running = running;
     }
 
     JobStatus find(ClaimCall.FindJob call, Deadline deadline) {
@@ -38,12 +48,27 @@ final class HistoryCalls {
                 Caller.READ_ONLY,
                 deadline,
                 machine -> call.message() == null && machine.intake.nextOffset() <= call.offset());
-        Step<JobStatus> step = executor.step(Caller.READ_ONLY, deadline, machine -> status(machine, call));
-        if (step.result().end() != null) {
+        Step<Found> step = executor.step(
+                Caller.READ_ONLY,
+                deadline,
+                machine -> new Found(status(machine, call), ResultStore.Lookup.of(machine, call.offset())));
+        JobStatus status = step.result().status;
+        if (status.end() != null || status.isCancelled()) {
             executor.await(step, deadline);
         }
-        return step.result();
+        boolean mayHaveResult = status.end() == JobEnd.DONE || status.end() == JobEnd.FINISHED;
+        JobResult result =
+                mayHaveResult && Boolean.TRUE.equals(call.withResult()) ? results.find(step.result().result) : null;
+        if (result == null) {
+            return status;
+        }
+        // Only a job that is done has a result, so a result also shows how a job has ended that the history has
+        // forgotten.
+        return new JobStatus(
+                null, result.wasKept() ? JobEnd.DONE : status.end(), status.wasMoved(), status.historyMillis(), result);
     }
+
+    private record Found(JobStatus status, ResultStore.Lookup result) {}
 
     private JobStatus status(ClaimMachine machine, ClaimCall.FindJob call) {
         ClaimState state = machine.state();
@@ -56,7 +81,8 @@ final class HistoryCalls {
         }
         if (job != null && JobStates.of(job, state.window) != null) {
             var search = new JobSearch(state, new JobChoice(null, null, null, null));
-            return new JobStatus(search.listed(job, machine.now().wallMillis()), null, false, 0);
+            return new JobStatus(
+                    search.listed(job, machine.now().wallMillis(), running.describe(machine, job)), null, false, 0);
         }
         ClaimCall.FindJob.Message message = call.message();
         return message != null && (job != null || takes(machine, call.offset(), message))
@@ -88,6 +114,7 @@ final class HistoryCalls {
                 null,
                 null,
                 false,
+                null,
                 null);
     }
 

@@ -142,6 +142,23 @@ final class JobDecisions {
     }
 
     /**
+     * Skips a waiting job, or marks a running one so that it is skipped when it stops. The group must have read the log up to this
+     * offset. Returns whether the job was waiting or running. See {@link ClaimCall.Cancel}.
+     */
+    boolean cancel(long offset) {
+        Job job = window.get(offset);
+        if (job == null || job.phase == Phase.DEAD || job.phase == Phase.MOVED) {
+            return false;
+        }
+        if (job.phase.isRunning()) {
+            changes.make(new Change.Cancelled(OffsetRanges.of(offset)));
+        } else {
+            skip(List.of(job));
+        }
+        return true;
+    }
+
+    /**
      * Records that the copies of these jobs must be removed from their dead letter queues. Call it before this group
      * retries or ends moved dead letters.
      */

@@ -128,13 +128,14 @@ final class JobEnds {
     }
 
     /**
-     * Clears all counters after a reset of the group, so that the balance begins again with only the unfinished jobs.
+     * Clears all counters and results after a reset of the group, so that the balance begins again with only the unfinished jobs. The step must end with a snapshot.
      */
     void startOver() {
         changes.make(new Change.Counts(0, 0, 0));
         changes.make(new Change.Totals(0, 0));
         changes.make(Change.Ends.NONE);
         history.startOver();
+        state.results.clear();
         openBalance();
     }
 

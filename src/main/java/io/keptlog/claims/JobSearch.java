@@ -9,6 +9,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -106,10 +107,14 @@ final class JobSearch {
         return choice.offsets() != null || (found == JobState.READY ? choice.searchesReady() : found != null);
     }
 
-    JobPage list(long fromOffset, long stop, int limit, long wallMillis) {
+    JobPage list(
+            long fromOffset, long stop, int limit, long wallMillis, Function<Job, JobPage.@Nullable Running> running) {
         Found found = find(fromOffset, stop, limit, job -> JobStates.of(job, state.window) != null);
         return new JobPage(
-                found.jobs.stream().map(job -> listed(job, wallMillis)).toList(), found.nextOffset);
+                found.jobs.stream()
+                        .map(job -> listed(job, wallMillis, running.apply(job)))
+                        .toList(),
+                found.nextOffset);
     }
 
     /** Returns the id of the user who has claimed or received the job, or null if the job is not running. */
@@ -121,7 +126,7 @@ final class JobSearch {
         return claim == null ? null : Integer.valueOf(claim.userId());
     }
 
-    JobPage.Listed listed(Job job, long wallMillis) {
+    JobPage.Listed listed(Job job, long wallMillis, JobPage.@Nullable Running running) {
         JobState jobState = Objects.requireNonNull(JobStates.of(job, state.window));
         boolean comes = jobState == JobState.SCHEDULED || jobState == JobState.RETRYING;
         return new JobPage.Listed(
@@ -133,6 +138,7 @@ final class JobSearch {
                 job.reason.is(Reason.Cause.NONE) ? null : job.reason.text(),
                 userOf(job),
                 job.phase == Phase.MOVED,
-                job.copy);
+                job.copy,
+                running);
     }
 }

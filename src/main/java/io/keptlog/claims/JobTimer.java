@@ -10,7 +10,8 @@ import io.keptlog.domain.claims.HandleResults;
 import io.keptlog.domain.claims.Settled;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Measures how long jobs take, from the call that hands a job out to the call that finishes it. It runs on the owner of
@@ -34,7 +35,7 @@ public final class JobTimer {
     /** @param mark the lowest 32 bits of the grant's token, which SQS receipt handles contain too */
     private record Key(long incarnation, int groupId, int mark) {}
 
-    private record Begun(long millis, AtomicInteger openJobs) {}
+    private record Begun(Now time, AtomicInteger openJobs) {}
 
     /**
      * The start times of the running claims and receives. This is Guava's cache, because Caffeine would keep abandoned
@@ -45,11 +46,11 @@ public final class JobTimer {
             .<Key, Begun>build()
             .asMap();
 
-    private final LongSupplier monotonicMillis;
+    private final Supplier<Now> clock;
     private final Listener listener;
 
-    JobTimer(LongSupplier monotonicMillis, Listener listener) {
-        this.monotonicMillis = monotonicMillis;
+    JobTimer(Supplier<Now> clock, Listener listener) {
+        this.clock = clock;
         this.listener = listener;
     }
 
@@ -58,7 +59,7 @@ public final class JobTimer {
         if (reply instanceof Grant grant && !grant.isEmpty()) {
             grants.put(
                     new Key(partition.incarnation(), groupId, (int) grant.token()),
-                    new Begun(monotonicMillis.getAsLong(), new AtomicInteger(grant.offsets().length)));
+                    new Begun(clock.get(), new AtomicInteger(grant.offsets().length)));
         } else if (call instanceof ClaimCall.Acknowledge ack && reply instanceof Settled settled) {
             end(partition, groupId, (int) ack.token(), settled.messages(), listener);
         } else if (call instanceof ClaimCall.Release release && reply instanceof Settled settled) {
@@ -72,6 +73,13 @@ public final class JobTimer {
         }
     }
 
+    /** Returns the Unix time of the claim or receive with this mark, or null if it is not being timed. */
+    @Nullable
+    Long startedMillis(PartitionSpec partition, int groupId, Mark mark) {
+        Begun begun = grants.get(new Key(partition.incarnation(), groupId, mark.stored()));
+        return begun == null ? null : Long.valueOf(begun.time.wallMillis());
+    }
+
     private void end(PartitionSpec partition, int groupId, int mark, int jobs, Listener told) {
         var key = new Key(partition.incarnation(), groupId, mark);
         Begun begun = grants.get(key);
@@ -79,7 +87,7 @@ public final class JobTimer {
             if (begun.openJobs.addAndGet(-jobs) <= 0) {
                 grants.remove(key);
             }
-            told.done(partition.ref(), groupId, monotonicMillis.getAsLong() - begun.millis);
+            told.done(partition.ref(), groupId, clock.get().millis() - begun.time.millis());
         }
     }
 }

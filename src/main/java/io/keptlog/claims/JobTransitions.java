@@ -27,8 +27,10 @@ final class JobTransitions {
     private final ClaimState state;
     private final Window window;
     private final PendingChanges changes;
+    private final JobEnds ends;
 
-    JobTransitions(ClaimState state, PendingChanges changes) {
+    JobTransitions(ClaimState state, PendingChanges changes, JobEnds ends) {
+        this.ends = ends;
         this.state = state;
         this.window = state.window;
         this.changes = changes;
@@ -61,9 +63,15 @@ final class JobTransitions {
                 leaseExpired || !copies.isEmpty() ? new Grant.Past(leaseExpired, copies, returned) : null);
     }
 
+    /** Moves the jobs to their targets. A cancelled job is running, and must never run again, so it ends as skipped instead. */
     void apply(List<Job> jobs, Function<Job, DeliveryState> target) {
+        List<Job> goingOn = notCancelled(jobs);
+        List<Transition> transitions = ClaimState.transitions(goingOn, job -> legal(job, target.apply(job)));
+        if (goingOn.size() < jobs.size()) {
+            ends.end(OffsetRanges.of(jobs.stream().filter(this::isCancelled)), JobEnds.Cause.SKIPPED);
+        }
         int died = 0;
-        for (Transition transition : ClaimState.transitions(jobs, job -> legal(job, target.apply(job)))) {
+        for (Transition transition : transitions) {
             changes.make(transition);
             died += transition.to().phase() == Phase.DEAD ? transition.offsets().toArray().length : 0;
         }
@@ -71,6 +79,28 @@ final class JobTransitions {
             Counts counts = state.counts();
             changes.make(new Counts(counts.deadLetters() + died, counts.consecutiveDead() + died, counts.lost()));
         }
+    }
+
+    List<Job> notCancelled(List<Job> jobs) {
+        return state.cancelled.isEmpty()
+                ? jobs
+                : jobs.stream().filter(job -> !isCancelled(job)).toList();
+    }
+
+    private boolean isCancelled(Job job) {
+        return state.cancelled.contains(job.offset);
+    }
+
+    /** Ends the cancelled jobs that have stopped running without a transition, because the lease of their SQS receive has ended. */
+    void skipStoppedCancelled() {
+        long[] stopped = state.cancelled.stream()
+                .mapToLong(Long::longValue)
+                .filter(offset -> {
+                    Job job = window.get(offset);
+                    return job == null || !job.phase.isRunning();
+                })
+                .toArray();
+        ends.end(OffsetRanges.of(stopped), JobEnds.Cause.SKIPPED);
     }
 
     private static DeliveryState legal(Job job, DeliveryState next) {
@@ -103,7 +133,7 @@ final class JobTransitions {
         var successors = new TreeMap<Long, Job>();
         for (Job job : comingAgain) {
             // A claim gets only consecutive jobs of a key, so the walk can stop at the first job outside the claim.
-            long offset = job.after;
+            long offset = Objects.requireNonNull(window.get(job.offset)).after;
             while (claim.offsets().contains(offset) && visited.add(offset)) {
                 Job next = Objects.requireNonNull(window.get(offset));
                 if (holds(claim, next)) {
@@ -137,7 +167,7 @@ final class JobTransitions {
         return jobs;
     }
 
-    private static boolean holds(Claim claim, Job job) {
+    static boolean holds(Claim claim, Job job) {
         return job.phase == Phase.CLAIMED && job.mark.equals(claim.mark());
     }
 

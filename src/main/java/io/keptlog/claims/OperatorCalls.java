@@ -46,6 +46,7 @@ final class OperatorCalls {
     private final DeadLetterCopies copies;
     private final JobLimiter limiter;
     private final ReportedLosses removed;
+    private final RunningJobs running;
 
     OperatorCalls(
             GroupPartition partition,
@@ -54,7 +55,9 @@ final class OperatorCalls {
             LongPolls polls,
             DeadLetterMover deadLetters,
             DeadLetterCopies copies,
-            JobLimiter limiter) {
+            JobLimiter limiter,
+            RunningJobs running) {
+        this.running = running;
         this.partition = partition;
         this.executor = executor;
         this.fetcher = fetcher;
@@ -192,7 +195,8 @@ final class OperatorCalls {
                                         ? machine.intake.nextOffset()
                                         : Long.MAX_VALUE,
                                 call.limit(),
-                                machine.now().wallMillis()))
+                                machine.now().wallMillis(),
+                                job -> running.describe(machine, job)))
                 .result();
     }
 
@@ -222,6 +226,22 @@ final class OperatorCalls {
             polls.wakeAll();
             executor.await(step, deadline);
         }
+        return step.result();
+    }
+
+    Decided cancel(ClaimCall.Cancel call, Deadline deadline) {
+        Predicate<ClaimMachine> isBehind = machine -> machine.state().window.endOffset() <= call.offset();
+        boolean more = refresh(Caller.SERVER, deadline, isBehind);
+        Step<Decided> step = executor.step(Caller.SERVER, deadline, machine -> {
+            if (!isBehind.test(machine)) {
+                return new Decided(machine.decisions.cancel(call.offset()) ? 1 : 0, null, null);
+            }
+            String limit =
+                    Objects.requireNonNullElse(limiter.reason(machine), "The messages before it cannot be read now.");
+            return more ? new Decided(0, call.offset(), null) : new Decided(0, null, limit);
+        });
+        polls.wakeAll();
+        executor.await(step, deadline);
         return step.result();
     }
 

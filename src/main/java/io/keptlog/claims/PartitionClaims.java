@@ -27,6 +27,7 @@ final class PartitionClaims {
     private final DeadLetterMover deadLetters;
     private final DeadLetterCopies copies;
     private final JobLimiter limiter;
+    private final ResultStore results;
     private final WorkerCalls workers;
     private final QueueCalls queue;
     private final OperatorCalls operators;
@@ -45,6 +46,7 @@ final class PartitionClaims {
             int groupId,
             ClaimEnvironment environment,
             ClaimMemory memory,
+            JobTimer timer,
             Ending.Listener endings) {
         this.partition = new GroupPartition(log, groupId, environment.catalog());
         this.records = records;
@@ -57,10 +59,12 @@ final class PartitionClaims {
         this.copies = new DeadLetterCopies(partition, executor, environment);
         this.deadLetters = new DeadLetterMover(partition, executor, polls, copies, environment);
         this.limiter = new JobLimiter(partition, executor, memory);
-        this.workers = new WorkerCalls(executor, fetcher, picker, polls, deadLetters, copies);
+        this.results = new ResultStore(partition, executor, environment);
+        var running = new RunningJobs(partition, timer);
+        this.workers = new WorkerCalls(executor, fetcher, picker, polls, deadLetters, copies, results);
         this.queue = new QueueCalls(executor, picker, polls, deadLetters);
-        this.operators = new OperatorCalls(partition, executor, fetcher, polls, deadLetters, copies, limiter);
-        this.history = new HistoryCalls(partition, executor, operators);
+        this.operators = new OperatorCalls(partition, executor, fetcher, polls, deadLetters, copies, limiter, running);
+        this.history = new HistoryCalls(partition, executor, operators, results, running);
         this.redrives = new RedriveCalls(partition, executor, fetcher, polls, copies, deadLetters);
         this.limits = new GroupLimiter(partition, environment);
         this.usedAtMillis = environment.nowMillis();
@@ -124,6 +128,7 @@ final class PartitionClaims {
                     case ClaimCall.CancelDeletions c ->
                         environment.actions().get().rewinding(partition.log().spec(), deadline, () -> true);
                     case ClaimCall.Decide c -> operators.decide(c, deadline);
+                    case ClaimCall.Cancel c -> operators.cancel(c, deadline);
                     case ClaimCall.ClearLost c -> operators.clearLost(deadline);
                     case ClaimCall.Unblock c -> operators.unblock(c, deadline);
                     case ClaimCall.OldestNeededCopy c -> copies.oldestNeededCopy(c.place(), deadline);
@@ -152,13 +157,14 @@ final class PartitionClaims {
                 || mustAgeDeliveries()
                 || deadLetters.isDue(group)
                 || copies.isRemovalDue()
+                || results.isMoveDue()
                 || limiter.mustEvict();
     }
 
     /**
      * Does the most urgent background work that is due. It ends expired leases, moves dead letters, drops jobs from
      * memory if the group holds too many (see {@link JobLimiter#evict}), or removes obsolete copies from dead letter
-     * queues. It unloads the group when the group is idle or deleted, or when the log is closed.
+     * queues. It unloads the group when the group is idle or deleted, or when the log is closed. It also moves pending results to their log.
      */
     void tick() {
         var deadline = Deadline.in(environment.writeTimeout());
@@ -176,6 +182,9 @@ final class PartitionClaims {
             copies.removeIfDue(deadline);
         } else if (isIdle(group)) {
             unload(true, deadline);
+        }
+        if (results.isMoveDue()) {
+            results.move(Deadline.in(environment.writeTimeout()));
         }
     }
 
@@ -205,6 +214,7 @@ final class PartitionClaims {
                 && !status.large()
                 && !status.hasRemovals()
                 && !status.takesTurns()
+                && status.pendingResultBytes() == 0
                 && status.deliveriesAgedAt() == null
                 && limits.isIdle()
                 && !deadLetters.hasWork(group);

@@ -232,13 +232,16 @@ final class PersistentMachine {
         snapshotRequested |= machine.changes.takeSnapshotRequest();
         Window window = machine.state().window;
         long allowedBytes = Math.max(Math.min(snapshotBytes, SMALL_SNAPSHOT_BYTES), snapshotBytes / 4);
+        // A snapshot would only write the pending results again, so their records do not make one due.
+        long replaceableBytes = bytesSinceSnapshot - machine.state().results.jsonBytes();
         // A page that has changed since the last snapshot is in memory twice: in its new form, and in that snapshot.
         boolean wasteful = shortOfMemory
-                && bytesSinceSnapshot + window.packedBytes() > Math.max(SNAPSHOT_AFTER_BYTES, snapshotBytes / 8);
+                && replaceableBytes + window.packedBytes() > Math.max(SNAPSHOT_AFTER_BYTES, snapshotBytes / 8);
         boolean ofJobs = machine.changes.jobsFormat() && (wasteful || window.packedJobs() > SNAPSHOT_AFTER_PACKED_JOBS);
+
         return !readOnly
                 && now.millis() >= snapshotNotBeforeMillis
-                && (snapshotRequested || ofJobs || bytesSinceSnapshot > Math.max(SNAPSHOT_AFTER_BYTES, allowedBytes));
+                && (snapshotRequested || ofJobs || replaceableBytes > Math.max(SNAPSHOT_AFTER_BYTES, allowedBytes));
     }
 
     /**
@@ -348,6 +351,10 @@ final class PersistentMachine {
     }
 
     long heapBytes() {
-        return machine.state().heapBytes() + machine.changes.heapBytes() + snapshotBytes + bytesSinceSnapshot;
+        return machine.state().heapBytes()
+                + machine.changes.heapBytes()
+                + machine.progress.heapBytes()
+                + snapshotBytes
+                + bytesSinceSnapshot;
     }
 }

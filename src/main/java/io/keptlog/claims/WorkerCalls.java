@@ -4,19 +4,26 @@ package io.keptlog.claims;
 import io.keptlog.claims.StepExecutor.Caller;
 import io.keptlog.claims.StepExecutor.Step;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.Settled;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Carries out what workers ask of a group in one partition: claim, acknowledge, release and extend. A call returns once
  * its record is stored. Thread-safe.
  */
 final class WorkerCalls {
+    /** Stands for the number of acknowledged messages if the pending results had to be moved first, and nothing was acknowledged. */
+    private static final int NO_ROOM = -1;
+
     private final StepExecutor executor;
     private final JobFetcher fetcher;
     private final JobPicker picker;
@@ -24,6 +31,7 @@ final class WorkerCalls {
     private final DeadLetterMover deadLetters;
     private final DeadLetterCopies copies;
     private final Withdrawals withdrawals;
+    private final ResultStore results;
 
     WorkerCalls(
             StepExecutor executor,
@@ -31,13 +39,15 @@ final class WorkerCalls {
             JobPicker picker,
             LongPolls polls,
             DeadLetterMover deadLetters,
-            DeadLetterCopies copies) {
+            DeadLetterCopies copies,
+            ResultStore results) {
         this.executor = executor;
         this.fetcher = fetcher;
         this.picker = picker;
         this.polls = polls;
         this.deadLetters = deadLetters;
         this.copies = copies;
+        this.results = results;
         this.withdrawals = new Withdrawals(executor, polls);
     }
 
@@ -73,7 +83,33 @@ final class WorkerCalls {
     }
 
     Settled acknowledge(ClaimCall.Acknowledge call, Deadline deadline) {
-        return receipt(settle(call.token(), deadline, machine -> machine.acknowledge(call)), deadline);
+        String notKept = null;
+        while (call.results() != null && notKept == null) {
+            if (deadline.passed()) {
+                throw KeptlogException.retryable(
+                        ErrorCode.TRANSIENT_NOT_ACCEPTED,
+                        "Results arrive faster than they can be stored. Nothing was acknowledged.",
+                        1);
+            }
+            try {
+                Step<Integer> step = settle(
+                        call.token(),
+                        deadline,
+                        machine -> ResultStore.hasRoom(machine) ? machine.acknowledge(call) : NO_ROOM);
+                if (step.result() != NO_ROOM) {
+                    return receipt(step, deadline);
+                }
+                notKept = results.makeRoom(deadline);
+            } catch (KeptlogException e) {
+                if (e.code() != ErrorCode.NO_SPACE) {
+                    throw e;
+                }
+                // The record may fit without the results.
+                notKept = "The disk is full.";
+            }
+        }
+        return receipt(settle(call.token(), deadline, machine -> machine.acknowledge(call, false)), deadline)
+                .withNotKept(notKept);
     }
 
     Settled release(ClaimCall.Release call, Deadline deadline) {
@@ -98,13 +134,23 @@ final class WorkerCalls {
         return new Settled(step.result(), step.written().storedOffset(), 0, executor.await(step, deadline));
     }
 
+    private record Extended(Change.Claim claim, @Nullable String notKept, List<Long> cancelled) {}
+
     Settled extend(ClaimCall.Extend call, Deadline deadline) {
-        Step<Change.Claim> step = executor.step(Caller.WORKER, deadline, machine -> machine.extend(call));
-        Change.Claim claim = step.result();
+        Step<Extended> step = executor.step(Caller.WORKER, deadline, machine -> {
+            Change.Claim claim = machine.extend(call);
+            return new Extended(
+                    claim,
+                    machine.report(claim, Objects.requireNonNullElse(call.progress(), List.of())),
+                    machine.cancelledIn(claim));
+        });
+        Extended extended = step.result();
         return new Settled(
-                claim.offsets().toArray().length,
+                extended.claim.offsets().toArray().length,
                 step.written().storedOffset(),
-                claim.leaseMillis(),
-                executor.awaitLease(step, deadline));
+                extended.claim.leaseMillis(),
+                executor.awaitLease(step, deadline),
+                extended.cancelled.isEmpty() ? null : extended.cancelled,
+                extended.notKept);
     }
 }

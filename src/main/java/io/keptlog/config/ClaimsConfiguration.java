@@ -17,6 +17,7 @@ import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService;
 import io.keptlog.service.groups.EndedJobs;
 import io.keptlog.service.groups.GroupStarts;
+import io.keptlog.service.groups.JobCancellation;
 import io.keptlog.service.groups.JobIdSearch;
 import io.keptlog.service.groups.JobLookup;
 import io.keptlog.service.groups.QueueService;
@@ -34,7 +35,7 @@ import org.springframework.context.annotation.Import;
 
 /** Groups that share work. Each store adds its own {@link io.keptlog.claims.ClaimRouter}. */
 @Configuration(proxyBeanMethods = false)
-@Import({JobLookup.class, EndedJobs.class, JobIdSearch.class})
+@Import({JobLookup.class, JobCancellation.class, EndedJobs.class, JobIdSearch.class})
 class ClaimsConfiguration {
     @Bean
     ClaimService claimService(

@@ -15,6 +15,7 @@ import io.keptlog.service.carry.RetriedCopies;
 import io.keptlog.service.groups.RemovedJobs;
 import io.keptlog.service.retention.DeletionGuard;
 import io.keptlog.service.retention.DiskSpace;
+import io.keptlog.service.retention.ResultRetention;
 import io.keptlog.service.retention.RetentionService;
 import io.keptlog.service.retention.SpaceGate;
 import io.keptlog.service.status.ExplainService;
@@ -33,10 +34,13 @@ import org.springframework.context.annotation.Primary;
 
 /** Deleting old messages, carrying the jobs that still wait, and refusing the topics that cannot shrink while the disk is short. */
 @Configuration(proxyBeanMethods = false)
-@Import({Needs.class, RetriedCopies.class, Carrier.class, DeletionGuard.class, RemovedJobs.class})
+@Import({Needs.class, RetriedCopies.class, Carrier.class, DeletionGuard.class, RemovedJobs.class, ResultRetention.class
+})
 class RetentionConfiguration {
     /** Soon after the start, because the dead letters of an earlier release depend on their copies until then. */
     private static final Duration FIRST_CLEANING = Duration.ofSeconds(5);
+
+    private static final Duration DISK_CHECK = Duration.ofSeconds(1);
 
     @Bean
     RetentionService retentionService(
@@ -92,6 +96,17 @@ class RetentionConfiguration {
     BackgroundWork carryCleaning(CarryCleaner cleaner, KeptlogProperties properties) {
         Duration delay = Comparators.min(properties.retentionInterval(), FIRST_CLEANING);
         return new BackgroundWork("carry-cleaner", Stage.HOUSEKEEPING, () -> cleaner.start(delay), cleaner::close);
+    }
+
+    @Bean
+    BackgroundWork resultExpiry(ResultRetention results, KeptlogProperties properties) {
+        return BackgroundWork.every(
+                "result-expiry", Stage.HOUSEKEEPING, properties.retentionInterval(), results::expire);
+    }
+
+    @Bean
+    BackgroundWork resultSpace(ResultRetention results) {
+        return BackgroundWork.every("result-space", Stage.HOUSEKEEPING, DISK_CHECK, results::makeRoom);
     }
 
     @Bean

@@ -106,6 +106,7 @@ class OpenApiConfiguration {
             "listJobs",
             "retryJobs",
             "skipJobs",
+            "cancelJob",
             "clearLostJobs",
             "startMoveTask",
             "resetConsumerGroup",

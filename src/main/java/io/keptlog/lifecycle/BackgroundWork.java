@@ -16,12 +16,17 @@ public record BackgroundWork(String name, Stage stage, Runnable start, Runnable 
 
     /** Runs rounds on a thread of this name. The first round begins after one pause. */
     public static BackgroundWork every(String name, Duration pause, Runnable round) {
-        return periodic(name, pause, pause, round);
+        return every(name, Stage.PERIODIC, pause, round);
+    }
+
+    /** The same, for rounds that need the store, and so must stop before it closes. */
+    public static BackgroundWork every(String name, Stage stage, Duration pause, Runnable round) {
+        return periodic(name, stage, pause, pause, round);
     }
 
     /** Runs rounds on a thread of this name. The first round begins at once. */
     public static BackgroundWork nowAndEvery(String name, Duration pause, Runnable round) {
-        return periodic(name, Duration.ZERO, pause, round);
+        return periodic(name, Stage.PERIODIC, Duration.ZERO, pause, round);
     }
 
     /** Refreshes gauges every few seconds, so that a scrape never waits for the store or for other machines. */
@@ -34,8 +39,8 @@ public record BackgroundWork(String name, Stage stage, Runnable start, Runnable 
         return new BackgroundWork(name, stage, () -> {}, stop);
     }
 
-    private static BackgroundWork periodic(String name, Duration delay, Duration pause, Runnable round) {
+    private static BackgroundWork periodic(String name, Stage stage, Duration delay, Duration pause, Runnable round) {
         var task = new PeriodicTask(name, pause, round);
-        return new BackgroundWork(name, Stage.PERIODIC, () -> task.start(delay), task::close);
+        return new BackgroundWork(name, stage, () -> task.start(delay), task::close);
     }
 }

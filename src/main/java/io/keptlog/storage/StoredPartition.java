@@ -3,14 +3,16 @@ package io.keptlog.storage;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonPropertyOrder;
+import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
+import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.annotation.JsonDeserialize;
 import tools.jackson.databind.annotation.JsonSerialize;
 import tools.jackson.databind.util.StdConverter;
 
-/** A partition in the catalog's JSON. The carry log is left out until it has one, so that it stays as earlier formats have it. */
+/** A partition in the catalog's JSON. The hidden logs are left out until it has some, so that it stays as earlier formats have it. */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 @JsonPropertyOrder({"id", "createdAtMicros", "incarnation"})
 final class StoredPartition {
@@ -18,6 +20,7 @@ final class StoredPartition {
     private @Nullable Long createdAtMicros;
     private @Nullable Long incarnation;
     private @Nullable Long carryIncarnation;
+    private @Nullable List<TopicEntry.ResultLogEntry> resultLogs;
 
     @JsonSerialize(converter = ToStored.class)
     @JsonDeserialize(converter = FromStored.class)
@@ -31,6 +34,7 @@ final class StoredPartition {
             stored.createdAtMicros = partition.createdAtMicros();
             stored.incarnation = partition.incarnation();
             stored.carryIncarnation = partition.hasCarryLog() ? Long.valueOf(partition.carryIncarnation()) : null;
+            stored.resultLogs = partition.resultLogs().isEmpty() ? null : partition.resultLogs();
             return stored;
         }
     }
@@ -45,7 +49,8 @@ final class StoredPartition {
                     stored.id,
                     stored.createdAtMicros,
                     stored.incarnation,
-                    Objects.requireNonNullElse(stored.carryIncarnation, 0L));
+                    Objects.requireNonNullElse(stored.carryIncarnation, 0L),
+                    Objects.requireNonNullElse(stored.resultLogs, List.of()));
         }
     }
 }

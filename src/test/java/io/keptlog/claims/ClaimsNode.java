@@ -38,6 +38,8 @@ import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
 import io.keptlog.durability.DurabilityStrategy.PersistedStrategy;
 import io.keptlog.durability.DurabilityStrategy.ReplicatedStrategy;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.service.catalog.PartitionCreator;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.StoreNode;
 import io.keptlog.storage.UpgradingCatalog;
@@ -46,6 +48,7 @@ import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.SimulatedFiles;
 import io.keptlog.storage.journal.FileOffsetStore;
 import io.keptlog.storage.journal.SmallJournals;
+import io.keptlog.storage.results.ResultLog;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -95,6 +98,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
     boolean deadLetterTopicFails;
     boolean writeFailsAfterCopying;
     long firstKeptCopy;
+    Runnable beforeMovingResults = () -> {};
     long memoryBytes = 1L << 30;
     long millis = 1;
     long wallMillis = 1_800_000_000_000L;
@@ -351,6 +355,27 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
     @Override
     public CarryLog carryLog(PartitionSpec partition) {
         return null;
+    }
+
+    @Override
+    public ResultLog resultLog(PartitionSpec partition, int groupId) {
+        PartitionSpec results = catalog.state().findResultLog(partition, groupId);
+        return results == null ? null : new ResultLog(messages.store.find(results.ref()), POOL);
+    }
+
+    @Override
+    public ResultLog createResultLog(PartitionSpec partition, int groupId) {
+        beforeMovingResults.run();
+        new PartitionCreator(catalog, messages.store, new OpenLogs(messages.store)).addResultLog(partition, groupId);
+        return resultLog(partition, groupId);
+    }
+
+    /** Deletes everything that was moved to the result log so far, as retention does. */
+    void deleteLoggedResults() {
+        PartitionLog results =
+                messages.store.find(catalog.state().findResultLog(spec, 0).ref());
+        results.sealActive(Deadline.inMillis(60_000));
+        results.deleteSegments(Long.MAX_VALUE, Gap.Reason.RETENTION);
     }
 
     @Override

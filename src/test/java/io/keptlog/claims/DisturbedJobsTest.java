@@ -208,7 +208,14 @@ class DisturbedJobsTest {
         rejectAll();
         var memory = new ClaimMemory(node.memoryBytes);
         memory.charge(new ClaimMemory.Owner(0, 7, 0), 0, node.memoryBytes);
-        var small = new PartitionClaims(node.log, records(), 0, node.environment(), memory, Ending.Listener.NONE);
+        var small = new PartitionClaims(
+                node.log,
+                records(),
+                0,
+                node.environment(),
+                memory,
+                new JobTimer(node.environment().clock(), JobTimer.Listener.NONE),
+                Ending.Listener.NONE);
         var deadline = Deadline.inMillis(60_000);
         var claim = new ClaimCall.Claim(USER, 1_000, Long.MAX_VALUE, LEASE);
         small.call(claim, deadline);

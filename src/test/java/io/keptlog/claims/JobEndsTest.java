@@ -33,7 +33,7 @@ class JobEndsTest {
     }
 
     private JobEnd end(long offset) {
-        return node.call(new ClaimCall.FindJob(offset, new ClaimCall.FindJob.Message(null, 10, 0, 0)))
+        return node.call(new ClaimCall.FindJob(offset, new ClaimCall.FindJob.Message(null, 10, 0, 0), false))
                 .end();
     }
 

@@ -79,6 +79,7 @@ class EntrancesTest {
             rate_limit 0.5/s 10/M
             max_in_flight 2 many
             fair no maybe
+            result_expiry 2h 0s 366d
             """);
 
     private static final Map<String, List<String>> OF_QUEUES = table(

@@ -46,7 +46,8 @@ class GroupOptionsTest {
                         "pause_after=100",
                         "rate_limit=",
                         "max_in_flight=0",
-                        "fair=false");
+                        "fair=false",
+                        "result_expiry=1d");
         root.put(group.path(), "{'options': {'lease': null}, 'reset': ['backoff']}")
                 .expect(204);
         group.get()

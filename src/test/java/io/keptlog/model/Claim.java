@@ -4,11 +4,17 @@ package io.keptlog.model;
 import io.keptlog.system.harness.Reply;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.util.RawValue;
 
 /** Jobs that a worker has claimed. */
 record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) implements Delivery {
+    /** So many of the largest results fit into one request. */
+    private static final int RESULTS_MAX = 100;
+
     static @Nullable Delivery take(Group group, String query) {
         Model model = group.topic.model;
         long begun = model.now();
@@ -39,13 +45,53 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
     @Override
     public void acknowledge() {
         acknowledge(jobs, Map.of());
+        Model model = group.topic.model;
+        if (model.swarm.has("results") && model.swarm.below("repeat " + model.results, 5) == 0) {
+            // A repeat must not replace the results.
+            acknowledge(jobs, Map.of());
+        }
     }
 
     private void acknowledge(List<Job> some, Map<String, ?> body) {
-        Reply reply = post("/ack", body);
-        if (Api.isDone(reply) || Api.isInDoubt(reply)) {
-            some.forEach(job -> acknowledged(job, Api.isDone(reply)));
+        Model model = group.topic.model;
+        List<String> results = some.stream()
+                .map(job -> some.size() > RESULTS_MAX ? null : Results.next(model))
+                .toList();
+        var members = new TreeMap<String, Object>(body);
+        List<Map<String, ?>> listed = values("result", results);
+        if (!listed.isEmpty()) {
+            members.put("results", listed);
         }
+        long begun = model.now();
+        Reply reply = post("/ack", members);
+        if (!Api.isDone(reply) && !Api.isInDoubt(reply)) {
+            return;
+        }
+        boolean warned = reply.header("Keptlog-Warning").contains("result_not_kept");
+        Rule.RESULT_IS_THE_JOBS_OWN.require(
+                !warned || model.isTroubled() || model.diskWasShort,
+                "a healthy server has dropped the results of %s",
+                some);
+        for (int i = 0; i < some.size(); i++) {
+            some.get(i)
+                    .results
+                    .acknowledged(
+                            this,
+                            results.get(i),
+                            begun,
+                            Api.isDone(reply),
+                            warned || (Api.isInDoubt(reply) && model.fenced));
+            acknowledged(some.get(i), Api.isDone(reply));
+        }
+    }
+
+    /** Pairs the first offsets of the claim with these JSON texts, and leaves out those that are null. */
+    private List<Map<String, ?>> values(String member, List<String> json) {
+        return IntStream.range(0, json.size())
+                .filter(i -> json.get(i) != null)
+                .<Map<String, ?>>mapToObj(
+                        i -> new TreeMap<>(Map.of("offset", offsets.get(i), member, new RawValue(json.get(i)))))
+                .toList();
     }
 
     /** A late one ends the job too, even as a dead letter, unless something else has ended it. */
@@ -99,7 +145,38 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
     public void extend(int seconds) {
         long until = group.topic.model.now() + 1_000L * seconds - 2;
         jobs.forEach(job -> job.leasedUntilMillis = Math.min(job.leasedUntilMillis, until));
-        post("/extend", Map.of("lease", seconds + "s"));
+        Model model = group.topic.model;
+        int crashes = model.crashes;
+        String progress = Integer.toString(model.step);
+        Reply reply =
+                post("/extend", Map.of("lease", seconds + "s", "progress", values("progress", List.of(progress))));
+        if (!Api.isDone(reply)) {
+            return;
+        }
+        List<Long> cancelled =
+                reply.at("/cancelled").valueStream().map(JsonNode::asLong).toList();
+        for (int i = 0; i < jobs.size(); i++) {
+            Job job = jobs.get(i);
+            Rule.CANCELLED_STAYS_AWAY.require(
+                    cancelled.contains(offsets.get(i)) ? job.mayBeCancelled : !job.cancelled || !holds(job),
+                    "the worker of %s is told that %s are cancelled",
+                    job,
+                    cancelled);
+        }
+        if (model.swarm.has("progress", 3) && !model.isTroubled()) {
+            JsonNode shown = model.api
+                    .http("GET", group.path + "/jobs/" + reply.number("/partition_id") + "/" + offsets.getFirst(), "")
+                    .insist(404)
+                    .json();
+            Rule.STATE_IS_NO_GUESS.require(
+                    model.crashes > crashes
+                            || !holds(jobs.getFirst())
+                            || !shown.path("state").asString("").equals("running")
+                            || shown.path("progress").toString().equals(progress),
+                    "%s does not show its progress: %s",
+                    jobs.getFirst(),
+                    shown);
+        }
     }
 
     private Reply post(String action, Map<String, ?> body) {

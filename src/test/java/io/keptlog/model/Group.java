@@ -39,12 +39,18 @@ final class Group {
     /** An earlier release has made it, and the model does not know whether it has named its dead letter queue. */
     boolean mayHaveNamedNoQueue;
 
+    /** A worker may have stored a result. */
+    boolean hasResults;
+
+    long shortestResultExpiryMillis = Long.MAX_VALUE;
+
     Group(Topic topic, String name, Map<String, String> options) {
         this.topic = topic;
         this.name = name;
         this.path = topic.path + "/consumer-groups/" + name;
         this.options = new TreeMap<>(options);
         topic.groups.add(this);
+        noteResultExpiry();
         if (isQueue()) {
             this.options.put("order", isFifo() ? "key" : "none");
         }
@@ -132,7 +138,13 @@ final class Group {
         if (!isQueue() || (changes.containsKey("dead_letter_topic") && deadLetterQueue() == null)) {
             options.remove(DEAD_LETTER_QUEUE);
         }
+        noteResultExpiry();
         jobs().forEach(Job::optionsChanged);
+    }
+
+    private void noteResultExpiry() {
+        shortestResultExpiryMillis =
+                Math.min(shortestResultExpiryMillis, Options.millis(options.getOrDefault("result_expiry", "1d")));
     }
 
     /** From now on, the group is owed what the topic still has. */

@@ -24,6 +24,7 @@ final class Job {
     final Message message;
 
     final Copies copies = new Copies(this);
+    final Results results = new Results(this);
 
     /** The jobs whose letter it may ever have been. */
     final Set<Job> sources = new LinkedHashSet<>();
@@ -57,6 +58,12 @@ final class Job {
 
     /** An operator may have changed its place in the order. */
     boolean decided;
+
+    /** A call has cancelled it while it ran, or may have done so. */
+    boolean cancelled;
+
+    boolean mayBeCancelled;
+    private boolean cancellingIsSynced;
 
     /** If it does not come, the group must count it as lost. */
     boolean mayBeLost;
@@ -151,6 +158,7 @@ final class Job {
 
     /** The topic may get the message again. */
     void mayGetMore() {
+        cancelled = false;
         awaitsCopy = group.protects;
         notBeforeMillis = 0;
         if (isFinished()) {
@@ -265,6 +273,11 @@ final class Job {
         }
     }
 
+    void cancel(boolean certainly) {
+        cancellingIsSynced = (cancelled && cancellingIsSynced) || group.syncsAnswers();
+        cancelled = certainly;
+    }
+
     void mayBeRetried() {
         decided = true;
         notBeforeMillis = 0;
@@ -281,6 +294,8 @@ final class Job {
     }
 
     void mayComeAgain() {
+        results.mayRunAgain();
+        cancelled = false;
         ends = 0;
         if (isFinished() && appends() > 0) {
             state = State.IN_DOUBT;
@@ -328,6 +343,7 @@ final class Job {
 
     /** The group has been moved. It begins a new balance, and may have left its letter to the queue that has it. */
     void mayBeMoved() {
+        results.mayRunAgain();
         limitedDeliveries.clear();
         endLease();
         mayLeaveTheBalance();
@@ -381,6 +397,7 @@ final class Job {
     void delivered(int count) {
         long now = group.topic.model.now();
         Rule.FINISHED_IS_GONE.require(!isFinished(), "%s is finished, but has come again", this);
+        Rule.CANCELLED_STAYS_AWAY.require(!cancelled, "%s is cancelled, but has come again", this);
         Rule.OPTIONS_HOLD.require(now >= notBeforeMillis, "%s has come %s ms early", this, notBeforeMillis - now);
         Rule.OPTIONS_HOLD.require(appends() > 1 || now >= leasedUntilMillis, "%s has come during its lease", this);
         if (open() == 1 && ownAppends == 0 && message.origins.size() == 1) {
@@ -407,6 +424,11 @@ final class Job {
                 "%s is dead after %s deliveries",
                 this,
                 deliveries);
+        Rule.CANCELLED_STAYS_AWAY.require(
+                !cancelled || event.path("cancelled").asBoolean(false),
+                "%s is cancelled, but is listed as %s",
+                this,
+                event.path("state"));
         if (event.path("moved").asBoolean(false)) {
             copies.listedAsMoved();
         }
@@ -442,6 +464,8 @@ final class Job {
     }
 
     void synced() {
+        results.synced();
+        cancellingIsSynced = true;
         synced = true;
         endsAreSynced = true;
         unsent = 0;
@@ -450,6 +474,8 @@ final class Job {
     }
 
     void powerCut() {
+        results.powerCut();
+        cancelled &= cancellingIsSynced;
         limitedDeliveries.clear();
         endLease();
         deliveries += unsent;

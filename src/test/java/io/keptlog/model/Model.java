@@ -49,6 +49,11 @@ final class Model {
 
     boolean shortOfMemory;
     boolean aUserHasLeft;
+    boolean diskWasShort;
+
+    /** The number of results that were made up so far. */
+    int results;
+
     private int messages;
     private long latestMillis;
 

@@ -39,6 +39,7 @@ enum Operation {
 
     DECIDE_ONE(2, 2, Decisions::one, "retryBlockedMessage", "skipBlockedMessage"),
     DECIDE_BY_STATE(2, 2, Decisions::byState, "retryJobs", "skipJobs"),
+    CANCEL(3, 3, Cancellations::cancel, "cancelJob"),
     CLEAR_LOST(6, 1, Decisions::clearLost, "clearLostJobs"),
     MOVE_TASK(
             2,
@@ -100,6 +101,7 @@ enum Operation {
     SEND_CHAIN(4, 2, Sends::chain),
     RACE(2, 3, Disturbances::race),
     SUCCEED_LATE(3, 2, Workers::succeedLate),
+    SUCCEED_IN_A_CRASH(4, 2, Workers::succeedInACrash),
     PRESS_LIMITS(2, 1, GroupLimits::press),
     WORK_BEHIND_A_BUSY_KEY(4, 1, GroupLimits::workBehindABusyKey),
     FAIL_BESIDE_A_BUSY_KEY(5, 1, GroupLimits::failBesideABusyKey),
@@ -116,6 +118,7 @@ enum Operation {
     RESTORE(6, 1, Disturbances::restore),
     FULL_DISK(6, 1, Space::fill),
     SHORT_DISK(5, 1, Space::shorten),
+    AWAIT_RESULT_EXPIRY(8, 1, Space::awaitResultExpiry),
     AWAIT_EXPIRY(4, 1, Space::awaitExpiry);
 
     final int oneSeedIn;

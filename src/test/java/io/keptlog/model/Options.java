@@ -51,6 +51,7 @@ final class Options {
             new Option("paused", true, of("false", "false", "false", "true")),
             new Option("rate_limit", true, sometimes("2/1s", "3/2s", "1/20s", "4/400s")),
             new Option("max_in_flight", true, sometimes("1", "2", "3")),
+            new Option("result_expiry", true, seconds(Swarm.LONGEST_SECONDS, "s")),
             new Option("fair", true, of("true", "true", "false")),
             new Option("pause_after", true, of("0", "2")));
 

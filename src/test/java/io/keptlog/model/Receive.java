@@ -44,9 +44,11 @@ record Receive(Group group, List<Job> jobs, List<JsonNode> messages) implements 
 
     @Override
     public void acknowledge() {
+        long begun = group.topic.model.now();
         Reply reply = call("DeleteMessage", Map.of());
         if (reply.status() != 400) {
             boolean confirmed = Api.isDone(reply) && reply.at("/Failed").isEmpty();
+            jobs.forEach(job -> job.results.acknowledged(this, null, begun, confirmed, false));
             jobs.forEach(job -> acknowledged(job, confirmed));
         }
     }

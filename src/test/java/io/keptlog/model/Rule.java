@@ -17,6 +17,9 @@ enum Rule {
     BALANCE_ADDS_UP("A group's balance adds up, and counts each end under its cause."),
     STATE_IS_NO_GUESS(
             "A job shows the state that the clients' calls have given it, by its place, in its list and by its id."),
+    RESULT_IS_THE_JOBS_OWN(
+            "A job that is done shows the result of the acknowledgement that finished it, and no other, until that may have expired."),
+    CANCELLED_STAYS_AWAY("A cancelled job is never handed out again, unless its group is reset."),
     STUCK_NEEDS_ATTENTION("What is stuck needs attention, and nothing else does."),
     ACCESS_FOLLOWS_IDENTITY(
             "An outside token and its temporary key work until they expire or their identity is removed."),

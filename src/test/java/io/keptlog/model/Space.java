@@ -63,6 +63,7 @@ final class Space {
         model.trace.note(free + " bytes are free");
         model.node().machine.leaveFree(free);
         model.disturbed = true;
+        model.diskWasShort = true;
     }
 
     /** A queue that nobody reads is refused, the others are not, and a purge makes room. */
@@ -72,6 +73,7 @@ final class Space {
         model.awaitLatest();
         model.node().machine.leaveFree(50 << 20);
         model.disturbed = true;
+        model.diskWasShort = true;
         long begun = model.now();
         model.idle(Duration.ofMinutes(10));
         for (Topic topic : model.topics().toList()) {
@@ -158,5 +160,23 @@ final class Space {
             Set<String> kept = names(List.of(content));
             Rule.FINISHED_IS_GONE.require(kept.isEmpty(), "%s are finished and expired, but still in %s", kept, file);
         });
+    }
+
+    /** Results leave the disk after their expiry, even if their messages stay. */
+    static void awaitResultExpiry(Model model, Dice dice) {
+        Topic topic = dice.pick(model.topics().filter(one -> one.groups.stream().anyMatch(group -> group.hasResults)));
+        model.calm();
+        Disturbances.resolveReports(model);
+        model.awaitLatest();
+        for (int round = 0; round < 2; round++) {
+            // Looking at a group loads it, which moves its last results to their log.
+            topic.groups.forEach(group -> model.api.get(group.path + "/jobs"));
+            model.idle(CHECKS.plusSeconds(Swarm.LONGEST_SECONDS * 5L / 4));
+        }
+        model.node()
+                .machine
+                .segments(directory(topic))
+                .forEach((file, content) -> Rule.FINISHED_IS_GONE.require(
+                        !content.contains("padding"), "expired results are still in %s", file));
     }
 }

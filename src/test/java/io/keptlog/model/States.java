@@ -38,6 +38,9 @@ final class States {
     static void check(Group group, Dice dice) {
         if (!group.topic.model.disturbed && !group.topic.model.shortOfMemory) {
             new States(group).check(dice);
+            if (group.hasResults) {
+                Results.check(group);
+            }
         }
     }
 
@@ -197,6 +200,7 @@ final class States {
             return;
         }
         require(reply.json());
+        job.results.require(reply);
         String state = reply.text("/state");
         Rule.STATE_IS_NO_GUESS.require(
                 model.crashes > crashes
@@ -280,7 +284,7 @@ final class States {
                 && job.path("group").asString().equals(group.name);
     }
 
-    private static String place(JsonNode event) {
+    static String place(JsonNode event) {
         return event.path("partition_id") + "/" + event.path("offset");
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.model;
 
+import io.keptlog.model.server.Server;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
@@ -63,6 +64,14 @@ final class Workers {
             }
             claim.acknowledge();
         }
+    }
+
+    /** The server crashes in the middle of the acknowledgement, or soon after it. */
+    static void succeedInACrash(Model model, Dice dice) {
+        Delivery delivery = next(model, dice).orElseThrow(Dice.NoChoice::new);
+        model.node().crashAfter(dice.below(4), dice.oneIn(2) ? Server.Ending.KILL : Server.Ending.POWER_CUT);
+        delivery.acknowledge();
+        Results.check(delivery.group());
     }
 
     static void hangUp(Model model, Dice dice) {

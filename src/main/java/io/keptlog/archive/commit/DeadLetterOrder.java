@@ -14,10 +14,10 @@ import java.util.Map;
 final class DeadLetterOrder {
     private DeadLetterOrder() {}
 
-    /** All partitions, in sets: a topic's dead letter topics are in earlier sets than the topic. Carry logs come last, so that they have what the others have deleted. */
+    /** All partitions, in sets: a topic's dead letter topics are in earlier sets than the topic. Hidden logs come last, so that carry logs have what the others have deleted. */
     static List<List<PartitionSpec>> of(CatalogState state) {
         List<List<PartitionSpec>> sets = new ArrayList<>();
-        List<PartitionSpec> carryLogs = new ArrayList<>();
+        List<PartitionSpec> hiddenLogs = new ArrayList<>();
         for (StreamEntry stream : state.streams().values()) {
             Map<Integer, TopicEntry> left = new HashMap<>(stream.topics());
             for (int step = 0; !left.isEmpty(); step++) {
@@ -30,13 +30,13 @@ final class DeadLetterOrder {
                         sets.add(new ArrayList<>());
                     }
                     sets.get(step).addAll(topic.specs());
-                    carryLogs.addAll(topic.carrySpecs());
+                    hiddenLogs.addAll(topic.hiddenSpecs());
                     left.remove(topic.id());
                 }
             }
         }
-        if (!carryLogs.isEmpty()) {
-            sets.add(carryLogs);
+        if (!hiddenLogs.isEmpty()) {
+            sets.add(hiddenLogs);
         }
         return sets;
     }

@@ -346,7 +346,7 @@ public final class Restore {
         warnings.addAll(built.warnings());
         warnings.addAll(RestoreReport.aboutAccessKeys(catalog));
         List<ArchivedLog> partitions =
-                logs.stream().filter(log -> !log.ref().isCarryLog()).toList();
+                logs.stream().filter(log -> !log.ref().isHidden()).toList();
         long messages = partitions.stream()
                 .mapToLong(log -> log.endOffset() - log.firstOffset())
                 .sum();

@@ -5,6 +5,7 @@ import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.StoreObserver;
 import io.keptlog.domain.catalog.StreamEntry;
@@ -246,11 +247,15 @@ public final class RepairCommand implements Callable<Integer> {
     }
 
     private static String describe(RepairPlan plan) {
-        if (plan.spec().ref().isCarryLog()) {
-            return "partition " + plan.spec().ref() + ", which has the carried jobs of partition "
-                    + plan.spec().ref().visibleId() + ": " + plan.damage() + "\nKept: " + Output.size(plan.keptBytes())
+        PartitionRef ref = plan.spec().ref();
+        if (ref.isHidden()) {
+            return "partition " + ref + ", which has " + ref.hiddenContent() + ": " + plan.damage() + "\nKept: "
+                    + Output.size(plan.keptBytes())
                     + ".\nLost: " + plan.lostText()
-                    + ".\nThese are not the offsets of jobs. A group counts each missing job as lost when its turn comes.";
+                    + ".\nThese are not the offsets of jobs. "
+                    + (ref.isResultLog()
+                            ? "A job whose result is lost shows result_gone."
+                            : "A group counts each missing job as lost when its turn comes.");
         }
         return "partition " + plan.spec().ref() + ": " + plan.damage()
                 + "\nKept: " + Output.count(plan.keptMessages(), "message") + ", " + Output.size(plan.keptBytes())

@@ -294,6 +294,7 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
                     case CatalogChange.TopicCreated topic -> topic.partitions().size();
                     case CatalogChange.PartitionsAdded more -> more.partitions().size();
                     case CatalogChange.CarryLogAdded one -> 1;
+                    case CatalogChange.ResultLogAdded one -> 1;
                     case CatalogChange.DefinitionsApplied all ->
                         all.newPartitions(state).size();
                     default -> 0;

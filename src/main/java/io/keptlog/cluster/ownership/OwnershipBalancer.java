@@ -130,7 +130,9 @@ public final class OwnershipBalancer implements AutoCloseable {
         long sum = catalog.state().streams().values().stream()
                 .flatMap(stream -> stream.topics().values().stream())
                 .flatMap(topic -> topic.partitions().stream())
-                .mapToLong(partition -> partition.incarnation() + partition.carryIncarnation())
+                .mapToLong(partition -> partition.incarnation()
+                        + partition.carryIncarnation()
+                        + partition.resultLogs().size())
                 .sum();
         if (incarnationSum.getAndSet(sum) != sum) {
             task.wake();

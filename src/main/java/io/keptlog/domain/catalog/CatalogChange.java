@@ -49,6 +49,9 @@ public sealed interface CatalogChange {
 
     record CarryLogAdded(int streamId, int topicId, int partitionId, long incarnation) implements CatalogChange {}
 
+    record ResultLogAdded(int streamId, int topicId, int partitionId, TopicEntry.ResultLogEntry log)
+            implements CatalogChange {}
+
     record GroupCreated(int streamId, int topicId, GroupEntry group) implements CatalogChange {}
 
     record GroupUpdated(int streamId, int topicId, GroupEntry group) implements CatalogChange {}

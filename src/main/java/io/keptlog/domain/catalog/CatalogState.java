@@ -134,19 +134,37 @@ public final class CatalogState {
         return stream == null ? null : stream.topics().get(topicId);
     }
 
-    /** The partition or carry log that has this place now, with its present incarnation. */
+    /** The partition or hidden log that has this place now, with its present incarnation. */
     public @Nullable PartitionSpec findPartition(PartitionRef ref) {
         TopicEntry topic = findTopic(ref.streamId(), ref.topicId());
         if (topic == null || ref.visibleId() >= topic.partitions().size()) {
             return null;
         }
         TopicEntry.PartitionEntry partition = topic.partitions().get(ref.visibleId());
+        if (ref.isResultLog()) {
+            return partition.resultLogs().stream()
+                    .map(results -> topic.resultSpec(partition, results))
+                    .filter(spec -> spec.ref().equals(ref))
+                    .findAny()
+                    .orElse(null);
+        }
         return ref.isCarryLog() ? topic.carrySpec(partition) : topic.spec(partition);
     }
 
     /** Null if this incarnation of the partition has none, or is gone. */
     public @Nullable PartitionSpec findCarryLog(PartitionSpec partition) {
         return has(partition) ? findPartition(partition.ref().carryLog()) : null;
+    }
+
+    /** Returns null if the group has no result log in this incarnation of the partition, or if the partition is gone. */
+    public @Nullable PartitionSpec findResultLog(PartitionSpec partition, int groupId) {
+        if (!has(partition)) {
+            return null;
+        }
+        TopicEntry topic = topic(partition.ref().streamId(), partition.ref().topicId());
+        TopicEntry.PartitionEntry entry = topic.partitions().get(partition.ref().partitionId());
+        TopicEntry.ResultLogEntry results = entry.findResultLog(groupId);
+        return results == null ? null : topic.resultSpec(entry, results);
     }
 
     /** False once it was deleted or purged. */
@@ -195,12 +213,17 @@ public final class CatalogState {
                 all.set(c.partitionId(), all.get(c.partitionId()).withCarryLog(c.incarnation()));
                 yield put(topic.with(all));
             }
+            case CatalogChange.ResultLogAdded c -> {
+                TopicEntry topic = topic(c.streamId(), c.topicId());
+                var all = new ArrayList<>(topic.partitions());
+                all.set(c.partitionId(), all.get(c.partitionId()).withResultLog(c.log()));
+                yield put(topic.with(all));
+            }
             case CatalogChange.GroupCreated c ->
                 put(topic(c.streamId(), c.topicId()).with(c.group()));
             case CatalogChange.GroupUpdated c ->
                 put(topic(c.streamId(), c.topicId()).with(c.group()));
-            case CatalogChange.GroupDeleted c ->
-                put(topic(c.streamId(), c.topicId()).withoutGroup(c.groupId()));
+            case CatalogChange.GroupDeleted c -> deleteGroup(topic(c.streamId(), c.topicId()), c.groupId());
             case CatalogChange.InboxCreated c ->
                 put(topic(c.streamId(), c.topicId()).with(c.inbox()));
             case CatalogChange.InboxDeleted c ->
@@ -398,6 +421,14 @@ public final class CatalogState {
                 .filter(one -> one.ref().visibleId() >= kept)
                 .toList();
         return put(topic.with(topic.partitions().subList(0, kept), atMicros), gone);
+    }
+
+    private CatalogState deleteGroup(TopicEntry topic, int groupId) {
+        TopicEntry rest = topic.withoutGroup(groupId);
+        Set<Tombstone> kept = Set.copyOf(tombstones(rest));
+        return put(
+                rest,
+                tombstones(topic).stream().filter(one -> !kept.contains(one)).toList());
     }
 
     private static List<Tombstone> tombstones(TopicEntry topic) {

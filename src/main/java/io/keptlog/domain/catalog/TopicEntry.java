@@ -36,7 +36,7 @@ public record TopicEntry(
         SortedMap<Integer, GroupEntry> groups,
         SortedMap<String, InboxEntry> inboxes,
         SortedMap<String, ScheduleEntry> schedules) {
-    private static final LogOptions CARRY_LOG = new LogOptions(
+    private static final LogOptions HIDDEN_LOG = new LogOptions(
             64 << 20,
             Durability.REPLICATED,
             Limits.MESSAGES_REQUIRED_TO_SAVE_DEFAULT,
@@ -90,7 +90,7 @@ public record TopicEntry(
                 ? new PartitionSpec(
                         new PartitionRef(streamId, id, partition.id()).carryLog(),
                         partition.carryIncarnation(),
-                        CARRY_LOG)
+                        HIDDEN_LOG)
                 : null;
     }
 
@@ -98,9 +98,24 @@ public record TopicEntry(
         return partitions.stream().map(this::carrySpec).filter(Objects::nonNull).toList();
     }
 
-    /** Every log that the stores keep for this topic: its partitions, and then their carry logs. */
+    public PartitionSpec resultSpec(PartitionEntry partition, ResultLogEntry results) {
+        return new PartitionSpec(
+                new PartitionRef(streamId, id, partition.id()).resultLog(results.number()),
+                results.incarnation(),
+                HIDDEN_LOG);
+    }
+
+    /** The carry logs and the result logs of all partitions. */
+    public List<PartitionSpec> hiddenSpecs() {
+        return Stream.concat(
+                        carrySpecs().stream(), partitions.stream().flatMap(partition -> partition.resultLogs().stream()
+                                .map(results -> resultSpec(partition, results))))
+                .toList();
+    }
+
+    /** Every log that the stores keep for this topic: its partitions, and then their hidden logs. */
     public List<PartitionSpec> storedSpecs() {
-        return Stream.concat(specs().stream(), carrySpecs().stream()).toList();
+        return Stream.concat(specs().stream(), hiddenSpecs().stream()).toList();
     }
 
     /** Whether a group that has begun to claim relies on each key staying in its partition. */
@@ -130,7 +145,7 @@ public record TopicEntry(
                 schedules);
     }
 
-    /** For partitions that were added, purged or given a carry log. The newest one tells when that happened. */
+    /** For partitions that were added, purged or given a hidden log. The newest one tells when that happened. */
     public TopicEntry with(List<PartitionEntry> newPartitions) {
         return with(
                 newPartitions,
@@ -180,11 +195,15 @@ public record TopicEntry(
                 streamId, id, createdAtMicros, name, options, partitions, nextId, next, inboxes, schedules);
     }
 
+    /** Also removes the group's result logs. */
     public TopicEntry withoutGroup(int groupId) {
         var next = new TreeMap<>(groups);
         next.remove(groupId);
+        List<PartitionEntry> rest = partitions.stream()
+                .map(partition -> partition.withoutResultLog(groupId))
+                .toList();
         return new TopicEntry(
-                streamId, id, createdAtMicros, name, options, partitions, nextGroupId, next, inboxes, schedules);
+                streamId, id, createdAtMicros, name, options, rest, nextGroupId, next, inboxes, schedules);
     }
 
     public TopicEntry with(InboxEntry inbox) {
@@ -266,10 +285,16 @@ public record TopicEntry(
      * The current incarnation of a partition.
      *
      * @param carryIncarnation that of its carry log; 0 if it has none
+     * @param resultLogs one for each group that has moved results of this partition's jobs to a log
      */
-    public record PartitionEntry(int id, long createdAtMicros, long incarnation, long carryIncarnation) {
+    public record PartitionEntry(
+            int id, long createdAtMicros, long incarnation, long carryIncarnation, List<ResultLogEntry> resultLogs) {
+        public PartitionEntry {
+            resultLogs = List.copyOf(resultLogs);
+        }
+
         public PartitionEntry(int id, long createdAtMicros, long incarnation) {
-            this(id, createdAtMicros, incarnation, 0);
+            this(id, createdAtMicros, incarnation, 0, List.of());
         }
 
         public boolean hasCarryLog() {
@@ -277,9 +302,41 @@ public record TopicEntry(
         }
 
         public PartitionEntry withCarryLog(long newIncarnation) {
-            return new PartitionEntry(id, createdAtMicros, incarnation, newIncarnation);
+            return new PartitionEntry(id, createdAtMicros, incarnation, newIncarnation, resultLogs);
+        }
+
+        public @Nullable ResultLogEntry findResultLog(int groupId) {
+            return resultLogs.stream()
+                    .filter(one -> one.groupId == groupId)
+                    .findAny()
+                    .orElse(null);
+        }
+
+        PartitionEntry withResultLog(ResultLogEntry added) {
+            return new PartitionEntry(
+                    id,
+                    createdAtMicros,
+                    incarnation,
+                    carryIncarnation,
+                    Stream.concat(resultLogs.stream(), Stream.of(added)).toList());
+        }
+
+        private PartitionEntry withoutResultLog(int groupId) {
+            return new PartitionEntry(
+                    id,
+                    createdAtMicros,
+                    incarnation,
+                    carryIncarnation,
+                    resultLogs.stream().filter(one -> one.groupId != groupId).toList());
         }
     }
+
+    /**
+     * The hidden log that has the results of one group's jobs in one partition.
+     *
+     * @param number tells the result logs of a partition apart; see {@link PartitionRef#resultLog}
+     */
+    public record ResultLogEntry(int groupId, int number, long incarnation) {}
 
     /**
      * The options of a topic.

@@ -46,16 +46,34 @@ public sealed interface ClaimCall<R> {
     /**
      * @param offsets null for all messages of the claim that its worker has not released
      * @param worker is shown in the details of the finished jobs; null from a broker before 0.7.0
+     * @param results of some of the acknowledged jobs, each offset at most once; null if there are none
      */
-    record Acknowledge(int userId, long token, @Nullable List<Long> offsets, @Nullable Worker worker)
+    record Acknowledge(
+            int userId,
+            long token,
+            @Nullable List<Long> offsets,
+            @Nullable Worker worker,
+            @Nullable List<JobValue> results)
             implements Settling {
         public Acknowledge(int userId, long token, @Nullable List<Long> offsets) {
-            this(userId, token, offsets, null);
+            this(userId, token, offsets, null, null);
+        }
+
+        public Acknowledge withoutResults() {
+            return new Acknowledge(userId, token, offsets, worker, null);
         }
     }
 
-    /** @param leaseMillis counted from now; null for the claim's own lease once more */
-    record Extend(int userId, long token, @Nullable Long leaseMillis) implements Settling {}
+    /**
+     * @param leaseMillis counted from now; null for the claim's own lease once more
+     * @param progress of some of the claim's jobs; null if there is none
+     */
+    record Extend(int userId, long token, @Nullable Long leaseMillis, @Nullable List<JobValue> progress)
+            implements Settling {
+        public Extend(int userId, long token, @Nullable Long leaseMillis) {
+            this(userId, token, leaseMillis, null);
+        }
+    }
 
     /**
      * @param offsets null for all messages that the claim still holds
@@ -150,14 +168,27 @@ public sealed interface ClaimCall<R> {
      * Asks what has become of one message. It changes no job.
      *
      * @param message lets the group answer without reading its backlog up to that offset; null if the message is gone
+     * @param withResult whether the reply has the result of a job that is done; null from a broker before 0.8.0
      */
-    record FindJob(long offset, @Nullable Message message) implements ClaimCall<JobStatus> {
+    record FindJob(long offset, @Nullable Message message, @Nullable Boolean withResult)
+            implements ClaimCall<JobStatus> {
         /** @param deliverAtMillis the Unix time for which the message is scheduled, or 0 */
         public record Message(byte @Nullable [] key, int payloadBytes, long appendMicros, long deliverAtMillis) {}
 
         @Override
         public Class<JobStatus> replyType() {
             return JobStatus.class;
+        }
+    }
+
+    /**
+     * Makes sure that the job is never handed out again. A finished job and a dead letter stay as they are. If the
+     * reply has a next offset, the group has not read that far yet, and the call must be repeated.
+     */
+    record Cancel(long offset) implements ClaimCall<Decided> {
+        @Override
+        public Class<Decided> replyType() {
+            return Decided.class;
         }
     }
 

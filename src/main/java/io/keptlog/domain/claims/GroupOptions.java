@@ -2,6 +2,7 @@
 package io.keptlog.domain.claims;
 
 import io.keptlog.domain.RecordComponents;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.Set;
 import java.util.TreeSet;
@@ -20,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param rateLimit null for none
  * @param maxInFlight 0 for no limit
  * @param fair whether keys take turns
+ * @param resultExpiryMillis how long the result of a job is kept after its acknowledgement
  */
 public record GroupOptions(
         Order order,
@@ -39,7 +41,8 @@ public record GroupOptions(
         boolean keepScheduled,
         @Nullable RateLimit rateLimit,
         int maxInFlight,
-        boolean fair) {
+        boolean fair,
+        long resultExpiryMillis) {
     public static final long FIRST = 0;
     public static final long LEASE_MIN_MILLIS = 1_000;
     public static final long LEASE_MAX_MILLIS = 3_600_000;
@@ -47,6 +50,10 @@ public record GroupOptions(
     public static final long QUEUE_LEASE_MAX_MILLIS = 12 * 3_600_000L;
     /** The longest back-off, delay of a release, or delay of a group: 30 days. */
     public static final long PAUSE_MAX_MILLIS = 30L * 24 * 3_600_000;
+
+    public static final long RESULT_EXPIRY_MIN_MILLIS = 1_000;
+    public static final long RESULT_EXPIRY_MAX_MILLIS = Duration.ofDays(365).toMillis();
+
     /** The highest {@code max_deliveries}. */
     public static final int DELIVERIES_MAX = 10_000;
     /** The {@code max_deliveries} of a queue that has no limit. Users write and read it as 0. */
@@ -56,7 +63,7 @@ public record GroupOptions(
     public static final String SUMMARY =
             "order (key, partition or none), start (first, now or a time), lease, backoff, backoff_max, max_deliveries,"
                     + " dead_letter_topic, dead_letter_queue, on_dead_letter (block or skip), delay, paused, pause_after,"
-                    + " rate_limit (such as 10/s), max_in_flight, fair, keep_scheduled, queue. Durations need a unit.";
+                    + " rate_limit (such as 10/s), max_in_flight, fair, keep_scheduled, result_expiry, queue. Durations need a unit.";
 
     private static final RecordComponents<GroupOptions> COMPONENTS = new RecordComponents<>(GroupOptions.class);
 
@@ -78,7 +85,8 @@ public record GroupOptions(
             false,
             null,
             0,
-            false);
+            false,
+            Duration.ofDays(1).toMillis());
     /** A queue makes no dead letters unless it is told to, and has no back-off. */
     public static final GroupOptions QUEUE_DEFAULT = DEFAULT.withUnlimitedDeliveries()
             .with("order", Order.NONE)

@@ -15,6 +15,7 @@ public record JobPage(List<Listed> jobs, @Nullable Long nextOffset) {
      * @param userId who has claimed it; null unless it is running
      * @param moved whether it is a dead letter that went to the dead letter topic
      * @param copy null unless it was ever moved
+     * @param running null unless it is running, and from a broker before 0.8.0
      */
     public record Listed(
             long offset,
@@ -25,5 +26,14 @@ public record JobPage(List<Listed> jobs, @Nullable Long nextOffset) {
             @Nullable String reason,
             @Nullable Integer userId,
             boolean moved,
-            @Nullable DeadLetterCopy copy) {}
+            @Nullable DeadLetterCopy copy,
+            @Nullable Running running) {}
+
+    /**
+     * What is known about a running job beyond its state.
+     *
+     * @param startedMillis the Unix time at which the job was handed out; null if that was before a restart or a failover
+     * @param progress the JSON that its worker has last reported; null if there is none
+     */
+    public record Running(@Nullable Long startedMillis, byte @Nullable [] progress, boolean cancelled) {}
 }

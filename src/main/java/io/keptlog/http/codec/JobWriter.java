@@ -2,7 +2,9 @@
 package io.keptlog.http.codec;
 
 import com.google.common.base.Strings;
+import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobPage.Listed;
+import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.domain.claims.Worker;
 import io.keptlog.domain.message.BufferPool;
@@ -168,11 +170,27 @@ public final class JobWriter {
         optional("reason", job.reason(), json);
         optional("user", user, json);
         buffer.put(job.moved() ? ",\"moved\":true" : "");
+        JobPage.Running running = job.running();
+        if (running != null) {
+            if (running.startedMillis() != null) {
+                json.time("started", running.startedMillis());
+            }
+            if (running.progress() != null) {
+                buffer.put(",\"progress\":");
+                buffer.put(running.progress());
+            }
+            buffer.put(running.cancelled() ? ",\"cancelled\":true" : "");
+        }
     }
 
     private static void describeFinished(JobDetails.Report report, View view, EventJson json, ReplyBuffer buffer)
             throws IOException {
         json.text("state", report.job().stateName());
+        JobResult result = report.job().status().result();
+        if (result != null) {
+            buffer.put(result.wasKept() ? ",\"result\":" : ",\"result_gone\":true");
+            buffer.put(result.json());
+        }
         EndingLog.Detail ending = report.ending();
         if (ending == null) {
             return;

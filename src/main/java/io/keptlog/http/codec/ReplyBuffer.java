@@ -43,6 +43,10 @@ final class ReplyBuffer implements AutoCloseable {
     }
 
     void put(byte[] text) throws IOException {
+        if (text.length > bytes.length) {
+            raw(MemorySegment.ofArray(text), 0, text.length);
+            return;
+        }
         room(text.length);
         System.arraycopy(text, 0, bytes, length, text.length);
         length += text.length;

@@ -39,6 +39,8 @@ final class AdmissionFilter extends HttpFilter {
     /** Room for the largest file with the escapes of JSON, and for its variables. */
     private static final long DEFINITIONS_BODY_BYTES = 3L * DefinitionsFile.MAX_BYTES;
 
+    private static final long JOB_VALUES_BODY_BYTES = 2 << 20;
+
     private final HttpSettings settings;
     private final AccessControl access;
     private final Authenticator authenticator;
@@ -181,13 +183,20 @@ final class AdmissionFilter extends HttpFilter {
             return new Admitted(new BoundedRequest(request, new LineLength(() -> share.growTo(heldByLongest))), share);
         }
         boolean definitions = caller != null && request.getRequestURI().equals(ApiPaths.DEFINITIONS);
-        Bounds bounds = definitions ? boundsOfDefinitions() : boundsOf(caller, produce);
+        Bounds bounds = definitions
+                ? largerBounds(
+                        DEFINITIONS_BODY_BYTES, "A request with definitions can have at most %d bytes. Split the file.")
+                : caller != null && kind == Body.JOB_VALUES
+                        ? largerBounds(
+                                JOB_VALUES_BODY_BYTES,
+                                "A request with results or progress can have at most %d bytes. Send fewer at a time.")
+                        : boundsOf(caller, produce);
         if (declared > bounds.maxBytes()) {
             throw bounds.tooLarge();
         }
         // A body of unknown length can be as large as the maximum.
         long held = RequestBudget.heldBy(declared < 0 ? bounds.maxBytes() : declared);
-        if (definitions) {
+        if (definitions || (kind == Body.JOB_VALUES && declared > settings.plainBodyBytes())) {
             // Its text is also held as a string, in a buffer of the parser and in the tree.
             held = Math.min(3 * held, budget.largestShare());
         }
@@ -197,17 +206,19 @@ final class AdmissionFilter extends HttpFilter {
         if (!produce && (caller == null || caller.url() == null)) {
             bounded = new BoundedRequest(bounded, new CallerWatch(request, authenticator, access, lease, caller));
         }
-        return new Admitted(bounded, caller == null || free ? null : budget.take(caller.share(), held, produce));
+        RequestBudget.Share share = caller == null || free ? null : budget.take(caller.share(), held, produce);
+        if (share != null && kind == Body.JOB_VALUES) {
+            RequestBudget.allowEarlyRelease(request, share);
+        }
+        return new Admitted(bounded, share);
     }
 
-    private Bounds boundsOfDefinitions() {
-        long max = Math.max(DEFINITIONS_BODY_BYTES, settings.plainBodyBytes());
+    /** @param rule the reason for a refusal, with a place for the limit */
+    private Bounds largerBounds(long bytes, String rule) {
+        long max = Math.max(bytes, settings.plainBodyBytes());
         return settings.requestBodyBytes() <= max
                 ? Bounds.ofBody(settings.requestBodyBytes())
-                : new Bounds(
-                        max,
-                        BoundedRequest.BODY_GRACE_MILLIS,
-                        "A request with definitions can have at most " + max + " bytes. Split the file.");
+                : new Bounds(max, BoundedRequest.BODY_GRACE_MILLIS, rule.replace("%d", Long.toString(max)));
     }
 
     private Bounds boundsOf(@Nullable Caller caller, boolean produce) {

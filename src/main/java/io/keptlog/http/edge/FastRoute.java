@@ -21,6 +21,8 @@ public @interface FastRoute {
     /** Decides which limits {@link AdmissionFilter} applies to a request's body. */
     enum Body {
         SMALL,
+        /** A worker's report about its jobs, which can be large because it has their results or their progress. */
+        JOB_VALUES,
         MESSAGES,
         /** The handler admits the body, because the query decides how it is read. */
         EVENTS,

@@ -8,6 +8,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
+import jakarta.servlet.http.HttpServletRequest;
 import java.io.Closeable;
 import java.util.HashMap;
 import java.util.Map;
@@ -77,6 +78,17 @@ public final class RequestBudget {
     /** Memory that a body needs: an array for the body and one for the batch that it becomes. */
     public static long heldBy(long bodyBytes) {
         return 2 * BufferPool.lengthFor(bodyBytes + ARRAY_ROOM_BYTES);
+    }
+
+    static void allowEarlyRelease(HttpServletRequest request, Share share) {
+        request.setAttribute(Share.class.getName(), share);
+    }
+
+    /** Gives back the memory of a {@link FastRoute.Body#JOB_VALUES} body that is no longer needed, so that the request does not keep it while it waits. */
+    public static void releaseBody(HttpServletRequest request) {
+        if (request.getAttribute(Share.class.getName()) instanceof Share share) {
+            share.resize(0);
+        }
     }
 
     /** Memory that an ndjson body needs while its lines are short: a read buffer and one batch. */

@@ -61,7 +61,8 @@ public final class StrictBody {
         return bind(object(request, FEW_VALUES, members, List::of), request, mapper, type);
     }
 
-    private static <T> T bind(JsonNode object, HttpServletRequest request, JsonMapper mapper, Class<T> type) {
+    /** Converts an object that {@link #object} has returned. */
+    public static <T> T bind(JsonNode object, HttpServletRequest request, JsonMapper mapper, Class<T> type) {
         try {
             return mapper.treeToValue(object, type);
         } catch (JacksonException e) {
@@ -73,11 +74,19 @@ public final class StrictBody {
     public static JsonNode object(
             HttpServletRequest request, JsonMapper mapper, List<String> members, Supplier<List<Setting>> elsewhere)
             throws IOException {
-        var in = request.getInputStream();
-        byte[] bytes = request.getContentLengthLong() == 0 ? new byte[0] : in.readAllBytes();
+        return object(text(request), request, mapper, members, elsewhere);
+    }
+
+    /** The same, for a body that was read with {@link #text}. */
+    public static JsonNode object(
+            String text,
+            HttpServletRequest request,
+            JsonMapper mapper,
+            List<String> members,
+            Supplier<List<Setting>> elsewhere) {
         JsonNode body;
         try {
-            body = bytes.length == 0 ? mapper.missingNode() : mapper.readTree(text(bytes));
+            body = text.isEmpty() ? mapper.missingNode() : mapper.readTree(text);
         } catch (JacksonException e) {
             if (e instanceof StreamConstraintsException
                     && e.getOriginalMessage().startsWith("Token count")) {
@@ -98,7 +107,13 @@ public final class StrictBody {
         return body;
     }
 
-    private static String text(byte[] bytes) {
+    /** Reads the whole body as UTF-8, without a byte order mark. */
+    public static String text(HttpServletRequest request) throws IOException {
+        var in = request.getInputStream();
+        if (request.getContentLengthLong() == 0) {
+            return "";
+        }
+        byte[] bytes = in.readAllBytes();
         try {
             String text = StandardCharsets.UTF_8
                     .newDecoder()

@@ -11,7 +11,6 @@ import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.Worker;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
-import io.keptlog.http.WireValues;
 import io.keptlog.http.WireValues.OptionText;
 import io.keptlog.http.edge.ApiPaths;
 import io.keptlog.http.edge.FastRoute;
@@ -23,6 +22,8 @@ import io.keptlog.service.groups.ClaimService;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.groups.ClaimService.Receipt;
 import io.keptlog.service.groups.GroupOption;
+import io.keptlog.service.groups.JobAddress;
+import io.keptlog.service.groups.JobLookup;
 import io.keptlog.service.workers.WorkerRegistry;
 import io.swagger.v3.oas.annotations.Operation;
 import jakarta.servlet.http.HttpServletRequest;
@@ -58,6 +59,8 @@ class ClaimController {
     private final ClaimHandler handler;
     private final WorkerRegistry workers;
     private final FailureDetails details;
+    private final WorkerBodies bodies;
+    private final JobLookup lookup;
     private final AccessControl access;
     private final ResourceAccess resources;
     private final JsonMapper mapper;
@@ -67,6 +70,8 @@ class ClaimController {
             ClaimHandler handler,
             WorkerRegistry workers,
             FailureDetails details,
+            WorkerBodies bodies,
+            JobLookup lookup,
             AccessControl access,
             ResourceAccess resources,
             JsonMapper mapper) {
@@ -74,50 +79,55 @@ class ClaimController {
         this.handler = handler;
         this.workers = workers;
         this.details = details;
+        this.bodies = bodies;
+        this.lookup = lookup;
         this.access = access;
         this.resources = resources;
         this.mapper = mapper;
     }
 
     @Operation(hidden = true)
-    @FastRoute(shareable = true)
+    @FastRoute(body = FastRoute.Body.JOB_VALUES, shareable = true)
     @PostMapping("/claims")
     void claim(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
-        GroupName group = group(request, AccessControl::pollMessages);
-        StrictBody.object(request, mapper, List.of(), ClaimHandler::parameters);
-        handler.serve(group, request, response);
+        handler.serve(group(request, AccessControl::pollMessages), request, response);
     }
 
     record Ack(@Nullable List<@Nullable Long> offsets) {}
 
     @Operation(hidden = true)
-    @FastRoute(shareable = true)
+    @FastRoute(body = FastRoute.Body.JOB_VALUES, shareable = true)
     @PostMapping("/claims/{claim_id}/ack")
     void acknowledge(HttpServletRequest request, HttpServletResponse response) throws IOException {
         GroupName group = group(request, AccessControl::pollMessages);
-        List<Long> offsets = offsets(body(request, Ack.class, OFFSETS).offsets());
+        WorkerBodies.Report body = bodies.withResults(request, List.of(OFFSETS, WorkerBodies.RESULTS), List::of);
+        List<Long> offsets = offsets(bind(body, request, Ack.class).offsets());
         int userId = access.caller().userId();
         String claimId = variable(request, "claim_id");
         Worker worker = ClaimHandler.worker(userId, request);
-        Receipt receipt =
-                claims.settle(group, claimId, token -> new ClaimCall.Acknowledge(userId, token, offsets, worker));
+        Receipt receipt = claims.settle(
+                group, claimId, token -> new ClaimCall.Acknowledge(userId, token, offsets, worker, body.values()));
         workers.finished(claimId, receipt.settled().messages());
+        ClaimHandler.warnIfNotKept(Warning.RESULT_NOT_KEPT, receipt, response);
         reply(response, receipt);
     }
 
     record Extend(@Nullable OptionText lease) {}
 
     @Operation(hidden = true)
-    @FastRoute(shareable = true)
+    @FastRoute(body = FastRoute.Body.JOB_VALUES, shareable = true)
     @PostMapping("/claims/{claim_id}/extend")
     void extend(HttpServletRequest request, HttpServletResponse response) throws IOException {
         GroupName group = group(request, AccessControl::pollMessages);
-        OptionText lease = body(request, Extend.class, "lease").lease();
+        WorkerBodies.Report body = bodies.withProgress(request, response, List.of("lease", WorkerBodies.PROGRESS));
+        OptionText lease = bind(body, request, Extend.class).lease();
         Long leaseMillis = ClaimHandler.leaseMillis(lease == null ? null : lease.text());
         int userId = access.caller().userId();
         String claimId = variable(request, "claim_id");
-        Receipt receipt = claims.settle(group, claimId, token -> new ClaimCall.Extend(userId, token, leaseMillis));
+        Receipt receipt =
+                claims.settle(group, claimId, token -> new ClaimCall.Extend(userId, token, leaseMillis, body.values()));
+        ClaimHandler.warnIfNotKept(Warning.PROGRESS_NOT_KEPT, receipt, response);
         workers.extended(claimId, receipt.settled().leaseMillis());
         reply(response, receipt);
     }
@@ -190,13 +200,13 @@ class ClaimController {
     private void unblock(boolean skip, HttpServletRequest request, HttpServletResponse response) throws IOException {
         GroupName group = group(request, AccessControl::manageTopic);
         StrictBody.object(request, mapper, List.of(), List::of);
-        Extras.refuseAll(request, NO_PARAMETERS);
-        long partitionId = WireValues.u32(variable(request, "partition_id"), "partition_id");
-        long offset = WireValues.u64(variable(request, "offset"), "offset");
+        Extras.refuseAll(request, JobAddresses.ONLY_ID);
+        JobAddress job =
+                JobAddresses.of(request, group, variable(request, "partition_id"), variable(request, "offset"));
+        lookup.requireId(job);
         // No partition ever has 2^63 messages.
-        reply(
-                response,
-                claims.unblock(group, partitionId, new ClaimCall.Unblock(offset < 0 ? Long.MAX_VALUE : offset, skip)));
+        long offset = job.offset() < 0 ? Long.MAX_VALUE : job.offset();
+        reply(response, claims.unblock(group, job.partitionId(), new ClaimCall.Unblock(offset, skip)));
     }
 
     private GroupName group(HttpServletRequest request, ResourceAccess.TopicCheck check) {
@@ -216,6 +226,12 @@ class ClaimController {
         T body = StrictBody.read(request, mapper, type, List.of(members), List::of);
         Extras.refuseAll(request, NO_PARAMETERS);
         return body;
+    }
+
+    private <T> T bind(WorkerBodies.Report body, HttpServletRequest request, Class<T> type) {
+        T rest = StrictBody.bind(body.rest(), request, mapper, type);
+        Extras.refuseAll(request, NO_PARAMETERS);
+        return rest;
     }
 
     private static @Nullable List<Long> offsets(@Nullable List<@Nullable Long> sent) {

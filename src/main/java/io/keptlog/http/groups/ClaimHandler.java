@@ -12,6 +12,7 @@ import io.keptlog.domain.Quantities;
 import io.keptlog.domain.ServiceObserver;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.JobValue;
 import io.keptlog.domain.claims.Worker;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.RecordReader;
@@ -49,6 +50,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -94,6 +96,7 @@ class ClaimHandler {
     private final EventWriter writer;
     private final RecordsWriter records;
     private final ServiceObserver observer;
+    private final WorkerBodies bodies;
 
     ClaimHandler(
             ClaimService claims,
@@ -104,7 +107,9 @@ class ClaimHandler {
             RequestBudget budget,
             EventWriter writer,
             RecordsWriter records,
-            ServiceObserver observer) {
+            ServiceObserver observer,
+            WorkerBodies bodies) {
+        this.bodies = bodies;
         this.observer = observer;
         this.claims = claims;
         this.workers = workers;
@@ -117,7 +122,7 @@ class ClaimHandler {
     }
 
     /** For those who put them into the body. */
-    static List<Setting> parameters() {
+    private static List<Setting> parameters() {
         return KNOWN.parameters().stream()
                 .sorted()
                 .map(name -> Setting.of(name, "Use the query parameter '" + name + "'.", value -> false))
@@ -134,6 +139,10 @@ class ClaimHandler {
     /** @param group where the caller may poll; checked again after each wait */
     void serve(GroupName group, HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
+        // The acknowledgement takes the results out again, so that they do not stay in memory while the claim waits.
+        var results = new AtomicReference<@Nullable List<JobValue>>(
+                bodies.withResults(request, List.of(WorkerBodies.RESULTS), ClaimHandler::parameters)
+                        .values());
         Extras.refuseAll(request, KNOWN);
         MediaType form = Accept.of(request).choose(OFFERED);
         boolean raw = form.equals(MediaType.APPLICATION_OCTET_STREAM);
@@ -144,7 +153,8 @@ class ClaimHandler {
         Worker worker = worker(wanted.userId(), request);
         Runnable check =
                 resources.afterWaits(request, new Topic(group.stream(), group.topic()), AccessControl::pollMessages);
-        acknowledge(wanted, worker, request.getParameter("ack"), response);
+        acknowledge(wanted, worker, request.getParameter("ack"), results.getAndSet(null), response);
+        RequestBudget.releaseBody(request);
         Claimed claimed = workers.claiming(group, worker, () -> await(wanted, waitOnly, request, response));
         if (claimed == null) {
             response.setStatus(HttpServletResponse.SC_NO_CONTENT);
@@ -194,12 +204,31 @@ class ClaimHandler {
      * @param claimId empty in the first round of a worker's loop
      */
     private void acknowledge(
-            ClaimRequest wanted, Worker worker, @Nullable String claimId, HttpServletResponse response) {
+            ClaimRequest wanted,
+            Worker worker,
+            @Nullable String claimId,
+            @Nullable List<JobValue> results,
+            HttpServletResponse response) {
         if (claimId != null && !claimId.isEmpty()) {
             Receipt receipt = claims.settle(
-                    wanted.name(), claimId, token -> new ClaimCall.Acknowledge(wanted.userId(), token, null, worker));
+                    wanted.name(),
+                    claimId,
+                    token -> new ClaimCall.Acknowledge(wanted.userId(), token, null, worker, results));
             registry.finished(claimId, Integer.MAX_VALUE);
             ReplyHeader.ACK.set(response, ReceiptReply.of(receipt).header());
+            warnIfNotKept(Warning.RESULT_NOT_KEPT, receipt, response);
+        } else if (results != null) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "'results' needs the query parameter 'ack', with the claim whose jobs they belong to. Nothing was claimed.",
+                    WorkerBodies.RESULTS);
+        }
+    }
+
+    static void warnIfNotKept(Warning warning, Receipt receipt, HttpServletResponse response) {
+        String reason = receipt.settled().notKept();
+        if (reason != null) {
+            warning.add(response, reason);
         }
     }
 

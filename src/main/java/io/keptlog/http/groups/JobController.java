@@ -17,6 +17,8 @@ import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.StrictBody;
 import io.keptlog.http.headers.Warning;
 import io.keptlog.service.groups.ClaimService.GroupName;
+import io.keptlog.service.groups.FoundJob;
+import io.keptlog.service.groups.JobCancellation;
 import io.keptlog.service.groups.JobService;
 import io.keptlog.service.groups.JobService.Outcome;
 import io.keptlog.service.groups.JobService.Position;
@@ -52,12 +54,21 @@ public class JobController {
     private static final Extras.Known NO_PARAMETERS = new Extras.Known(Set.of(), List.of());
 
     private final JobService jobs;
+    private final JobCancellation cancellation;
+    private final JobReplies replies;
     private final ResourceAccess resources;
 
     private final JsonMapper mapper;
 
-    JobController(JobService jobs, ResourceAccess resources, JsonMapper mapper) {
+    JobController(
+            JobService jobs,
+            JobCancellation cancellation,
+            JobReplies replies,
+            ResourceAccess resources,
+            JsonMapper mapper) {
         this.jobs = jobs;
+        this.cancellation = cancellation;
+        this.replies = replies;
         this.resources = resources;
 
         this.mapper = mapper;
@@ -118,6 +129,23 @@ public class JobController {
                 mayOnlyCancel == null
                         ? jobs.decide(name, Action.SKIP, selection, body.onlyCounts())
                         : jobs.cancel(name, selection, body.onlyCounts(), mayOnlyCancel));
+    }
+
+    @Operation(hidden = true)
+    @PostMapping("/{partition_id}/{offset}/cancel")
+    void cancelJob(
+            HttpServletRequest request,
+            HttpServletResponse response,
+            @PathVariable("group_id") String group,
+            @PathVariable("partition_id") String partitionId,
+            @PathVariable("offset") String offset)
+            throws IOException {
+        GroupName name = name(request, group, AccessControl::pollMessages);
+        StrictBody.object(request, mapper, List.of(), List::of);
+        Extras.refuseAll(request, JobAddresses.ONLY_ID);
+        FoundJob job = cancellation.cancel(JobAddresses.of(request, name, partitionId, offset));
+        request.setAttribute(DECISION, "the job is " + job.stateName());
+        replies.one(job, false, response);
     }
 
     record ClearedReply(@Schema(description = "The lost messages that were counted until now.") long count) {}

@@ -62,7 +62,7 @@ class JobQueryController {
     private static final String WAIT = "wait";
     private static final Extras.Known OF_A_LIST =
             new Extras.Known(Set.of(STATE, KEY, REASON, ID, TASK, "limit", CURSOR, PAYLOAD), List.of());
-    private static final Extras.Known OF_ONE_JOB = new Extras.Known(Set.of(WAIT, PAYLOAD), List.of());
+    private static final Extras.Known OF_ONE_JOB = new Extras.Known(Set.of(WAIT, PAYLOAD, ID), List.of());
     private static final Extras.Known OF_A_SEARCH = new Extras.Known(Set.of(ID, SCAN, CURSOR, PAYLOAD), List.of());
     private static final Pattern UNFINISHED_CURSOR = Pattern.compile("j(\\d{1,9})-(\\d{1,18})");
     private static final Pattern FINISHED_CURSOR = Pattern.compile("e([0-7]?\\p{XDigit}{1,15})-(\\d{1,9})-(\\d{1,18})");
@@ -155,9 +155,7 @@ class JobQueryController {
         boolean exactBytes = exactBytes(request);
         int userId = access.caller().userId();
         FoundJob job = lookup.await(
-                name,
-                WireValues.u32(partitionId, "partition_id"),
-                WireValues.u64(offset, "offset"),
+                JobAddresses.of(request, name, partitionId, offset),
                 ClaimHandler.waitFor(parameter(request, WAIT)),
                 userId,
                 wait -> {
@@ -259,7 +257,7 @@ class JobQueryController {
     }
 
     /** An empty one, as a form sends it, is absent. */
-    private static @Nullable String parameter(HttpServletRequest request, String name) {
+    static @Nullable String parameter(HttpServletRequest request, String name) {
         String[] values = request.getParameterValues(name);
         if (values != null && values.length > 1) {
             throw invalid(name, "'" + name + "' appears more than once.");
@@ -267,7 +265,7 @@ class JobQueryController {
         return values == null || values[0].isEmpty() ? null : values[0];
     }
 
-    private static @Nullable UUID messageIdIn(PastedId text) {
+    static @Nullable UUID messageIdIn(PastedId text) {
         return text.uuid() != null ? text.uuid() : MessageIds.parse(text.bare());
     }
 

@@ -6,6 +6,7 @@ import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.claims.Settled;
 import io.keptlog.http.WireValues;
 import io.keptlog.service.groups.ClaimService.Receipt;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The receipt of a call about a claim. */
@@ -14,6 +15,7 @@ public record ReceiptReply(
         int messages,
         @Nullable Long storedOffset,
         @JsonInclude(JsonInclude.Include.NON_DEFAULT) long leaseMs,
+        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable List<Long> cancelled,
         String durability,
         String storedIn,
         int copies,
@@ -27,6 +29,7 @@ public record ReceiptReply(
                 settled.messages(),
                 settled.storedOffset() < 0 ? null : Long.valueOf(settled.storedOffset()),
                 settled.leaseMillis(),
+                settled.cancelled(),
                 evidence.durability().wireName(),
                 WireValues.word(evidence.storedIn()),
                 evidence.copies(),

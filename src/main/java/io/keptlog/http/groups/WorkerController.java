@@ -5,11 +5,12 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.domain.Identifier;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
-import io.keptlog.http.WireValues;
 import io.keptlog.http.edge.ApiPaths;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.service.groups.ClaimService.GroupName;
+import io.keptlog.service.groups.JobAddress;
+import io.keptlog.service.groups.JobLookup;
 import io.keptlog.service.workers.FailureService;
 import io.keptlog.service.workers.WorkerService;
 import io.swagger.v3.oas.annotations.Operation;
@@ -23,6 +24,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PathVariable;
+import org.springframework.web.bind.annotation.RequestParam;
 import org.springframework.web.bind.annotation.RestController;
 
 /** The workers of a group, and what they have said about their failures. */
@@ -34,12 +36,19 @@ class WorkerController {
 
     private final WorkerService workers;
     private final FailureService failures;
+    private final JobLookup lookup;
     private final AccessControl access;
     private final ResourceAccess resources;
 
-    WorkerController(WorkerService workers, FailureService failures, AccessControl access, ResourceAccess resources) {
+    WorkerController(
+            WorkerService workers,
+            FailureService failures,
+            JobLookup lookup,
+            AccessControl access,
+            ResourceAccess resources) {
         this.workers = workers;
         this.failures = failures;
+        this.lookup = lookup;
         this.access = access;
         this.resources = resources;
     }
@@ -72,7 +81,7 @@ class WorkerController {
                     "Needs poll_messages. Lists those that hold jobs, wait for some, or have claimed in the last 90 seconds.")
     @GetMapping(ApiPaths.GROUP + "/workers")
     WorkersReply listWorkers(HttpServletRequest http, @PathVariable("group_id") String group) {
-        WorkerService.Listing found = workers.list(name(http, group));
+        WorkerService.Listing found = workers.list(name(http, group, NO_PARAMETERS));
         return new WorkersReply(found.workers().stream().map(this::reply).toList(), found.complete());
     }
 
@@ -119,9 +128,16 @@ class WorkerController {
             @PathVariable("partition_id") String partitionId,
             @Parameter(example = "0", schema = @Schema(type = "integer", format = "int64", minimum = "0"))
                     @PathVariable("offset")
-                    String offset) {
-        FailureService.Found found = failures.find(
-                name(http, group), WireValues.u32(partitionId, "partition_id"), WireValues.u64(offset, "offset"));
+                    String offset,
+            @Parameter(
+                            description =
+                                    "The id of the job's message. If the offset now holds another message, the reply is a 404.")
+                    @RequestParam(name = JobAddresses.ID, required = false)
+                    @Nullable
+                    String id) {
+        JobAddress job = JobAddresses.of(http, name(http, group, JobAddresses.ONLY_ID), partitionId, offset);
+        lookup.requireId(job);
+        FailureService.Found found = failures.find(job.group(), job.partitionId(), job.offset());
         return new FailuresReply(
                 found.failures().stream()
                         .map(one -> new FailureReply(
@@ -130,9 +146,9 @@ class WorkerController {
                 found.complete());
     }
 
-    private GroupName name(HttpServletRequest http, String group) {
+    private GroupName name(HttpServletRequest http, String group, Extras.Known parameters) {
         Topic at = resources.topic(http, AccessControl::pollMessages);
-        Extras.refuseAll(http, NO_PARAMETERS);
+        Extras.refuseAll(http, parameters);
         return new GroupName(at.stream(), at.topic(), Identifier.parse(group, "group_id"));
     }
 }

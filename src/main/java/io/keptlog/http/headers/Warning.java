@@ -95,6 +95,10 @@ public enum Warning {
     DETAIL_NOT_KEPT(
             "The messages were released, but their detail was not kept: the disk is nearly full, or the release has no `offsets` and"
                     + " this server does not remember the claim."),
+    RESULT_NOT_KEPT(
+            "The jobs are done, but their results were not kept: the disk is full, the result log is damaged, or not every broker of the cluster is upgraded. The reason says which."),
+    PROGRESS_NOT_KEPT(
+            "The lease was extended, but some progress was not kept: it has more than 1 KiB, its message is not part of the claim, or the group's memory for progress is full."),
     SCHEDULED_DROPPED(
             "A group's `start` or reset passes events that are scheduled for later, so they will not run in this group. The reason says how many. `keep_scheduled` keeps them."),
     JOBS_DROPPED(

@@ -29,7 +29,7 @@ public record RestoreReply(
                         restore.commit(),
                         restore.tookOver(),
                         restore.ends().stream()
-                                .filter(end -> !end.partition().isCarryLog())
+                                .filter(end -> !end.partition().isHidden())
                                 .map(end -> new Partition(
                                         end.partition().streamId(),
                                         end.partition().topicId(),

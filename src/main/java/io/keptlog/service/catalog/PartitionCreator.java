@@ -10,6 +10,7 @@ import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
+import io.keptlog.domain.catalog.TopicEntry.ResultLogEntry;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLogs;
@@ -19,9 +20,14 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -152,27 +158,64 @@ public final class PartitionCreator {
     /** Gives the partition a carry log, unless it has one. Fails like {@link #create}, and with PARTITION_NOT_FOUND. */
     public void addCarryLog(PartitionSpec partition) {
         PartitionRef ref = partition.ref();
+        addHiddenLog(
+                partition,
+                state -> state.findCarryLog(partition),
+                (topic, incarnation) ->
+                        new CatalogChange.CarryLogAdded(ref.streamId(), ref.topicId(), ref.partitionId(), incarnation));
+    }
+
+    /** Gives the group a result log in the partition, unless it has one. Fails like {@link #addCarryLog}. */
+    public void addResultLog(PartitionSpec partition, int groupId) {
+        PartitionRef ref = partition.ref();
+        addHiddenLog(partition, state -> state.findResultLog(partition, groupId), (topic, incarnation) -> {
+            if (!topic.groups().containsKey(groupId)) {
+                throw new KeptlogException(ErrorCode.PARTITION_NOT_FOUND, "The group was deleted.");
+            }
+            int number = freeResultLogNumber(topic.partitions().get(ref.partitionId()));
+            return new CatalogChange.ResultLogAdded(
+                    ref.streamId(), ref.topicId(), ref.partitionId(), new ResultLogEntry(groupId, number, incarnation));
+        });
+    }
+
+    private static int freeResultLogNumber(PartitionEntry partition) {
+        Set<Integer> taken =
+                partition.resultLogs().stream().map(ResultLogEntry::number).collect(Collectors.toSet());
+        return IntStream.range(0, PartitionRef.RESULT_LOGS_MAX)
+                .filter(number -> !taken.contains(number))
+                .findFirst()
+                .orElseThrow(() -> new KeptlogException(
+                        ErrorCode.TOO_MANY_PARTITIONS,
+                        "At most " + PartitionRef.RESULT_LOGS_MAX + " groups of a topic can keep results."));
+    }
+
+    /**
+     * @param find looks the hidden log up in a state of the catalog
+     * @param adding returns the change that adds the hidden log to the topic, with the given incarnation
+     */
+    private void addHiddenLog(
+            PartitionSpec partition,
+            Function<CatalogState, @Nullable PartitionSpec> find,
+            BiFunction<TopicEntry, Long, CatalogChange> adding) {
+        PartitionRef ref = partition.ref();
         try {
             create((state, incarnations) -> {
                 TopicEntry topic = state.findTopic(ref.streamId(), ref.topicId());
-                if (topic == null || !state.has(partition) || state.findCarryLog(partition) != null) {
+                if (topic == null || !state.has(partition) || find.apply(state) != null) {
                     throw new KeptlogException(
                             ErrorCode.PARTITION_NOT_FOUND, "Partition " + ref + " was deleted or purged.");
                 }
-                PartitionEntry entry = topic.partitions().get(ref.partitionId()).withCarryLog(incarnations.next());
-                return new Creation<>(
-                        new CatalogChange.CarryLogAdded(
-                                ref.streamId(), ref.topicId(), ref.partitionId(), entry.carryIncarnation()),
-                        List.of(Objects.requireNonNull(topic.carrySpec(entry))));
+                CatalogChange change = adding.apply(topic, incarnations.next());
+                return new Creation<>(change, List.of(Objects.requireNonNull(find.apply(state.apply(change)))));
             });
         } catch (KeptlogException e) {
-            if (e.code() != ErrorCode.PARTITION_NOT_FOUND || catalog.state().findCarryLog(partition) == null) {
+            if (e.code() != ErrorCode.PARTITION_NOT_FOUND || find.apply(catalog.state()) == null) {
                 throw e;
             }
         } catch (UncheckedIOException e) {
-            LOG.warn("The carry log of partition {} cannot be created", ref, e);
+            LOG.warn("A hidden log of partition {} cannot be created", ref, e);
             throw KeptlogException.causedBy(
-                    e, ErrorCode.TRANSIENT_NOT_ACCEPTED, "The disk has refused the files for the waiting jobs.");
+                    e, ErrorCode.TRANSIENT_NOT_ACCEPTED, "The disk has refused the files of a hidden log.");
         }
     }
 

@@ -250,6 +250,13 @@ public final class ClaimService {
 
     private Receipt call(Group group, PartitionSpec partition, ClaimCall.Settling call) {
         new FormatGate(catalog).require(Format.EVENTS, "Claims");
+        if (call instanceof ClaimCall.Acknowledge ack && ack.results() != null && !catalog.uses(Format.RESULTS)) {
+            Receipt receipt = call(group, partition, ack.withoutResults());
+            return new Receipt(
+                    receipt.partitionId,
+                    receipt.settled.withNotKept(
+                            "Results are not available until every broker of the cluster is upgraded."));
+        }
         Settled settled = router.call(partition, group.entry.id(), call, Deadline.in(writeTimeout));
         if (!(call instanceof ClaimCall.Extend)) {
             new Permits(router, group).leasesEnded();

@@ -84,7 +84,12 @@ public enum GroupOption {
     /** The most jobs that are under a lease at once; 0 means no limit. */
     MAX_IN_FLIGHT("maxInFlight", number(1_000_000), Format.MOVE_TASKS),
     /** Keys take turns, so that one with a backlog does not delay the others. A new standard queue has this on. */
-    FAIR("fair", flag(), Format.MOVE_TASKS);
+    FAIR("fair", flag(), Format.MOVE_TASKS),
+    /** How long the result of a job is kept after its acknowledgement, from 1s to 365d. */
+    RESULT_EXPIRY(
+            "resultExpiryMillis",
+            span(GroupOptions.RESULT_EXPIRY_MIN_MILLIS, GroupOptions.RESULT_EXPIRY_MAX_MILLIS),
+            Format.RESULTS);
 
     public static final List<String> KEYS =
             Arrays.stream(values()).map(GroupOption::key).toList();
@@ -200,7 +205,11 @@ public enum GroupOption {
     }
 
     private static Type pause() {
-        return new Type("string", in -> in.millis(0, GroupOptions.PAUSE_MAX_MILLIS), millis -> duration((long) millis));
+        return span(0, GroupOptions.PAUSE_MAX_MILLIS);
+    }
+
+    private static Type span(long minMillis, long maxMillis) {
+        return new Type("string", in -> in.millis(minMillis, maxMillis), millis -> duration((long) millis));
     }
 
     private static Type lease() {

@@ -17,14 +17,17 @@ import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.StartOffset;
+import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.service.catalog.PartitionCreator;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.carry.CarryLog;
+import io.keptlog.storage.results.ResultLog;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -32,23 +35,31 @@ import org.jspecify.annotations.Nullable;
 
 /** Gives the groups what they need from the catalog, the logs and each other. Thread-safe. */
 public final class GroupServices implements GroupActions {
+    private static final int OPEN_WAIT_MILLIS = 1_000;
+
     private final Catalog catalog;
     private final OpenLogs openLogs;
     private final ClaimRouter router;
     private final RecoveryReports reports;
     private final DeadLetterService deadLetters;
+    private final PartitionCreator creator;
+    private final BufferPool pool;
 
     public GroupServices(
             Catalog catalog,
             OpenLogs openLogs,
             ClaimRouter router,
             RecoveryReports reports,
-            DeadLetterService deadLetters) {
+            DeadLetterService deadLetters,
+            PartitionCreator creator,
+            BufferPool pool) {
         this.catalog = catalog;
         this.openLogs = openLogs;
         this.router = router;
         this.reports = reports;
         this.deadLetters = deadLetters;
+        this.creator = creator;
+        this.pool = pool;
     }
 
     @Override
@@ -64,6 +75,33 @@ public final class GroupServices implements GroupActions {
     @Override
     public @Nullable CarryLog carryLog(PartitionSpec partition) {
         return openLogs.carryLog(catalog, partition);
+    }
+
+    @Override
+    public @Nullable ResultLog resultLog(PartitionSpec partition, int groupId) {
+        PartitionSpec spec = catalog.state().findResultLog(partition, groupId);
+        if (spec == null) {
+            // Another broker may have added the log a moment ago.
+            spec = catalog.latest().findResultLog(partition, groupId);
+        }
+        return spec == null
+                ? null
+                : new ResultLog(
+                        openLogs.require(spec, Deadline.inMillis(OPEN_WAIT_MILLIS), ErrorCode.TRANSIENT_NOT_ACCEPTED),
+                        pool);
+    }
+
+    @Override
+    public ResultLog createResultLog(PartitionSpec partition, int groupId) {
+        if (catalog.state().findResultLog(partition, groupId) == null) {
+            creator.addResultLog(partition, groupId);
+        }
+        ResultLog log = resultLog(partition, groupId);
+        if (log == null) {
+            throw new KeptlogException(
+                    ErrorCode.PARTITION_NOT_FOUND, "The group was deleted, or its partition was deleted or purged.");
+        }
+        return log;
     }
 
     @Override

@@ -22,7 +22,6 @@ import io.keptlog.service.LiveReader;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService.Group;
-import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
@@ -61,17 +60,29 @@ public final class JobLookup {
     }
 
     /**
-     * @param partitionId unsigned 32-bit number
+     * Returns the job with its result.
+     *
      * @throws KeptlogException NOT_FOUND, with the reason why the message is not a job of the group
      */
-    public FoundJob find(GroupName name, long partitionId, long offset) {
-        Group group = Group.find(catalog.state(), name);
-        PartitionLog log = open(CatalogLookup.partition(group.topic(), partitionId));
-        Answer answer = ask(group, log, offset);
+    public FoundJob find(JobAddress address) {
+        return find(address, true);
+    }
+
+    /** If the address has an id, this fails like {@link #find} unless the job has that id. */
+    public void requireId(JobAddress address) {
+        if (!address.id().equals(MessageSearch.ANY)) {
+            find(address, false);
+        }
+    }
+
+    private FoundJob find(JobAddress address, boolean withResult) {
+        Group group = Group.find(catalog.state(), address.group());
+        PartitionLog log = open(CatalogLookup.partition(group.topic(), address.partitionId()));
+        Answer answer = ask(group, log, address.offset(), address.id(), withResult);
         if (answer.job == null) {
             throw new KeptlogException(
                     ErrorCode.NOT_FOUND,
-                    "Message " + Long.toUnsignedString(offset) + " " + answer.whyNot + ".",
+                    "Message " + Long.toUnsignedString(address.offset()) + " " + answer.whyNot + ".",
                     "offset");
         }
         return answer.job;
@@ -83,15 +94,9 @@ public final class JobLookup {
      *
      * @param whileWaiting runs each wait. Afterwards it throws if the caller may no longer poll the topic
      */
-    public FoundJob await(
-            GroupName name,
-            long partitionId,
-            long offset,
-            Duration waitFor,
-            int userId,
-            Consumer<Runnable> whileWaiting) {
+    public FoundJob await(JobAddress address, Duration waitFor, int userId, Consumer<Runnable> whileWaiting) {
         var deadline = Deadline.in(waitFor);
-        FoundJob first = find(name, partitionId, offset);
+        FoundJob first = find(address);
         if (first.status().isEndedOrDead() || deadline.passed()) {
             return first;
         }
@@ -101,7 +106,7 @@ public final class JobLookup {
                 whileWaiting.accept(() -> isOver.set(awaitEnd(first, deadline)));
             }
         }
-        Group group = Group.find(catalog.state(), name);
+        Group group = Group.find(catalog.state(), address.group());
         if (group.entry().createdAtMicros() != first.group().createdAtMicros()
                 || !catalog.state().has(first.partition())) {
             // Another message or another group may have the job's place by now.
@@ -110,7 +115,7 @@ public final class JobLookup {
                     "The job's partition was purged, or its group was deleted, during the wait.",
                     "offset");
         }
-        return find(name, partitionId, offset);
+        return find(address);
     }
 
     /** Waits for a moment, and returns whether the whole wait is over. */
@@ -131,7 +136,7 @@ public final class JobLookup {
     public List<FoundJob> ofMessage(TopicEntry topic, PartitionSpec partition, long offset) {
         PartitionLog log = open(partition);
         return topic.groups().values().stream()
-                .map(group -> ask(new Group(topic, group), log, offset).job)
+                .map(group -> ask(new Group(topic, group), log, offset, MessageSearch.ANY, false).job)
                 .filter(Objects::nonNull)
                 .toList();
     }
@@ -143,9 +148,9 @@ public final class JobLookup {
         }
     }
 
-    private record Seen(ClaimCall.FindJob.Message message, boolean isForGroup, boolean isBeforeStart) {}
+    private record Seen(ClaimCall.FindJob.Message message, boolean hasId, boolean isForGroup, boolean isBeforeStart) {}
 
-    private Answer ask(Group group, PartitionLog log, long offset) {
+    private Answer ask(Group group, PartitionLog log, long offset, MessageSearch id, boolean withResult) {
         requireUpgraded();
         PartitionLog.LogStatus end = log.status();
         if (offset < 0 || offset >= end.visibleEnd()) {
@@ -166,14 +171,21 @@ public final class JobLookup {
                                 message.payloadLength(),
                                 message.timestampMicros(),
                                 message.deliverAtMillis()),
+                        id.matches(message),
                         message.isFor(group.entry().id()),
                         beforeStart.test(message))));
         Seen found = seen.isEmpty() ? null : seen.getFirst();
+        if (found != null && !found.hasId) {
+            return Answer.no(
+                    "has another id. A purge, a restore or a recovery may have given its offset to a new message");
+        }
         if (found != null && !found.isForGroup) {
             return Answer.no("was addressed to another group of this topic");
         }
-        JobStatus status =
-                call(log.spec(), group.entry(), new ClaimCall.FindJob(offset, found == null ? null : found.message));
+        JobStatus status = call(
+                log.spec(),
+                group.entry(),
+                new ClaimCall.FindJob(offset, found == null ? null : found.message, withResult));
         if (found == null && status.open() == null && status.end() != JobEnd.LOST) {
             return Answer.no("no longer exists because of "
                     + gaps.getFirst().reason().wireName() + ", so what became of it is not kept either");

@@ -217,10 +217,10 @@ public final class ClusterService {
         return new Repaired(report, acceptLoss ? cluster.acceptLoss(partition, report.after()) : List.of());
     }
 
-    /** The copies of a carry log can be checked and restored too. */
+    /** The copies of a hidden log can be checked and restored too. */
     private PartitionRef partition(Identifier stream, Identifier topic, long partitionId) {
-        return CatalogLookup.topic(catalog.state(), stream, topic, Missing.PLAIN).carrySpecs().stream()
-                .filter(carryLog -> carryLog.ref().partitionId() == partitionId)
+        return CatalogLookup.topic(catalog.state(), stream, topic, Missing.PLAIN).hiddenSpecs().stream()
+                .filter(hidden -> hidden.ref().partitionId() == partitionId)
                 .findFirst()
                 .orElseGet(() -> CatalogLookup.partition(catalog.state(), stream, topic, partitionId, Missing.PLAIN))
                 .ref();

@@ -60,9 +60,7 @@ public final class HealthService implements ExplainService.Problems {
                 .forEach(kept -> afterRestore(kept, topic).ifPresent(problems::add));
         for (PartitionSpec spec : topic.storedSpecs()) {
             String partition = "Partition " + spec.ref().partitionId()
-                    + (spec.ref().isCarryLog()
-                            ? " (the carried jobs of partition " + spec.ref().visibleId() + ")"
-                            : "");
+                    + (spec.ref().isHidden() ? " (" + spec.ref().hiddenContent() + ")" : "");
             var open = reports.getOrDefault(spec.incarnation(), List.of());
             faults.getOrDefault("partition " + spec.ref(), List.of()).stream()
                     .filter(fault -> open.stream()

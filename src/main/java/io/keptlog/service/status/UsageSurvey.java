@@ -113,7 +113,7 @@ public final class UsageSurvey {
                         .filter(p -> own.containsKey(p.incarnation()))
                         .toList();
                 if (!here.isEmpty()
-                        || topic.carrySpecs().stream().anyMatch(carryLog -> own.containsKey(carryLog.incarnation()))) {
+                        || topic.hiddenSpecs().stream().anyMatch(hidden -> own.containsKey(hidden.incarnation()))) {
                     shares.add(new Share(stream.name(), topic, here));
                     topic.partitions().stream()
                             .filter(p -> !own.containsKey(p.incarnation()))
@@ -156,8 +156,8 @@ public final class UsageSurvey {
                 ends.put(partition.incarnation(), status.endOffset());
             }
         }
-        for (PartitionSpec carryLog : share.topic.carrySpecs()) {
-            LogStatus status = own.get(carryLog.incarnation());
+        for (PartitionSpec hidden : share.topic.hiddenSpecs()) {
+            LogStatus status = own.get(hidden.incarnation());
             sizeBytes += status == null ? 0 : status.sizeBytes();
         }
         return new Usage.Topic(share.stream, share.topic.name(), sizeBytes, messages, appended);

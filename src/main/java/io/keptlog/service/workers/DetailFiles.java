@@ -12,12 +12,15 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.TreeMap;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The newest records of each group, in a fixed amount of space. When that is full, the group with the most loses its oldest file. There is no
@@ -34,6 +37,8 @@ public final class DetailFiles {
     private static final int FILE_MAX_BYTES = 64 << 10;
     /** A file takes at least a block, so this also limits their number. */
     private static final int FILE_MIN_BYTES = 4 << 10;
+
+    private static final int NEIGHBOURS_MAX = 4;
 
     private static final Duration AGE_MAX = Duration.ofDays(30);
     private static final Duration LOCK_WAIT = Duration.ofSeconds(2);
@@ -141,13 +146,20 @@ public final class DetailFiles {
 
     /** Visits the group's records, beginning with the newest. */
     void search(String groupName, Visitor visitor) throws IOException {
+        search(groupName, null, visitor);
+    }
+
+    /** @param nearMillis if it is not null, the search visits only the few files that were written around this Unix time */
+    void search(String groupName, @Nullable Long nearMillis, Visitor visitor) throws IOException {
         List<String> names;
         lockAndLoad();
         try {
             Group group = groups.get(groupName);
             names = group == null
                     ? List.of()
-                    : group.sizes.descendingKeySet().stream().map(group::file).toList();
+                    : numbers(group.sizes.navigableKeySet(), nearMillis)
+                            .map(group::file)
+                            .toList();
         } finally {
             lock.unlock();
         }
@@ -158,6 +170,16 @@ public final class DetailFiles {
                 }
             }
         }
+    }
+
+    /** The records of several partitions are not written in the order of their times, so a record can be in a neighbour of the file for its time. */
+    private static Stream<Long> numbers(NavigableSet<Long> all, @Nullable Long nearMillis) {
+        if (nearMillis == null) {
+            return all.descendingSet().stream();
+        }
+        return Stream.concat(
+                all.headSet(nearMillis, true).descendingSet().stream().limit(NEIGHBOURS_MAX),
+                all.tailSet(nearMillis, false).stream().limit(NEIGHBOURS_MAX));
     }
 
     private static List<ByteBuffer> records(byte[] file) {

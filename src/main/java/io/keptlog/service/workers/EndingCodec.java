@@ -63,6 +63,13 @@ final class EndingCodec {
         return CodedInputStream.newInstance(record).readFixed64();
     }
 
+    /** Returns the Unix time of a record's oldest ending. */
+    static long firstMillis(ByteBuffer record) throws IOException {
+        var in = CodedInputStream.newInstance(record);
+        in.skipRawBytes(Long.BYTES);
+        return in.readSInt64();
+    }
+
     /** Returns the endings of a record, beginning with the oldest. */
     static List<Ending> decode(ByteBuffer record) throws IOException {
         var in = CodedInputStream.newInstance(record);

@@ -142,19 +142,27 @@ public final class EndingLog implements Ending.Listener {
         }
     }
 
-    /** Returns the newest detail that this server has of each of these jobs. */
-    List<Detail> find(String groupName, List<Job> jobs) {
+    /**
+     * Returns the newest detail that this server has of each of these jobs.
+     *
+     * @param endedMillis the Unix time at which they have ended, which shortens the search; null if it is not known
+     */
+    List<Detail> find(String groupName, List<Job> jobs, @Nullable Long endedMillis) {
         write();
         Map<Long, TreeSet<Long>> wanted = jobs.stream()
                 .collect(Collectors.groupingBy(
                         Job::incarnation, Collectors.mapping(Job::offset, Collectors.toCollection(TreeSet::new))));
         var found = new ArrayList<Detail>();
         try {
-            files.search(groupName, record -> {
+            files.search(groupName, endedMillis, record -> {
                 long incarnation = EndingCodec.incarnation(record);
                 TreeSet<Long> offsets = wanted.get(incarnation);
-                if (offsets != null && !offsets.isEmpty()) {
-                    EndingCodec.decode(record).reversed().forEach(ending -> take(incarnation, ending, offsets, found));
+                if (offsets != null
+                        && !offsets.isEmpty()
+                        && (endedMillis == null || EndingCodec.firstMillis(record) <= endedMillis)) {
+                    EndingCodec.decode(record).reversed().stream()
+                            .filter(ending -> endedMillis == null || ending.timeMillis() == endedMillis)
+                            .forEach(ending -> take(incarnation, ending, offsets, found));
                 }
                 return found.size() < jobs.size();
             });

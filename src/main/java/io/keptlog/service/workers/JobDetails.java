@@ -5,6 +5,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobPage;
+import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.JobStatus;
 import io.keptlog.domain.claims.Worker;
 import io.keptlog.service.groups.FoundJob;
@@ -32,7 +33,8 @@ public final class JobDetails {
     private final FailureService failures;
     private final AllBrokers.Query<Request, Reply> query;
 
-    record Request(String group, List<EndingLog.Job> jobs) {}
+    /** @param endedMillis the Unix time at which the only job has ended, if its result tells; otherwise null */
+    record Request(String group, List<EndingLog.Job> jobs, @Nullable Long endedMillis) {}
 
     record Reply(List<EndingLog.Detail> details) {}
 
@@ -52,18 +54,21 @@ public final class JobDetails {
                         "endings",
                         Request.class,
                         Reply.class,
-                        request -> new Reply(endings.find(request.group, request.jobs)));
+                        request -> new Reply(endings.find(request.group, request.jobs, request.endedMillis)));
     }
 
     /** Returns a report for each job, in the same order. */
     public List<Report> of(List<FoundJob> jobs, boolean withFailures) {
         var deadline = Deadline.inMillis(ASKING_MAX_MILLIS);
+        JobResult result = jobs.size() == 1 ? jobs.getFirst().status().result() : null;
+        Long endedMillis = result != null && result.wasKept() ? Long.valueOf(result.endedMillis()) : null;
         var endings = new HashMap<String, Map<EndingLog.Job, EndingLog.Detail>>();
         jobs.stream()
                 .filter(job -> job.status().end() != null && job.status().end() != JobEnd.FINISHED)
                 .collect(Collectors.groupingBy(
                         job -> groupOf(job).fileName(), Collectors.mapping(JobDetails::idOf, Collectors.toList())))
-                .forEach((group, ended) -> endings.put(group, newest(new Request(group, ended), deadline)));
+                .forEach(
+                        (group, ended) -> endings.put(group, newest(new Request(group, ended, endedMillis), deadline)));
         return jobs.stream()
                 .map(job -> report(
                         job,

@@ -107,6 +107,7 @@ class ExportPropertyTest {
             entry("keep_scheduled", List.of("true")),
             entry("rate_limit", List.of("0.3/s", "500/1h", "none")),
             entry("max_in_flight", List.of("2")),
+            entry("result_expiry", List.of("1h", "7d")),
             entry("fair", List.of("true", "false"))));
 
     private static final List<String> QUEUES = List.of("a", "b", "no", "c.fifo", "d.fifo");

@@ -188,7 +188,8 @@ class JobIdSearchTest {
         assertThat(page.jobs()).hasSize(1);
         assertThat(page.complete()).isFalse();
         assertThat(page.unsearched()).singleElement().asString().contains("damaged");
-        assertThatThrownBy(() -> lookup.find(new ClaimService.GroupName(id(0), id(0), id(0)), 0, 1))
+        assertThatThrownBy(() -> lookup.find(
+                        new JobAddress(new ClaimService.GroupName(id(0), id(0), id(0)), 0, 1, MessageSearch.ANY)))
                 .hasMessageContaining("damaged at offset 1");
     }
 }

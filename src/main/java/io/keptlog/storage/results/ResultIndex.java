@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.storage.results;
+
+/**
+ * The entry to the tree in a {@link ResultLog}. The group stores it with its claims, so the log's later messages, such as
+ * those of a write that has failed, are never found.
+ *
+ * @param root the position of the root node in the log, or {@link IndexNode#NONE}
+ * @param height the level of the root node. Results are at level 0
+ * @param endOffset only the jobs before this offset have valid entries in the tree
+ */
+public record ResultIndex(long root, int height, long endOffset) {
+    public static final ResultIndex EMPTY = new ResultIndex(IndexNode.NONE, 1, 0);
+
+    /** Returns the index without the jobs from this offset on, whose offsets a recovery has given to new messages. */
+    public ResultIndex cutAt(long logEnd) {
+        return new ResultIndex(root, height, Math.min(endOffset, logEnd));
+    }
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.model;
+
+import io.keptlog.system.harness.Reply;
+import tools.jackson.databind.JsonNode;
+
+/** A user cancels jobs in any state. */
+final class Cancellations {
+    private Cancellations() {}
+
+    static void cancel(Model model, Dice dice) {
+        if (dice.oneIn(2)) {
+            Workers.take(model, dice);
+        }
+        Delivery running = dice.find(model.unanswered.stream())
+                .filter(any -> !dice.oneIn(3))
+                .orElse(null);
+        Group group = running == null ? dice.pick(model.groups()) : running.group();
+        JsonNode event = dice.pick(group.topic.events().stream()
+                .filter(one -> running == null || running.jobs().contains(group.job(group.topic.identify(one)))));
+        Job job = group.job(group.topic.identify(event));
+        // With shrunk thresholds, a group may be at its limit of jobs.
+        int[] refusals = model.swarm.has("small thresholds") ? new int[] {404, 503} : new int[] {404};
+        Reply reply = model.api
+                .http(
+                        "POST",
+                        group.path + "/jobs/" + States.place(event) + "/cancel?id="
+                                + event.path("id").asString(),
+                        "")
+                .once(refusals);
+        if (!Api.isDone(reply)) {
+            // A 404 can also come afterwards, if retention deletes the message as soon as its job has ended.
+            mayBeSkipped(job);
+            return;
+        }
+        boolean isSingle = job.appends() == 1 && job.message.addressedAppends == 0;
+        switch (reply.text("/state")) {
+            case "skipped" -> {
+                mayBeSkipped(job);
+                if (isSingle) {
+                    job.finish(group.syncsAnswers());
+                }
+            }
+            case "running" -> {
+                Rule.CANCELLED_STAYS_AWAY.require(
+                        reply.at("/cancelled").asBoolean(false), "%s runs on, and is not marked as cancelled", job);
+                mayBeSkipped(job);
+                job.cancel(isSingle);
+            }
+            case "ready", "retrying", "scheduled", "held" ->
+                Rule.CANCELLED_STAYS_AWAY.require(false, "%s still waits: %s", job, reply);
+            default -> job.results.require(reply);
+        }
+    }
+
+    private static void mayBeSkipped(Job job) {
+        job.decided = true;
+        job.mayBeCancelled = true;
+        job.mayEndAs(Balance.End.SKIPPED);
+        job.mayBeFinished();
+    }
+}

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.model;
+
+import io.keptlog.system.harness.Reply;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+
+/** The results that one job may show, by what its workers have sent and the replies that they got. */
+final class Results {
+    private static final int ASKED_MAX = 10;
+
+    /**
+     * One acknowledgement of the job.
+     *
+     * @param json null if it had no result for the job
+     * @param mayBeDropped whether the server has warned that it did not keep the result, or its reply is missing
+     */
+    private record Sent(Delivery by, @Nullable String json, long millis, boolean mayBeDropped) {}
+
+    private final Job job;
+    private final List<Sent> possible = new ArrayList<>();
+
+    /** The acknowledgement that has certainly finished the job, or null. */
+    private @Nullable Sent certain;
+
+    private boolean certainIsSynced;
+
+    Results(Job job) {
+        this.job = job;
+    }
+
+    /** Makes a result that no other acknowledgement has, or returns null for a job without one. */
+    static @Nullable String next(Model model) {
+        int number = model.results++;
+        if (!model.swarm.has("results") || model.swarm.below("result " + number, 4) == 0) {
+            return null;
+        }
+        int padding = model.swarm.has("large results", 3) ? model.swarm.below("size " + number, 20_000) : 0;
+        return "{\"n\":" + number + ".00000000000000000001,\"padding\":\"" + "x".repeat(padding) + "\"}";
+    }
+
+    /** Call this before the job learns of the acknowledgement. */
+    @SuppressWarnings("ReferenceEquality")
+    void acknowledged(Delivery by, @Nullable String json, long sentMillis, boolean confirmed, boolean mayBeDropped) {
+        if (certain != null) {
+            return;
+        }
+        job.group.hasResults |= json != null;
+        boolean isRepeat = possible.stream().anyMatch(one -> one.by == by);
+        possible.add(new Sent(by, json, sentMillis, mayBeDropped));
+        if (confirmed && !isRepeat && by.holds(job) && !job.isFinished()) {
+            certain = possible.getLast();
+            certainIsSynced = false;
+            if (job.group.syncsAnswers()) {
+                synced();
+            }
+        }
+    }
+
+    void synced() {
+        if (certain != null) {
+            possible.retainAll(List.of(certain));
+            certainIsSynced = true;
+        }
+    }
+
+    void powerCut() {
+        certain = certainIsSynced ? certain : null;
+    }
+
+    void mayRunAgain() {
+        certain = null;
+    }
+
+    /** Asks for the newest jobs of the group that workers have acknowledged. */
+    static void check(Group group) {
+        List<JsonNode> events = group.topic.events().reversed().stream()
+                .filter(event ->
+                        !group.job(group.topic.identify(event)).results.possible.isEmpty())
+                .limit(ASKED_MAX)
+                .toList();
+        for (JsonNode event : events) {
+            String query = "?id=" + event.path("id").asString();
+            Reply reply = group.topic
+                    .model
+                    .api
+                    .http("GET", group.path + "/jobs/" + States.place(event) + query, "")
+                    .insist(404);
+            if (reply.status() == 200) {
+                group.job(group.topic.identify(event)).results.require(reply);
+            }
+        }
+    }
+
+    /** Checks the reply of a call for this one job. */
+    void require(Reply reply) {
+        JsonNode shown = reply.json();
+        boolean isDone = shown.path("state").asString().equals("done");
+        Rule.RESULT_IS_THE_JOBS_OWN.require(isDone || !shown.has("result"), "%s is not done, but has a result", job);
+        if (!isDone || job.appends() != 1 || job.message.addressedAppends > 0 || job.group.topic.inherited) {
+            return;
+        }
+        List<Sent> allowed = certain == null ? possible : List.of(certain);
+        if (shown.has("result")) {
+            Rule.RESULT_IS_THE_JOBS_OWN.require(
+                    allowed.stream()
+                            .anyMatch(one -> one.json != null && reply.text().contains("\"result\":" + one.json)),
+                    "%s shows the result %s of another acknowledgement",
+                    job,
+                    shown.at("/result/n"));
+        } else if (shown.has("result_gone")) {
+            Rule.RESULT_IS_THE_JOBS_OWN.require(
+                    allowed.stream().anyMatch(this::mayBeGone), "the result of %s is gone too early", job);
+        } else {
+            Rule.RESULT_IS_THE_JOBS_OWN.require(
+                    allowed.stream().anyMatch(one -> one.json == null), "%s is done, but lacks its result", job);
+        }
+    }
+
+    private boolean mayBeGone(Sent sent) {
+        Model model = job.group.topic.model;
+        return sent.json == null
+                ? job.group.hasResults
+                : sent.mayBeDropped
+                        || model.diskWasShort
+                        || model.latest() - sent.millis >= job.group.shortestResultExpiryMillis;
+    }
+}
