@@ -149,7 +149,7 @@ class CatalogJsonTest {
                                         null,
                                         false),
                                 0,
-                                new ScheduleEntry.Moment(5, 2),
+                                new ScheduleEntry.TimeAndCount(5, 2),
                                 null,
                                 1_024,
                                 List.of())),

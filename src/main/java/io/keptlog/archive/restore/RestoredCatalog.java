@@ -43,7 +43,8 @@ final class RestoredCatalog {
                                 topic.nextGroupId() + idsSkipped,
                                 onlyTopic == null ? topic.groups() : restoredAlone(topic, stream.nextTopicId()),
                                 topic.inboxes(),
-                                Maps.transformValues(topic.schedules(), one -> one.restored(moment.toEpochMilli()))));
+                                Maps.transformValues(
+                                        topic.schedules(), one -> one.markLastJobLost(moment.toEpochMilli()))));
             }
             streams.put(
                     stream.id(),

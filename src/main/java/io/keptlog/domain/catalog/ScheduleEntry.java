@@ -12,25 +12,27 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A schedule of a topic. Its last time is not here, but in the partition that got its last job. Times are in Unix
- * milliseconds. Stored as JSON: the names of the components must not change.
+ * A schedule of a topic, as the catalog stores it. The time of its last job is not here. It is stored with that job, in
+ * a {@link ScheduleStamp}. Times are in Unix milliseconds. This record is stored as JSON, so the names of its
+ * components must not change.
  *
- * @param userId the user with whose permissions it sends; that user may have been deleted
- * @param since when it got these settings. It makes no job for that time or an earlier one
- * @param lost the last moment at which its last job may have been forgotten, through a purge, the removal of a partition
- *     or a restore. If none of its places has a job, it goes on from that moment
- * @param newestId the id of its newest place, or of the last one that it had
- * @param places the partitions that it has sent to, with the present one last. Empty if the topic has no partitions
+ * @param userId the user with whose permissions the schedule sends. That user may have been deleted
+ * @param since when the schedule got its present settings. It makes jobs only for later times
+ * @param lost when a purge, the removal of a partition or a restore last happened that may have deleted the schedule's
+ *     last job, or null if none has. If no partition has a job of the schedule, it continues from this time
+ * @param newestId the id that the schedule's next job gets in its stamp
+ * @param places the partitions that the schedule has used, oldest first. The next job goes to the last one. The list is
+ *     empty if the topic has no partitions
  */
 public record ScheduleEntry(
         String name,
         Settings settings,
         int userId,
-        Moment since,
-        @Nullable Moment lost,
+        TimeAndCount since,
+        @Nullable TimeAndCount lost,
         long newestId,
         List<Place> places) {
-    /** A schedule that moves more often than this without making a job goes on as after a purge. */
+    /** How many partitions a schedule remembers. If its last job is in an older one, it continues as after a purge. */
     private static final int PLACES_MAX = 16;
     /** The clocks of two brokers may differ by this much without either being wrong. */
     private static final long CLOCK_SKEW_MILLIS = 1_000;
@@ -42,9 +44,9 @@ public record ScheduleEntry(
     /**
      * What the user has set.
      *
-     * @param cron null if the schedule has an interval
-     * @param everyMillis 0 if the schedule has a cron expression
-     * @param task the name of the task that each job calls; null if the jobs name no task
+     * @param cron the cron expression, or null if the schedule has an interval
+     * @param everyMillis the interval, or 0 if the schedule has a cron expression
+     * @param task the name of the task that each job calls, or null if the jobs name no task
      */
     public record Settings(
             @Nullable String cron,
@@ -66,19 +68,32 @@ public record ScheduleEntry(
     }
 
     /**
-     * @param times how many times the schedule has had up to this moment, without paused ones. For a moment after {@link
-     *     #since}, it is filled in at the next change of the settings, and not read before
+     * A point in time, and how far the schedule had come by then.
+     *
+     * @param times how many scheduled times had passed since the schedule was created, not counting those during a
+     *     pause. In {@link #lost}, this number is valid only if that time is not after {@link #since}. Otherwise the
+     *     next change of the settings fills it in
      */
-    public record Moment(long millis, long times) {}
+    public record TimeAndCount(long millis, long times) {}
 
-    /** @param id see {@link ScheduleStamp#id} */
+    /**
+     * A partition that the schedule uses or has used.
+     *
+     * @param id the {@link ScheduleStamp#id} of the schedule's jobs in that partition
+     */
     public record Place(int partitionId, long id) {}
 
+    /** Returns the id that this schedule had before it was last assigned to a partition. */
+    public long previousId() {
+        return newestId - ScheduleStamp.SLOTS;
+    }
+
+    /** Returns the number that no other schedule of the topic has; see {@link ScheduleStamp#SLOTS}. */
     public int slot() {
         return ScheduleStamp.slotOf(newestId);
     }
 
-    /** Where the next job goes; null if the topic has no partitions. */
+    /** Returns the partition for the next job, or null if the topic has no partitions. */
     public @Nullable Place place() {
         return places.isEmpty() ? null : places.getLast();
     }
@@ -88,23 +103,24 @@ public record ScheduleEntry(
     }
 
     /**
-     * Returns this schedule with those of its recorded times set to now that a wrong clock has put in the future. The
-     * schedule would otherwise skip its times until the clock reaches them.
+     * Repairs a schedule that was set or purged while the clock was ahead. If {@link #since} or {@link #lost} lies in
+     * the future, the result has the present time there instead. Otherwise the schedule would skip all times until
+     * then.
      */
     public ScheduleEntry withClockCorrected(long nowMillis) {
         boolean sinceIsAhead = since.millis() > nowMillis + CLOCK_SKEW_MILLIS;
-        // The jobs up to 'lost' may have run. As after a last job, the schedule waits for that time unless it is far
-        // ahead.
+        // Jobs up to the time in 'lost' may already have run. If that time is only a few minutes ahead, the schedule
+        // waits for it, so that it repeats none of them.
         boolean lostIsAhead = lost != null && ScheduleStamp.isFarAhead(lost.millis(), nowMillis);
-        var now = new Moment(nowMillis, since.times());
+        var now = new TimeAndCount(nowMillis, since.times());
         return sinceIsAhead || lostIsAhead
                 ? new ScheduleEntry(
                         name, settings, userId, sinceIsAhead ? now : since, lostIsAhead ? now : lost, newestId, places)
                 : this;
     }
 
-    /** The schedule in the partition of its key, or in the first one if it has no key. */
-    ScheduleEntry placed(int partitions, long nowMillis) {
+    /** Returns this schedule assigned to the partition of its key, or to partition 0 if it has no key. */
+    ScheduleEntry inPartitionOfKey(int partitions, long nowMillis) {
         if (partitions == 0) {
             return this;
         }
@@ -115,31 +131,41 @@ public record ScheduleEntry(
         if (!places.isEmpty() && places.getLast().partitionId() == wanted) {
             return this;
         }
-        // A new id tells the jobs of this stay from those of an earlier stay in the same partition.
+        // The schedule may have used this partition before. A new id keeps a job from back then from being taken for
+        // its last one.
         long id = newestId + ScheduleStamp.SLOTS;
         var all = new ArrayList<>(places);
         all.add(new Place(wanted, id));
         var moved = new ScheduleEntry(name, settings, userId, since, lost, id, all);
-        return all.size() > PLACES_MAX ? moved.withoutOldest(1, nowMillis) : moved;
+        return all.size() > PLACES_MAX ? moved.withoutOldestPlaces(1, nowMillis) : moved;
     }
 
-    /** The schedule after all partitions from this number on were deleted. */
-    ScheduleEntry keeping(int partitions, long nowMillis) {
-        int gone = places.size();
-        while (gone > 0 && places.get(gone - 1).partitionId() < partitions) {
-            gone--;
+    /**
+     * Returns this schedule after its topic has lost partitions, or their messages in a purge.
+     *
+     * @param partitions how many partitions, counted from partition 0, still have their messages
+     */
+    ScheduleEntry afterPartitionsRemoved(int partitions, long nowMillis) {
+        int forgotten = places.size();
+        while (forgotten > 0 && places.get(forgotten - 1).partitionId() < partitions) {
+            forgotten--;
         }
-        // The places before a deleted one go too, because their jobs may not be the last.
-        return gone == 0 ? this : withoutOldest(gone, nowMillis);
+        // Also forget the partitions that the schedule used before a deleted one. Their last job may be older than the
+        // deleted one, and continuing from it could repeat a job.
+        return forgotten == 0 ? this : withoutOldestPlaces(forgotten, nowMillis);
     }
 
-    /** The schedule after a restore of this moment. The archive lacks its last job if retention had deleted that. */
-    public ScheduleEntry restored(long momentMillis) {
-        return withoutOldest(0, momentMillis);
+    /**
+     * Returns this schedule with a note that its last job may be missing from this time on. A restore needs that,
+     * because the archive lacks the jobs that retention had already deleted.
+     */
+    public ScheduleEntry markLastJobLost(long millis) {
+        return withoutOldestPlaces(0, millis);
     }
 
-    private ScheduleEntry withoutOldest(int count, long nowMillis) {
-        var moment = new Moment(Math.max(nowMillis, since.millis()), since.times());
-        return new ScheduleEntry(name, settings, userId, since, moment, newestId, places.subList(count, places.size()));
+    /** Forgets the oldest partitions, and notes in {@link #lost} that the last job may have gone with them. */
+    private ScheduleEntry withoutOldestPlaces(int count, long nowMillis) {
+        var lostAt = new TimeAndCount(Math.max(nowMillis, since.millis()), since.times());
+        return new ScheduleEntry(name, settings, userId, since, lostAt, newestId, places.subList(count, places.size()));
     }
 }

@@ -162,7 +162,8 @@ public record TopicEntry(
                 : 0;
         long now = TimeUnit.MICROSECONDS.toMillis(nowMicros);
         var moved = new TreeMap<>(schedules);
-        moved.replaceAll((key, schedule) -> schedule.keeping(kept, now).placed(newPartitions.size(), now));
+        moved.replaceAll((key, schedule) ->
+                schedule.afterPartitionsRemoved(kept, now).inPartitionOfKey(newPartitions.size(), now));
         return new TopicEntry(
                 streamId, id, createdAtMicros, name, options, newPartitions, nextGroupId, groups, inboxes, moved);
     }
@@ -172,7 +173,7 @@ public record TopicEntry(
         var next = new TreeMap<>(schedules);
         next.put(
                 schedule.name(),
-                schedule.placed(partitions.size(), schedule.since().millis()));
+                schedule.inPartitionOfKey(partitions.size(), schedule.since().millis()));
         return withSchedules(next);
     }
 

@@ -4,16 +4,22 @@ package io.keptlog.domain.message;
 import java.time.Duration;
 
 /**
- * Marks the job that a schedule makes for one of its times. The stamp is in the job's frame, so the job and the
- * schedule's last time are stored together or not at all.
+ * Says for which schedule and time a job was made. It is written in the same frame as the job, so a crash cannot keep
+ * the job and lose the schedule's last time, or the other way round.
  *
- * @param id identifies the schedule in this partition. Its remainder by {@link #SLOTS} is the schedule's slot, which no
- *     other schedule of the topic has at the same time. A log keeps one stamp for each slot, and so never has to evict one
+ * @param id identifies the schedule. The schedule gets a new id whenever it moves to another partition, and after a
+ *     purge
  * @param timeMillis the scheduled time, in Unix milliseconds
- * @param times how many times the schedule has had, including this one. Stored as a u32
- * @param missed how many of those times made no job. Stored as a u32
+ * @param times how many scheduled times have passed since the schedule was created, including this one. It is stored in
+ *     32 bits
+ * @param missed how many of those times got no job. It is stored in 32 bits
  */
 public record ScheduleStamp(long id, long timeMillis, long times, long missed) {
+    /**
+     * How many stamps a partition remembers. A schedule's slot is the remainder of its id by this number, and no two
+     * schedules of a topic have the same slot. The partition keeps the newest stamp for each slot, so its memory is
+     * limited and it never has to drop the stamp of an existing schedule.
+     */
     public static final int SLOTS = 1_024;
 
     private static final long AHEAD_MAX_MILLIS = Duration.ofMinutes(5).toMillis();
@@ -32,7 +38,10 @@ public record ScheduleStamp(long id, long timeMillis, long times, long missed) {
         return slotOf(id);
     }
 
-    /** Whether a stored time is so far ahead that the clock must have been wrong. It would otherwise silence its schedule. */
+    /**
+     * Returns whether a stored time is so far in the future that the clock must have been wrong. A schedule does not
+     * wait for such a time.
+     */
     public static boolean isFarAhead(long storedMillis, long nowMillis) {
         return storedMillis - nowMillis > AHEAD_MAX_MILLIS;
     }

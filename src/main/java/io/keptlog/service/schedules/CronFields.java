@@ -16,13 +16,16 @@ import java.util.regex.Pattern;
 import org.springframework.scheduling.support.CronExpression;
 
 /**
- * The local times that a cron expression of Unix matches. Each field is a set of bits. Spring's parser reads one field at
- * a time, because it combines the two fields for days differently from Unix.
+ * A parsed cron expression, with the five fields of Unix. Each field is a set of bits, in which bit n is set if the
+ * value n matches. Spring's parser is given only one field at a time, because it combines the day of the month and the
+ * day of the week differently from Unix.
  *
- * @param weekdays Monday is bit 1, and Sunday is bit 7
- * @param eitherDay whether a day matches if one of its two fields does. That is so unless one of them begins with a star
- * @param fixed whether neither the minute nor the hour begins with a star
- * @param everyHour whether the hour is a single star
+ * @param weekdays the days of the week, from bit 1 for Monday to bit 7 for Sunday
+ * @param eitherDay true if a day needs to match only one of the day of the month and the day of the week. In Unix, it
+ *     must match both if one of these two fields begins with a star
+ * @param fixed true if the expression names fixed times of day, which means that neither the minute nor the hour begins
+ *     with a star
+ * @param everyHour true if the hour is a single star
  */
 record CronFields(
         long minutes,
@@ -60,20 +63,25 @@ record CronFields(
         MONTH("month", "0 0 0 1 %s *", ChronoField.MONTH_OF_YEAR, "1 to 12, or JAN to DEC"),
         WEEKDAY("day of the week", "0 0 0 * * %s", ChronoField.DAY_OF_WEEK, "0 to 7, or SUN to SAT");
 
-        /** Keeps out what only Spring knows, such as L, W and #. */
+        /**
+         * The syntax of one item in a list. It excludes the extensions that Spring would accept, such as L, W and #.
+         */
         private static final Pattern ITEM =
                 Pattern.compile("(\\*|V(-V)?)(/[0-9]{1,2})?".replace("V", "([0-9]{1,2}|[A-Z]{3})"));
-        /** The first minute, hour, day, month and day of the week at once. */
+        /**
+         * A Monday, January 1 at midnight. Every field has its first value then, so one search from here finds all its
+         * values.
+         */
         private static final LocalDateTime START = LocalDateTime.of(2024, 1, 1, 0, 0);
 
         private final String label;
-        private final String alone;
+        private final String springTemplate;
         private final ChronoField unit;
         private final String allowed;
 
-        Field(String label, String alone, ChronoField unit, String allowed) {
+        Field(String label, String springTemplate, ChronoField unit, String allowed) {
             this.label = label;
-            this.alone = alone;
+            this.springTemplate = springTemplate;
             this.unit = unit;
             this.allowed = allowed;
         }
@@ -85,7 +93,8 @@ record CronFields(
                     throw invalid(text);
                 }
                 try {
-                    bits |= matches(CronExpression.parse(alone.replace("%s", this == WEEKDAY ? weekday(item) : item)));
+                    bits |= matches(
+                            CronExpression.parse(springTemplate.replace("%s", this == WEEKDAY ? weekday(item) : item)));
                 } catch (IllegalArgumentException outOfRange) {
                     throw invalid(text);
                 }
@@ -93,7 +102,10 @@ record CronFields(
             return bits;
         }
 
-        /** Spring's week begins on Monday, and it takes a range from Sunday to Sunday for the whole week. */
+        /**
+         * Rewrites a day of the week so that Spring reads it as Unix does. Spring begins a star on Monday instead of
+         * Sunday, and reads a range from Sunday to Sunday as the whole week.
+         */
         private static String weekday(String item) {
             return item.replace("*", "0-6").replaceFirst("^(SUN|0?7)-(SUN|0?7)(/.*)?$", "0");
         }
@@ -115,7 +127,7 @@ record CronFields(
         }
     }
 
-    /** @throws KeptlogException BAD_REQUEST */
+    /** @throws KeptlogException BAD_REQUEST if the text is not a valid expression */
     static CronFields parse(String text) {
         if (text.length() > TEXT_MAX_CHARS) {
             throw refusal("'cron' can have at most " + TEXT_MAX_CHARS + " characters.");
@@ -198,6 +210,7 @@ record CronFields(
         return (bits >> value & 1) != 0;
     }
 
+    /** Counts the values in a set of bits that are less than the given one. */
     private static long below(long bits, int value) {
         return Long.bitCount(bits & ((1L << value) - 1));
     }

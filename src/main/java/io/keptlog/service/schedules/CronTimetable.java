@@ -53,7 +53,7 @@ record CronTimetable(CronFields fields, String zoneName, ZoneRules zone) impleme
         return count(millis - 1, millis) > 0;
     }
 
-    /** Works in seconds, through one span of constant offset after the other. */
+    /** Splits the period wherever the zone changes its clocks, and counts each part in local time. */
     @Override
     public long count(long after, long upTo) {
         long from = Math.floorDiv(after, 1_000) + 1;
@@ -63,23 +63,31 @@ record CronTimetable(CronFields fields, String zoneName, ZoneRules zone) impleme
             Instant start = Instant.ofEpochSecond(from);
             ZoneOffsetTransition next = zone.nextTransition(start);
             long to = next == null ? end : Math.min(end, next.toEpochSecond());
-            count += countInSpan(from, to, zone.getOffset(start).getTotalSeconds());
+            count += countAtOneOffset(from, to, zone.getOffset(start).getTotalSeconds());
             from = to;
         }
         return count;
     }
 
-    /** @param to exclusive */
-    private long countInSpan(long from, long to, int offset) {
-        ZoneOffsetTransition began = zone.previousTransition(Instant.ofEpochSecond(from + 1));
-        if (began == null) {
+    /**
+     * Counts the times in a period during which the zone has one offset. All parameters are in seconds.
+     *
+     * @param to the end of the period, which is not included
+     */
+    private long countAtOneOffset(long from, long to, int offset) {
+        ZoneOffsetTransition lastChange = zone.previousTransition(Instant.ofEpochSecond(from + 1));
+        if (lastChange == null) {
             return fields.count(from + offset, to + offset);
         }
-        long formerEnd = began.toEpochSecond() + began.getOffsetBefore().getTotalSeconds();
-        if (began.isGap() && !fields.everyHour() && began.toEpochSecond() == from) {
-            return Math.min(1, fields.count(formerEnd, from + offset + 1))
+        long localTimeBeforeChange =
+                lastChange.toEpochSecond() + lastChange.getOffsetBefore().getTotalSeconds();
+        if (lastChange.isGap() && !fields.everyHour() && lastChange.toEpochSecond() == from) {
+            // The clocks have just gone forward. The skipped times and this very second make one job together.
+            return Math.min(1, fields.count(localTimeBeforeChange, from + offset + 1))
                     + fields.count(from + offset + 1, to + offset);
         }
-        return fields.count(fields.fixed() ? Math.max(formerEnd, from + offset) : from + offset, to + offset);
+        // After the clocks have gone back, a fixed time leaves out the local times that have already been there.
+        return fields.count(
+                fields.fixed() ? Math.max(localTimeBeforeChange, from + offset) : from + offset, to + offset);
     }
 }

@@ -34,7 +34,10 @@ final class JobMessage {
 
     private JobMessage() {}
 
-    /** The job is synced whatever the topic's durability is. */
+    /**
+     * Returns how a job is appended. It is always synced, whatever the topic's durability is, because it also stores
+     * the schedule's last time.
+     */
     static Route route(TopicEntry topic, PartitionSpec partition) {
         return new Route(
                 partition,
@@ -62,7 +65,7 @@ final class JobMessage {
     static EventAttributes attributes(String name, Settings settings, long timeMillis) {
         var headers = new ArrayList<Header>();
         headers.add(header(SCHEDULE, name));
-        headers.add(header(SCHEDULED_FOR, written(settings, timeMillis)));
+        headers.add(header(SCHEDULED_FOR, formatTime(settings, timeMillis)));
         String task = settings.task();
         if (task != null) {
             headers.add(TaskName.header(task));
@@ -72,14 +75,20 @@ final class JobMessage {
         return new EventAttributes(key == null ? null : key.getBytes(UTF_8), contentType(settings), headers);
     }
 
-    /** A time in ISO 8601 with the offset of the schedule's zone, so that it begins with the local date. */
-    static String written(Settings settings, long timeMillis) {
+    /**
+     * Formats a time in ISO 8601 with the offset of the schedule's zone, so that a worker can read the local date from
+     * it.
+     */
+    static String formatTime(Settings settings, long timeMillis) {
         Instant time = Instant.ofEpochMilli(timeMillis);
         return DateTimeFormatter.ISO_OFFSET_DATE_TIME.format(
                 time.atOffset(TimeZones.rules(settings.zone()).getOffset(time)));
     }
 
-    /** Returns the time for which a stored job was made, with the offset that its zone then had, or null if the message is not such a job. */
+    /**
+     * Reads a stored job's scheduled time, with the offset that its zone had when the job was made. Returns null if the
+     * message has no such header.
+     */
     static @Nullable OffsetDateTime scheduledFor(RecordReader message) {
         return message.attributes().headers().stream()
                 .filter(header -> new String(header.name(), UTF_8).equals(SCHEDULED_FOR))

@@ -40,9 +40,11 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Appends the jobs of schedules, and finds their last ones. A partition refuses a second job for the same time by
- * itself. This class adds what is needed when a schedule moves to another partition: the former one is asked for its last
- * job, and takes no further job after it has answered. Thread-safe.
+ * Appends the jobs of schedules, and finds their last jobs. Thread-safe.
+ *
+ * <p>A partition itself refuses a second job for the same time. That is not enough when a schedule moves to another
+ * partition, which does not know the earlier jobs. So the new partition's owner asks the former one for the last job,
+ * and the former one accepts no more jobs of that schedule once it has answered.
  */
 public final class JobStore {
     private static final Duration ANSWER_MAX = Duration.ofSeconds(5);
@@ -50,8 +52,11 @@ public final class JobStore {
     private final Catalog catalog;
     private final OpenLogs openLogs;
     private final ProduceService produce;
-    private final PartitionOwners.OwnerCall<Question, ScheduledJob[]> owners;
-    /** One for each slot of a partition. It is held from the last look at the catalog until the job is appended. */
+    private final PartitionOwners.OwnerCall<LastJobsRequest, ScheduledJob[]> owners;
+    /**
+     * One lock for each schedule in a partition. An append holds it from its check of the catalog until the job is in
+     * the log. So whoever takes the lock after a move sees the last job that this partition will ever get.
+     */
     private final Striped<Lock> appending = Striped.lazyWeakLock(1 << 20);
 
     public JobStore(Catalog catalog, OpenLogs openLogs, ProduceService produce, Optional<PartitionOwners> owners) {
@@ -59,35 +64,38 @@ public final class JobStore {
         this.openLogs = openLogs;
         this.produce = produce;
         this.owners = owners.orElse(PartitionOwners.ONLY_THIS)
-                .register("scheduled-jobs", Question.class, ScheduledJob[].class, this::answer);
+                .register("scheduled-jobs", LastJobsRequest.class, ScheduledJob[].class, this::answer);
     }
 
     /**
-     * Travels between brokers as JSON, so the names must not change.
+     * Asks a partition's owner for the last jobs of some schedules. It is sent between brokers as JSON, so the names of
+     * its components must not change.
      *
-     * @param moved whether the schedules have left this partition, and the answer must be final
+     * @param ids the {@link ScheduleStamp#id} of each schedule in that partition
+     * @param moved true if the schedules have moved to another partition. The owner then waits for appends that are
+     *     under way and for their sync, so that its answer is final
      */
-    record Question(PartitionRef partition, long incarnation, List<Long> ids, boolean moved) {}
+    record LastJobsRequest(PartitionRef partition, long incarnation, List<Long> ids, boolean moved) {}
 
     record LastJob(PartitionSpec partition, ScheduledJob job) {}
 
-    private ScheduledJob[] answer(Question question) {
+    private ScheduledJob[] answer(LastJobsRequest request) {
         Deadline deadline = Deadline.in(ANSWER_MAX);
-        // From here on, an append that takes its lock sees that its schedule has moved.
-        CatalogState state = question.moved ? catalog.latest() : catalog.current();
-        PartitionSpec spec = state.findPartition(question.partition);
-        if (spec == null || spec.incarnation() != question.incarnation) {
+        // After a move, load the newest catalog first. Any later append on this server then sees the move and gives up.
+        CatalogState state = request.moved ? catalog.latest() : catalog.current();
+        PartitionSpec spec = state.findPartition(request.partition);
+        if (spec == null || spec.incarnation() != request.incarnation) {
             throw new KeptlogException(ErrorCode.PARTITION_NOT_FOUND, "The partition has just been deleted or purged.");
         }
         PartitionLog log = openLogs.require(spec, deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
         var found = new ArrayList<ScheduledJob>();
-        for (long id : question.ids) {
-            ScheduledJob job = question.moved
+        for (long id : request.ids) {
+            ScheduledJob job = request.moved
                     ? locked(spec.ref(), id, deadline, () -> Optional.ofNullable(log.lastScheduled(id, deadline)))
                             .orElse(null)
                     : log.lastScheduled(id, deadline);
             if (job != null) {
-                if (question.moved) {
+                if (request.moved) {
                     var unused = log.syncTarget().awaitPersisted(job.offset() + 1, deadline);
                 }
                 found.add(job);
@@ -96,10 +104,13 @@ public final class JobStore {
         return found.toArray(ScheduledJob[]::new);
     }
 
-    /** The last job of a schedule whose partition this server owns, as the base for its next one. */
+    /**
+     * Returns the stamp of a schedule's last job, or null if it has none. This server must own the schedule's
+     * partition. If that partition has no job yet, the ones that the schedule used before are asked, newest first.
+     */
     @Nullable
-    ScheduleStamp lastBeforeAppend(TopicEntry topic, ScheduleEntry schedule, PartitionLog own, Deadline deadline) {
-        ScheduledJob here = own.lastScheduled(schedule.newestId(), deadline);
+    ScheduleStamp lastBeforeAppend(TopicEntry topic, ScheduleEntry schedule, PartitionLog ownLog, Deadline deadline) {
+        ScheduledJob here = ownLog.lastScheduled(schedule.newestId(), deadline);
         if (here != null) {
             return here.stamp();
         }
@@ -120,12 +131,12 @@ public final class JobStore {
      * @return null if the job is in another partition, or if its message is deleted or damaged
      */
     @Nullable
-    ZoneOffset offsetOfLastJob(ScheduleEntry schedule, PartitionLog own, Deadline deadline) {
-        ScheduledJob job = own.lastScheduled(schedule.newestId(), deadline);
+    ZoneOffset offsetOfLastJob(ScheduleEntry schedule, PartitionLog ownLog, Deadline deadline) {
+        ScheduledJob job = ownLog.lastScheduled(schedule.newestId(), deadline);
         if (job == null) {
             return null;
         }
-        try (Slice slice = own.read(job.offset(), 1, 1, Visibility.TOPIC)) {
+        try (Slice slice = ownLog.read(job.offset(), 1, 1, Visibility.TOPIC)) {
             RecordReader message = slice.first();
             OffsetDateTime time =
                     message != null && message.offset() == job.offset() ? JobMessage.scheduledFor(message) : null;
@@ -151,7 +162,10 @@ public final class JobStore {
         });
     }
 
-    /** The last jobs of these schedules by their names. Each partition's owner is asked once. */
+    /**
+     * Returns the last job of each schedule that has one, by the schedule's name. It asks each partition's owner only
+     * once.
+     */
     Map<String, LastJob> lastJobs(TopicEntry topic, Collection<ScheduleEntry> schedules) {
         var idsByPartition = new HashMap<Integer, List<Long>>();
         schedules.stream().flatMap(schedule -> schedule.places().stream()).forEach(place -> idsByPartition
@@ -175,13 +189,15 @@ public final class JobStore {
     }
 
     private ScheduledJob[] ask(PartitionSpec partition, List<Long> ids, boolean moved, Deadline deadline) {
-        return owners.call(partition, new Question(partition.ref(), partition.incarnation(), ids, moved), deadline);
+        return owners.call(
+                partition, new LastJobsRequest(partition.ref(), partition.incarnation(), ids, moved), deadline);
     }
 
     /**
      * Appends a job without waiting for its sync.
      *
-     * @return null if the schedule has been changed, moved or deleted, or if its user may no longer send
+     * @return null if nothing was appended, because the schedule has meanwhile been changed, moved or deleted, or
+     *     because its user may no longer send
      */
     @Nullable
     Pending append(PartitionSpec partition, ScheduleEntry schedule, MessageBatch job, Deadline deadline) {

@@ -27,15 +27,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The active schedules of one partition. One pass at a time appends all jobs that are due, so that they share a sync. The
- * timers only say when to look: what is due is read from the log each time. Thread-safe.
+ * Makes the jobs of the active schedules of one partition. This happens in passes, of which only one runs at a time. A
+ * pass appends all jobs that are due before it waits for any, so that they share one sync. A schedule's timer only says
+ * when to look at it again. Whether a job is due is decided from the log each time. Thread-safe.
  */
 final class PartitionTimers {
     private static final Logger LOG = LoggerFactory.getLogger(PartitionTimers.class);
     private static final long RETRY_MILLIS = 1_000;
     /**
-     * A time in a schedule's entry is corrected only when it is at most this far in the future. If it is further ahead,
-     * the present clock may be the wrong one, as on a machine that has just started in 1970.
+     * A time in the future in a schedule's entry is corrected only once it is at most this far away. If it is further
+     * away, the present clock may be the wrong one, as on a machine that has just started with the year 1970.
      */
     private static final long CORRECTED_WITHIN_MILLIS = Duration.ofDays(1).toMillis();
 
@@ -43,26 +44,32 @@ final class PartitionTimers {
     private final ProduceService produce;
     private final JobStore store;
     private final InstantSource clock;
-    private volatile @Nullable Thread passing;
+    private volatile @Nullable Thread passThread;
     private volatile Plan plan;
+    /** When the earliest timer expires, in Unix milliseconds. */
     private volatile long dueAt;
 
-    /** By the newest ids of their schedules. Only a pass uses them. */
+    /** The timer of each schedule, by {@link ScheduleEntry#newestId}. Only the thread of a pass uses this map. */
     private Map<Long, Timer> timers = new HashMap<>();
 
+    /** Why the last attempt failed, by the name of the schedule. */
     private volatile Map<String, String> failures = Map.of();
 
-    /** @param clockChanges how often the clock has gone back, which outdates all timers */
+    /**
+     * The schedules that this partition must serve, according to one state of the catalog.
+     *
+     * @param clockChanges how often the clock has been set back. All timers are computed again when this number changes
+     */
     record Plan(TopicEntry topic, PartitionSpec partition, List<ScheduleEntry> schedules, int clockChanges) {}
 
     private static final class Timer {
         private @Nullable ScheduleEntry schedule;
         private int clockChanges;
         private long dueAt;
-        /** The last job that this server has appended. */
-        private @Nullable ScheduleStamp sent;
+        /** The stamp of the last job that this server has appended for the schedule. */
+        private @Nullable ScheduleStamp lastAppended;
 
-        /** Whether the sync of that job has failed or timed out, so that the next pass must wait for it again. */
+        /** True if the sync of that job has failed or timed out, so that the next pass must wait for it again. */
         private boolean unconfirmed;
     }
 
@@ -74,6 +81,7 @@ final class PartitionTimers {
         this.clock = clock;
     }
 
+    /** Switches to the given schedules. If anything has changed, a pass is due at once. */
     synchronized void follow(Plan next) {
         if (!next.equals(plan)) {
             plan = next;
@@ -81,30 +89,38 @@ final class PartitionTimers {
         }
     }
 
-    private synchronized void rest(Plan done, long until) {
+    /**
+     * Sets the time of the next pass. It does nothing if the plan has changed meanwhile, because a pass is then due at
+     * once.
+     */
+    private synchronized void idleUntil(Plan done, long until) {
         if (plan.equals(done)) {
             dueAt = until;
         }
     }
 
-    /** Only one thread may call this. */
+    /**
+     * Starts a pass on a new thread if a timer has expired and no pass is running. Only the scheduler's thread may call
+     * this.
+     */
     void passIfDue(long now) {
-        Thread running = passing;
+        Thread running = passThread;
         if (now < dueAt || (running != null && running.isAlive())) {
             return;
         }
         Plan present = plan;
         PartitionLog log = openLogs.findNow(present.partition);
         if (log != null && !log.isOwnedHere()) {
+            // Another broker owns the partition and makes its jobs. Check again soon, in case the partition moves here.
             failures = Map.of();
-            rest(present, now + RETRY_MILLIS);
+            idleUntil(present, now + RETRY_MILLIS);
         } else {
-            passing = Thread.ofVirtual().name("schedules").start(this::pass);
+            passThread = Thread.ofVirtual().name("schedules").start(this::pass);
         }
     }
 
     void awaitPass(Deadline deadline) {
-        Thread running = passing;
+        Thread running = passThread;
         if (running != null) {
             boolean unused = deadline.join(running);
         }
@@ -116,26 +132,32 @@ final class PartitionTimers {
         try {
             List<Timer> all = timersOf(present);
             sendDueJobs(present, failed);
-            rest(present, all.stream().mapToLong(timer -> timer.dueAt).min().orElse(Long.MAX_VALUE));
+            idleUntil(
+                    present, all.stream().mapToLong(timer -> timer.dueAt).min().orElse(Long.MAX_VALUE));
         } catch (RuntimeException e) {
             LOG.warn("The schedules of partition {} failed; they are tried again", present.partition.ref(), e);
             present.schedules.forEach(
                     one -> failed.put(one.name(), "An unexpected error occurred. The server's log has it."));
-            rest(present, clock.millis() + RETRY_MILLIS);
+            idleUntil(present, clock.millis() + RETRY_MILLIS);
         } finally {
             failures = failed;
         }
     }
 
+    /**
+     * Brings the timers in line with the plan, and returns them. The timer of a new or changed schedule expires at
+     * once.
+     */
     private List<Timer> timersOf(Plan present) {
         var next = new HashMap<Long, Timer>();
         for (ScheduleEntry schedule : present.schedules) {
             Timer timer = timers.get(schedule.newestId());
             if (timer == null) {
                 timer = new Timer();
-                // A purge gives the schedule the next id.
-                Timer former = timers.get(schedule.newestId() - ScheduleStamp.SLOTS);
-                timer.sent = former == null ? null : former.sent;
+                // A purge gives the schedule a new id. Keep what was appended under the old one, so that it is not
+                // repeated.
+                Timer former = timers.get(schedule.previousId());
+                timer.lastAppended = former == null ? null : former.lastAppended;
             }
             if (!schedule.equals(timer.schedule) || timer.clockChanges != present.clockChanges) {
                 timer.schedule = schedule;
@@ -151,7 +173,8 @@ final class PartitionTimers {
     private record Sent(ScheduleEntry schedule, Timer timer, Pending pending) {}
 
     private void sendDueJobs(Plan present, Map<String, String> failed) {
-        // The clock is read before the log. So a server that pauses in between asks for no time after its successor's.
+        // Read the clock before the log. If this server stalls in between and another one takes over the partition, the
+        // job made here cannot be for a later time than the other server's jobs.
         long now = clock.millis();
         Deadline deadline = produce.writeDeadline();
         var sent = new ArrayList<Sent>();
@@ -159,6 +182,7 @@ final class PartitionTimers {
             Timer timer = Objects.requireNonNull(timers.get(schedule.newestId()));
             String former = failures.get(schedule.name());
             if (timer.dueAt > now || deadline.passed()) {
+                // This pass does not try the schedule, so its earlier failure still stands.
                 if (former != null) {
                     failed.put(schedule.name(), former);
                 }
@@ -179,6 +203,7 @@ final class PartitionTimers {
             try {
                 var unused = produce.await(sent.get(i).pending);
             } catch (KeptlogException e) {
+                // The remaining jobs wait for the same disk, so report them too instead of waiting for each.
                 for (Sent one : sent.subList(i, sent.size())) {
                     failed.put(one.schedule.name(), e.reason());
                     one.timer.unconfirmed = true;
@@ -189,6 +214,10 @@ final class PartitionTimers {
         }
     }
 
+    /**
+     * Appends the schedule's job if one is due, and sets its timer. Returns the append to wait for, or null if there is
+     * none.
+     */
     private @Nullable Pending send(Plan present, ScheduleEntry schedule, Timer timer, long now, Deadline deadline) {
         PartitionLog log = openLogs.require(present.partition, deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
         if (timer.unconfirmed) {
@@ -196,37 +225,38 @@ final class PartitionTimers {
             timer.unconfirmed = false;
         }
         ScheduleStamp last = store.lastBeforeAppend(present.topic, schedule, log, deadline);
-        ScheduleStamp sent = timer.sent;
-        ScheduleEntry.Moment lost = schedule.lost();
-        if (last == null && sent != null && lost != null && sent.timeMillis() > lost.millis()) {
-            // This job was stored while the purge was under way.
-            last = new ScheduleStamp(sent.id(), sent.timeMillis(), sent.times(), 0);
+        ScheduleStamp appended = timer.lastAppended;
+        ScheduleEntry.TimeAndCount lost = schedule.lost();
+        if (last == null && appended != null && lost != null && appended.timeMillis() > lost.millis()) {
+            // The purge deleted a job that was appended after the purge had noted its time. Continue from that job.
+            last = new ScheduleStamp(appended.id(), appended.timeMillis(), appended.times(), 0);
         }
         Timetable timetable = Timetable.of(schedule.settings());
         // A job that this server has not made itself may come from a release with other zone rules.
-        ZoneOffset lastOffset = last != null && !last.equals(sent) && timetable.needsOffset(last.timeMillis())
+        ZoneOffset lastOffset = last != null && !last.equals(appended) && timetable.needsOffset(last.timeMillis())
                 ? store.offsetOfLastJob(schedule, log, deadline)
                 : null;
-        Standing standing = Standing.of(schedule, last, lastOffset, now);
-        ScheduleStamp due = standing.due();
+        NextJob next = NextJob.of(schedule, last, lastOffset, now);
+        ScheduleStamp due = next.due();
         Pending pending = null;
         if (due != null) {
             MessageBatch job = JobMessage.of(present.topic, schedule, due.timeMillis(), now)
                     .scheduled(due);
             pending = store.append(present.partition, schedule, job, deadline);
             if (pending == null) {
+                // The catalog has changed since this plan was made. The next plan decides what is due.
                 timer.dueAt = now + RETRY_MILLIS;
                 return null;
             }
-            timer.sent = due;
+            timer.lastAppended = due;
         }
-        timer.dueAt = timetable.next(standing.nextAfter()).orElse(Long.MAX_VALUE);
+        timer.dueAt = timetable.next(next.upcomingAfter()).orElse(Long.MAX_VALUE);
         return pending;
     }
 
     /** Corrects the schedule's entry if the schedule was set or purged while the clock was ahead. */
     private void correctClock(Plan present, ScheduleEntry schedule, Timer timer, long now) {
-        ScheduleEntry.Moment lost = schedule.lost();
+        ScheduleEntry.TimeAndCount lost = schedule.lost();
         long latest = Math.max(schedule.since().millis(), lost == null ? 0 : lost.millis());
         if (latest - now > CORRECTED_WITHIN_MILLIS) {
             timer.dueAt = Math.min(timer.dueAt, latest - CORRECTED_WITHIN_MILLIS);
@@ -235,7 +265,7 @@ final class PartitionTimers {
         }
     }
 
-    /** The schedules whose last attempt has failed. */
+    /** Returns the schedules whose last attempt to store a job has failed, with the reasons. */
     Stream<Scheduler.Failure> failures() {
         TopicEntry topic = plan.topic;
         return failures.entrySet().stream()

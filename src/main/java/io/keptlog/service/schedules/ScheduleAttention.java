@@ -18,7 +18,10 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the schedules that cannot store their jobs. {@link Senders} finds those whose user may not send. Thread-safe. */
+/**
+ * Reports the schedules that cannot store their jobs, for example because a disk is full. Schedules whose user may no
+ * longer send are reported by {@link Senders} instead. Thread-safe.
+ */
 public final class ScheduleAttention {
     private static final int LISTED_MAX = 100;
 
@@ -30,12 +33,12 @@ public final class ScheduleAttention {
         this.scheduler = scheduler;
     }
 
-    /** For all topics, from what this server knows without asking other brokers. */
+    /** Returns the findings that this server knows of, for all topics, without asking other brokers. */
     public List<Finding> known() {
         return findings(catalog.state(), topic -> true, scheduler::failuresHere);
     }
 
-    /** From all brokers, but only for the topics that this user may read. */
+    /** Returns the findings of all brokers, but only for the topics that this user may read. */
     public List<Finding> list(int userId) {
         CatalogState state = catalog.state();
         UserEntry user = state.users().get(userId);
@@ -59,7 +62,7 @@ public final class ScheduleAttention {
                 }
                 reasons = reasons == null ? new Reasons(failures.get()) : reasons;
                 if (reasons.byName.isEmpty() && !topic.partitions().isEmpty()) {
-                    // The gauges ask every few seconds, so a healthy server must not look at each schedule.
+                    // Nothing has failed. Skip the loop, because the metrics call this every few seconds.
                     continue;
                 }
                 for (ScheduleEntry schedule : topic.schedules().values()) {

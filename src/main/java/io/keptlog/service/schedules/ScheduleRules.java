@@ -6,8 +6,8 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Quantities;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.ScheduleEntry;
-import io.keptlog.domain.catalog.ScheduleEntry.Moment;
 import io.keptlog.domain.catalog.ScheduleEntry.Settings;
+import io.keptlog.domain.catalog.ScheduleEntry.TimeAndCount;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.message.ScheduleStamp;
 import io.keptlog.domain.message.TaskName;
@@ -31,11 +31,14 @@ import org.jspecify.annotations.Nullable;
 /** Checks the settings of schedules and makes their entries, for the API and for definitions files. It stores nothing. */
 public final class ScheduleRules {
     public static final String UTC = "UTC";
-    /** Each needs one of the {@link ScheduleStamp#SLOTS}. */
+    /**
+     * This must not exceed {@link ScheduleStamp#SLOTS}, the number of schedules whose last job a partition can
+     * remember.
+     */
     public static final int SCHEDULES_PER_TOPIC_MAX = 1_000;
-    /** For the payload, key, headers and content type of one schedule. */
+    /** The limit for the payload, key, headers and content type of one schedule together. */
     public static final int JOB_MAX_CHARS = 32 << 10;
-    /** The same for all schedules of a topic. Every server has them in its catalog. */
+    /** The limit for those texts in all schedules of a topic together. Every server keeps them in memory. */
     public static final int JOBS_PER_TOPIC_MAX_CHARS = 1 << 20;
 
     private static final int HEADERS_MAX = 100;
@@ -62,7 +65,11 @@ public final class ScheduleRules {
             @Nullable String contentType,
             boolean paused) {}
 
-    /** @throws KeptlogException BAD_REQUEST, or the error of a send with such a key or header */
+    /**
+     * Checks what a user has written, and returns it in the form in which it is stored.
+     *
+     * @throws KeptlogException BAD_REQUEST, or the error that a send would get for such a key or header
+     */
     public Settings check(Written written) {
         String cron = written.cron == null
                 ? null
@@ -112,7 +119,7 @@ public final class ScheduleRules {
                 .toMillis();
     }
 
-    /** The interval as {@link #check} takes it; null if the schedule has a cron expression. */
+    /** Returns the interval as text that {@link #check} accepts, or null if the schedule has a cron expression. */
     public static @Nullable String every(Settings settings) {
         return settings.cron() != null
                 ? null
@@ -141,6 +148,7 @@ public final class ScheduleRules {
             }
             requireText(name + ":" + value, "headers");
         });
+        // Building the attributes applies the limits that any send has for its key and headers.
         var unused = JobMessage.attributes("", settings, 0);
     }
 
@@ -162,8 +170,9 @@ public final class ScheduleRules {
     }
 
     /**
-     * The entry that a user's settings lead to. The same settings change nothing, except that the user takes over a
-     * schedule whose own user may no longer send.
+     * Returns the catalog entry that results when a user gives a schedule these settings. If it already has them, the
+     * entry stays as it is, with one exception: if the schedule's user may no longer send, the given user replaces that
+     * one.
      */
     public ScheduleEntry entry(CatalogState state, TopicEntry topic, String name, Settings settings, int userId) {
         ScheduleEntry old = topic.schedules().get(name);
@@ -181,20 +190,22 @@ public final class ScheduleRules {
         long now = clock.millis();
         if (old == null) {
             requireName(name);
-            return new ScheduleEntry(name, settings, userId, new Moment(now, 0), null, newId(topic), List.of());
+            return new ScheduleEntry(name, settings, userId, new TimeAndCount(now, 0), null, newId(topic), List.of());
         }
-        Moment lost = old.lost();
+        TimeAndCount lost = old.lost();
         if (lost != null && lost.millis() > old.since().millis()) {
-            lost = Standing.at(old, lost.millis());
+            // Count the times up to the loss now, because that takes the old settings.
+            lost = NextJob.countUpTo(old, lost.millis());
         }
-        // Whoever pauses a schedule during an incident must not become the user on whom it depends from then on.
+        // Pausing and resuming keep the schedule's user. Otherwise it would depend on the permissions of whoever paused
+        // it during an incident.
         boolean keepsUser =
                 old.settings().withPaused(settings.paused()).equals(settings) && Senders.maySend(state, topic, old);
         return new ScheduleEntry(
                 name,
                 settings,
                 keepsUser ? old.userId() : userId,
-                Standing.at(old, now),
+                NextJob.countUpTo(old, now),
                 lost,
                 old.newestId(),
                 old.places());
@@ -223,7 +234,7 @@ public final class ScheduleRules {
         }
     }
 
-    /** A random id in the first free slot. */
+    /** Returns a random id whose slot no other schedule of the topic has; see {@link ScheduleStamp#SLOTS}. */
     private static long newId(TopicEntry topic) {
         var taken = new BitSet();
         topic.schedules().values().forEach(one -> taken.set(one.slot()));

@@ -38,7 +38,7 @@ import org.slf4j.LoggerFactory;
 public final class ScheduleService {
     private static final Logger LOG = LoggerFactory.getLogger(ScheduleService.class);
     private static final int NEXT_TIMES = 5;
-    /** A list of many schedules leaves out the states that it has not found in this time. */
+    /** How long a request looks up the states of last jobs. Any remaining jobs are shown without their states. */
     private static final Duration STATES_MAX = Duration.ofSeconds(3);
 
     private final Catalog catalog;
@@ -67,11 +67,13 @@ public final class ScheduleService {
     }
 
     /**
-     * Times are in ISO 8601, with the offset of the schedule's zone.
+     * A schedule as users see it. Times are in ISO 8601, with the offset of the schedule's zone.
      *
-     * @param user null if that user was deleted
-     * @param missed null, like {@code last}, while a partition does not answer
-     * @param problem why the schedule cannot send, or why its last job is unknown
+     * @param user the name of the user with whose permissions it sends, or null if that user was deleted
+     * @param next its upcoming times
+     * @param last its last job, or null if it has none or if a partition does not answer
+     * @param missed how many of its times got no job, or null if a partition does not answer
+     * @param problem why the schedule cannot send or why its last job is unknown, or null if all is well
      */
     public record View(
             ScheduleEntry entry,
@@ -81,10 +83,10 @@ public final class ScheduleService {
             @Nullable Long missed,
             @Nullable String problem) {}
 
-    /** @param states by the names of the groups that have been given the job */
+    /** @param states the job's state in each group that has it, by the group's name */
     public record Job(String scheduledFor, int partitionId, long offset, Map<String, String> states) {}
 
-    /** Sorted by name. */
+    /** Returns the topic's schedules, sorted by name. */
     public List<View> list(Identifier stream, Identifier topic) {
         CatalogState state = catalog.state();
         TopicEntry found = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
@@ -118,7 +120,12 @@ public final class ScheduleService {
                 stream, topic, name, parent -> require(parent, name).settings().withPaused(paused), userId);
     }
 
-    /** @param settings is called again with the newest state of the topic when the change is stored */
+    /**
+     * Stores the schedule unless nothing would change, and returns it.
+     *
+     * @param settings computes the new settings from the topic. It is called again with the newest topic when the
+     *     change is stored
+     */
     private View save(
             Identifier stream, Identifier topic, String name, Function<TopicEntry, Settings> settings, int userId) {
         CatalogState state = catalog.state();
@@ -144,7 +151,10 @@ public final class ScheduleService {
         });
     }
 
-    /** Stores an extra job for this moment, even if the schedule is paused. Its times, its last job and its count stay as they are. */
+    /**
+     * Stores an extra job now, even if the schedule is paused. This job does not count as the schedule's last job, and
+     * changes neither its upcoming times nor its number of missed ones.
+     */
     public Job runNow(Identifier stream, Identifier topic, String name) {
         TopicEntry found = CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC);
         ScheduleEntry schedule = require(found, name);
@@ -154,7 +164,7 @@ public final class ScheduleService {
         ProduceService.Receipt receipt = produce.await(produce.append(
                 JobMessage.route(found, CatalogLookup.partition(found, partitionId)),
                 JobMessage.of(found, schedule, now, now)));
-        return new Job(JobMessage.written(schedule.settings(), now), partitionId, receipt.baseOffset(), Map.of());
+        return new Job(JobMessage.formatTime(schedule.settings(), now), partitionId, receipt.baseOffset(), Map.of());
     }
 
     private static ScheduleEntry require(TopicEntry topic, String name) {
@@ -169,7 +179,8 @@ public final class ScheduleService {
     }
 
     private List<View> views(CatalogState state, TopicEntry topic, Collection<ScheduleEntry> schedules) {
-        // The clock is read first, so that a job that is stored meanwhile does not count as missed.
+        // Read the clock before the last jobs. Otherwise a time whose job is stored in between could be counted as
+        // missed.
         long now = clock.millis();
         Map<String, LastJob> lastJobs = Map.of();
         String unknown = null;
@@ -184,8 +195,8 @@ public final class ScheduleService {
         for (ScheduleEntry schedule : schedules) {
             LongComputation.awaitTimeSlice();
             LastJob last = lastJobs.get(schedule.name());
-            Standing standing =
-                    Standing.of(schedule, last == null ? null : last.job().stamp(), null, now);
+            NextJob nextJob =
+                    NextJob.of(schedule, last == null ? null : last.job().stamp(), null, now);
             UserEntry user = state.users().get(schedule.userId());
             String problem = Senders.maySend(state, topic, schedule)
                     ? reasons.of(topic, schedule)
@@ -193,9 +204,9 @@ public final class ScheduleService {
             views.add(new View(
                     schedule,
                     user == null ? null : user.username(),
-                    next(schedule.settings(), standing.nextAfter()),
+                    next(schedule.settings(), nextJob.upcomingAfter()),
                     last == null ? null : job(topic, schedule, last, forStates),
-                    unknown == null ? standing.missed() : null,
+                    unknown == null ? nextJob.missed() : null,
                     problem == null ? unknown : problem));
         }
         return views;
@@ -208,12 +219,12 @@ public final class ScheduleService {
                 lookup.ofMessage(topic, last.partition(), last.job().offset())
                         .forEach(found -> states.put(found.group().name(), found.stateName()));
             }
-        } catch (KeptlogException e) { // The schedule is worth showing without them.
+        } catch (KeptlogException e) { // Show the schedule without the job's states.
             LOG.debug("The states of a schedule's last job are not known: {}", e.reason());
         }
 
         return new Job(
-                JobMessage.written(schedule.settings(), last.job().stamp().timeMillis()),
+                JobMessage.formatTime(schedule.settings(), last.job().stamp().timeMillis()),
                 last.partition().ref().partitionId(),
                 last.job().offset(),
                 states);
@@ -225,7 +236,7 @@ public final class ScheduleService {
         for (OptionalLong time = timetable.next(after);
                 time.isPresent() && times.size() < NEXT_TIMES;
                 time = timetable.next(time.getAsLong())) {
-            times.add(JobMessage.written(settings, time.getAsLong()));
+            times.add(JobMessage.formatTime(settings, time.getAsLong()));
         }
         return times;
     }

@@ -60,7 +60,11 @@ final class TimeZones {
         }
     }
 
-    /** @param name a result of {@link #properName} */
+    /**
+     * Returns the offsets that a zone has over time.
+     *
+     * @param name a name that {@link #properName} has returned
+     */
     static ZoneRules rules(String name) {
         return RULES.get(name);
     }

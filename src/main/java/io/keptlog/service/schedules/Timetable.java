@@ -7,15 +7,23 @@ import java.time.ZoneOffset;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
-/** The times of a schedule, in Unix milliseconds. The searches follow from {@link #count}, so they agree with it. */
+/**
+ * Computes the times at which a schedule runs, in Unix milliseconds. An implementation only has to count times. The
+ * methods that find a time are built on {@link #count}, so they cannot disagree with it.
+ */
 interface Timetable {
-    /** The rarest expression is a February 29 on one day of the week, which can be 40 years away. */
+    /**
+     * How far ahead {@link #next} looks. The rarest expression is February 29 on one day of the week, which can be 40
+     * years away.
+     */
     long HORIZON_MILLIS = Duration.ofDays(41 * 366).toMillis();
 
-    /** The number of times after the first moment, up to and including the second. It is 0 if the second is not later. */
+    /** Counts the scheduled times that are later than {@code after} and not later than {@code upTo}. */
     long count(long after, long upTo);
 
-    /** @param settings must be valid */
+    /**
+     * Returns the timetable for settings that {@link ScheduleRules#check} has accepted. A paused schedule has no times.
+     */
     static Timetable of(Settings settings) {
         String cron = settings.cron();
         if (settings.paused()) {
@@ -29,8 +37,9 @@ interface Timetable {
     }
 
     /**
-     * Returns when the local time of an earlier job occurs by the present zone rules. That differs from the job's own
-     * time if an upgrade has brought new rules since. Continuing from the result keeps that local time from running twice.
+     * Converts the time of an earlier job to the present zone rules. If the job was made for 06:00 local time, the
+     * result is when the present rules have 06:00 on that day. A schedule that continues from the result does not run
+     * that local time twice after an upgrade has brought new rules.
      *
      * @param jobOffset the zone's offset by the rules that made the job, or null if it is not known
      */
@@ -38,24 +47,29 @@ interface Timetable {
         return jobTime;
     }
 
-    /** Returns whether {@link #underPresentRules} needs the job's offset to tell which local time the job was made for. */
+    /**
+     * Returns whether the job's offset could change the result of {@link #underPresentRules}, and so is worth reading.
+     */
     default boolean needsOffset(long jobTime) {
         return false;
     }
 
-    /** The first time after this moment; empty if none ever comes. */
+    /** Returns the first scheduled time that is later than the given one, or empty if there is none. */
     default OptionalLong next(long after) {
         long from = after;
         for (long span = 1_000; from - after < HORIZON_MILLIS; from += span, span *= 4) {
             if (count(from, from + span) > 0) {
-                return OptionalLong.of(find(from, from + span, 1));
+                return OptionalLong.of(nth(from, from + span, 1));
             }
         }
         return OptionalLong.empty();
     }
 
-    /** The n-th time after the first moment. There must be that many up to the second. */
-    default long find(long after, long upTo, long n) {
+    /**
+     * Returns the n-th scheduled time after {@code after}, counted from 1. At least n times must lie before or at
+     * {@code upTo}.
+     */
+    default long nth(long after, long upTo, long n) {
         long low = after;
         long high = upTo;
         long left = n;

@@ -12,9 +12,9 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The last job of each schedule in one partition. It follows from the log's frames, like the rest of {@link
- * ProducerStates}, but never expires. Not thread-safe. If there are any jobs, a snapshot begins with these
- * little-endian bytes:
+ * Remembers the last job of each schedule in one partition. Like the rest of {@link ProducerStates}, this is rebuilt from
+ * a snapshot and the log's frames, but its entries never expire. Not thread-safe. If there are any jobs, the snapshot
+ * begins with these little-endian bytes, whose first two numbers tell them from the other contents of a snapshot:
  *
  * <pre>
  *  0  u64  zero, which is no producer's id
@@ -42,7 +42,10 @@ final class ScheduledJobs {
         return job != null && job.stamp().id() == id ? job : null;
     }
 
-    /** A job is new only if its time is after the last one. Otherwise it counts as a repeat of the last job. */
+    /**
+     * Decides whether a job is stored, or is treated as a repeat of the schedule's last job. It is stored if its time
+     * is later than the last job's, or if that job was made while the clock was far ahead.
+     */
     ProducerVerdict decide(ScheduleStamp stamp, long nowMillis) {
         ScheduledJob last = find(stamp.id());
         return last == null
@@ -56,7 +59,7 @@ final class ScheduledJobs {
         return List.copyOf(bySlot.values());
     }
 
-    /** Puts the jobs before the rest of a snapshot. */
+    /** Returns a snapshot that has these jobs, followed by the given bytes. */
     static byte[] encode(List<ScheduledJob> jobs, byte[] rest) {
         if (jobs.isEmpty()) {
             return rest;
@@ -75,7 +78,10 @@ final class ScheduledJobs {
         return out.put(rest).array();
     }
 
-    /** Reads the jobs at the beginning of a snapshot, and moves behind them. Returns null if they are cut off. */
+    /**
+     * Reads the jobs at the beginning of a snapshot, and advances the buffer past them. Returns null if the snapshot
+     * ends too early.
+     */
     static @Nullable List<ScheduledJob> decode(ByteBuffer in) {
         if (in.remaining() < HEAD_BYTES || in.getLong(0) != 0 || in.getLong(Long.BYTES) != MARK) {
             return List.of();
