@@ -19,7 +19,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 
-/** Drafts the schedules of a file. Those of a queue belong to its topic. */
+/** Works out which schedules a definitions file creates or changes. A queue's schedules are stored in its topic. */
 public final class SchedulePlanner {
     private static final String CRON = "cron";
     private static final String EVERY = "every";
@@ -97,7 +97,7 @@ public final class SchedulePlanner {
         draft.takeover.schedule(resource, topic, declared.name());
     }
 
-    /** A payload, a key or a header may have the value of a variable, so the report only names them. */
+    /** Describes what has changed. It never shows a payload, a key or a header, because they may contain a secret. */
     private static List<String> differences(
             Map<String, String> present, Map<String, String> headers, Settings settings, boolean isNew) {
         var before = new TreeMap<>(present);
@@ -116,7 +116,10 @@ public final class SchedulePlanner {
         return differences;
     }
 
-    /** What the file does not name stays, and an empty text removes a setting. Naming cron or every removes the other. */
+    /**
+     * Applies what the file declares to the schedule's present settings. A setting that the file does not name is kept, and
+     * an empty text removes one. Setting {@code cron} removes {@code every}, and the other way round.
+     */
     private Settings settings(Entry declared, Map<String, String> present, Map<String, String> headers) {
         var texts = new TreeMap<>(present);
         if (!Strings.isNullOrEmpty(declared.text(CRON))) {
@@ -154,7 +157,10 @@ public final class SchedulePlanner {
         return texts;
     }
 
-    /** Leaves out the pause, as for groups: a file that was exported earlier must not undo what an operator has done since. */
+    /**
+     * Returns the settings for an export. It leaves out {@code paused}, so that applying an old export neither pauses nor
+     * resumes a schedule.
+     */
     static Tree written(Settings settings) {
         Map<String, String> texts = texts(settings);
         texts.remove(PAUSED);
