@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.config;
 
+import io.keptlog.domain.ComputePlaces;
 import io.keptlog.service.sns.CopyWriter;
 import io.keptlog.service.sns.FailingQueues;
 import io.keptlog.service.sns.SequenceLogs;
@@ -36,7 +37,8 @@ class SnsConfiguration {
             CopyWriter copies,
             SequenceLogs sequences,
             SnsActivity activity,
+            ComputePlaces places,
             KeptlogProperties properties) {
-        return new SnsPublisher(catalog, owners, copies, sequences, activity, properties.writeTimeout());
+        return new SnsPublisher(catalog, owners, copies, sequences, activity, places, properties.writeTimeout());
     }
 }

@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
 public final class LongComputation {
     private static final long SLICE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
+    /** Takes the place of a user for the calls that other brokers have forwarded. */
+    private static final int OTHER_BROKERS = Integer.MIN_VALUE;
+
     private static final ScopedValue<Requester> REQUESTER = ScopedValue.newInstance();
     private static final ScopedValue<LongComputation> CURRENT = ScopedValue.newInstance();
 
@@ -33,6 +36,14 @@ public final class LongComputation {
     /** Returns the scope in which to serve a request, so that its computations wait in this user's line. */
     public static ScopedValue.Carrier forUser(ComputePlaces places, int user) {
         return ScopedValue.where(REQUESTER, new Requester(places, user));
+    }
+
+    /**
+     * Returns the scope for a call that another broker may have forwarded. Such calls name no user, so they share one
+     * line. A call from this server's own request stays in the line of its user.
+     */
+    public static ScopedValue.Carrier forForwardedCall(ComputePlaces places) {
+        return ScopedValue.where(REQUESTER, REQUESTER.orElse(new Requester(places, OTHER_BROKERS)));
     }
 
     /** Runs the work, and then frees its place. Inside another computation, the work becomes a part of that one. */
@@ -74,8 +85,8 @@ public final class LongComputation {
         }
     }
 
-    @SuppressWarnings(
-            "ThreadPriorityCheck") // A virtual thread that yields gives up its carrier, which is no mere hint.
+    // A virtual thread that yields really gives up its carrier, so the call is more than a hint to the system.
+    @SuppressWarnings("ThreadPriorityCheck")
     private void awaitSlice() {
         if (slice != null && slice.elapsedNanos() < SLICE_NANOS) {
             return;

@@ -5,6 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.ComputePlaces;
 import io.keptlog.domain.LongComputation;
+import io.keptlog.service.sns.Publication;
+import io.keptlog.service.sns.SnsMessage;
+import io.keptlog.service.sns.SnsPublisher;
+import io.keptlog.service.sqs.Invocation;
+import io.keptlog.service.sqs.MessageMetadata;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
@@ -12,6 +17,8 @@ import io.keptlog.system.harness.SnsClient;
 import io.keptlog.system.harness.SqsClient;
 import io.keptlog.system.harness.WorkGroup;
 import java.time.Duration;
+import java.util.List;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -40,6 +47,10 @@ class LongRequestsTest {
 
     /** Sends the request while another user computes in all places, and returns whether it has waited for one. */
     private boolean waits(Supplier<Reply> request) {
+        return callWaits(() -> assertThat(request.get().status()).isIn(200, 204));
+    }
+
+    private boolean callWaits(Runnable request) {
         var mayEnd = new AtomicBoolean();
         var taken = new AtomicInteger();
         for (int i = 0; i < PLACES; i++) {
@@ -53,17 +64,17 @@ class LongRequestsTest {
                         return true;
                     })));
         }
-        CompletableFuture<Reply> reply;
+        CompletableFuture<Void> reply;
         boolean waited;
         try {
             Await.until("all places are taken", PATIENCE, () -> taken.get() == PLACES);
-            reply = CompletableFuture.supplyAsync(request, OWN_THREAD);
+            reply = CompletableFuture.runAsync(request, OWN_THREAD);
             Await.until("the request waits or is answered", PATIENCE, () -> places.waiting() > 0 || reply.isDone());
             waited = !reply.isDone();
         } finally {
             mayEnd.set(true);
         }
-        assertThat(reply.join().status()).isIn(200, 204);
+        reply.join();
         return waited;
     }
 
@@ -125,7 +136,7 @@ class LongRequestsTest {
     }
 
     @Test
-    void aPublishWaitsOnlyIfItsFiltersAndItsMessageAreLarge() {
+    void aPublishWaitsOnlyIfItsFiltersAndItsMessageAreLarge(@Autowired SnsPublisher publisher) {
         String stream = "/streams/" + Client.freshName("filters");
         root.createStream(stream.substring("/streams/".length()));
         String server = "http://127.0.0.1:" + port;
@@ -139,6 +150,16 @@ class LongRequestsTest {
 
         assertThat(waits(() -> sns.publish("news", "{\"k\": \"b\"}"))).isFalse();
         assertThat(waits(() -> sns.publish("news", "{\"k\": \"" + "b".repeat(100_000) + "\"}")))
+                .isTrue();
+
+        // The owner of a FIFO topic filters the messages that other brokers forward, on a thread that serves no
+        // request.
+        sns.create("news.fifo").expect(200);
+        sns.subscribe("news.fifo", "mail", "FilterPolicyScope", "MessageBody", "FilterPolicy", policy)
+                .expect(200);
+        var message = new SnsMessage("b".repeat(100_000), null, new MessageMetadata(new TreeMap<>(), "g", "d", null));
+        var forwarded = new Publication(root.get(stream).at("/id").asInt(), "news.fifo", "", "", List.of(message));
+        assertThat(callWaits(() -> publisher.publish(forwarded, Invocation.unknown())))
                 .isTrue();
         root.delete("/access-keys/" + sqs.keyName());
         root.delete(stream).expect(204);

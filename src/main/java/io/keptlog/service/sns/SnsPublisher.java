@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.sns;
 
+import io.keptlog.domain.ComputePlaces;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.RequestLookup;
@@ -50,6 +52,7 @@ public final class SnsPublisher {
             CopyWriter copies,
             SequenceLogs sequences,
             SnsActivity activity,
+            ComputePlaces places,
             Duration timeout) {
         this.catalog = catalog;
         this.copies = copies;
@@ -57,7 +60,12 @@ public final class SnsPublisher {
         this.activity = activity;
         this.timeout = timeout;
         atOwner = owners.orElse(PartitionOwners.ONLY_THIS)
-                .register("sns-publish", Publication.class, Published[].class, this::publishInOrder);
+                .register(
+                        "sns-publish",
+                        Publication.class,
+                        Published[].class,
+                        publication ->
+                                LongComputation.forForwardedCall(places).call(() -> publishInOrder(publication)));
     }
 
     /**

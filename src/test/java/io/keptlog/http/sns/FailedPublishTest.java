@@ -4,6 +4,7 @@ package io.keptlog.http.sns;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.keptlog.domain.ComputePlaces;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.ServiceObserver;
@@ -69,6 +70,7 @@ class FailedPublishTest extends SnsFixture {
                 new CopyWriter(produce, new FailingQueues(clock), BufferPool.UNPOOLED, clock),
                 beans.getBean(SequenceLogs.class),
                 beans.getBean(SnsActivity.class),
+                beans.getBean(ComputePlaces.class),
                 timeout);
     }
 
