@@ -14,9 +14,11 @@ import io.keptlog.lifecycle.NodeProcess;
 import io.keptlog.process.ProcessWatchdog;
 import io.keptlog.process.RepeatedWarnings;
 import io.keptlog.settings.KeptlogProperties;
+import io.keptlog.settings.OpenFileLimit;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.ssl.NoSuchSslBundleException;
 import org.springframework.boot.ssl.SslBundles;
 import org.springframework.context.ApplicationListener;
@@ -38,10 +40,12 @@ public class NodeConfiguration {
         }
     }
 
+    /** @param openFiles is a bean only if several nodes share this process, and then has this node's share */
     @Bean
-    Node node(KeptlogProperties properties, NodeLogin login) throws IOException {
+    Node node(KeptlogProperties properties, NodeLogin login, ObjectProvider<OpenFileLimit> openFiles)
+            throws IOException {
         RepeatedWarnings.limit();
-        NodeSettings settings = settings(properties);
+        NodeSettings settings = settings(properties, openFiles.getIfAvailable(OpenFileLimit::ofProcess));
         ProcessWatchdog.setExitPosition(
                 settings.nodes().indexOf(settings.self()), settings.nodes().size());
         return Node.start(settings, login, NodeProcess::end);
@@ -55,7 +59,7 @@ public class NodeConfiguration {
         };
     }
 
-    private static NodeSettings settings(KeptlogProperties properties) {
+    private static NodeSettings settings(KeptlogProperties properties, OpenFileLimit openFiles) {
         KeptlogProperties.Cluster cluster = properties.cluster();
         try {
             List<NodeAddress> nodes =
@@ -68,7 +72,8 @@ public class NodeConfiguration {
                     Objects.requireNonNullElse(
                             cluster.journalDir(), properties.dataDir().resolve("journal")),
                     cluster.sessionTimeout(),
-                    HeapBudget.storageRolesBytes());
+                    HeapBudget.storageRolesBytes(),
+                    openFiles.indexFiles());
         } catch (IllegalArgumentException e) {
             throw invalid(e);
         }

@@ -19,6 +19,8 @@ public record OpenFileLimit(long max) {
     /** A limit below this is reported whatever the heap. */
     private static final int LOW = 4096;
 
+    private static final int INDEX_FILES_MAX = 2_000;
+
     private static final String ADVICE =
             "Raise it to 65536 or more: ulimit -n, LimitNOFILE in systemd, --ulimit nofile in Docker";
 
@@ -37,6 +39,14 @@ public record OpenFileLimit(long max) {
     /** The rest. A partition on one node keeps its active segment open. */
     public int partitions() {
         return Math.clamp(max - RESERVED - connections(), 1, Integer.MAX_VALUE);
+    }
+
+    /**
+     * How many index files a node's bookie may keep open for writing, and how many for reading. Together they take at most
+     * half of the files of {@link #partitions}, which leaves the other half for the connections within the cluster.
+     */
+    public int indexFiles() {
+        return Math.clamp(partitions() / 4, 1, INDEX_FILES_MAX);
     }
 
     /** @param allowed the connections that the server takes */

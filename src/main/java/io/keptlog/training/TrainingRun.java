@@ -7,6 +7,7 @@ import io.keptlog.cli.Commands;
 import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.cluster.bookies.DiskReserve;
 import io.keptlog.cluster.dev.NodePorts;
+import io.keptlog.settings.OpenFileLimit;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -31,6 +32,8 @@ import org.springframework.util.FileSystemUtils;
  *
  * <p>Each load lasts for about SECONDS, 10 by default. With {@code single}, there is no cluster. For a cache that other machines will use, add the
  * options that {@code src/packaging/assemble} calls portable.
+ *
+ * <p>The run must fit into 1,024 open files, because buildah allows no more for a step of the image's build.
  */
 final class TrainingRun {
     private static final String HOST = "127.0.0.1";
@@ -53,6 +56,9 @@ final class TrainingRun {
 
     static void main(String[] arguments) throws Exception {
         Keptlog.prepareVirtualThreads();
+        // By default, each of Netty's groups has two event loops for each core, and each loop has two or three open
+        // files.
+        System.setProperty("io.netty.eventLoopThreads", "4");
         Path directory = Files.createTempDirectory("keptlog-training-");
         try {
             var run = new TrainingRun(
@@ -124,6 +130,8 @@ final class TrainingRun {
             String name, List<String> names, String secret) {
         var hasLogging = new CompletableFuture<Boolean>();
         SpringApplication node = Keptlog.application();
+        var openFiles = new OpenFileLimit(OpenFileLimit.ofProcess().max() / NODES);
+        node.addInitializers(context -> context.getBeanFactory().registerSingleton("openFileLimit", openFiles));
         node.addInitializers(context -> hasLogging.complete(true));
         String[] arguments = arguments(
                 "node-" + names.indexOf(name),

@@ -109,5 +109,7 @@ class HeapSharesTest {
         assertThat(shares.liveReaders()).isEqualTo(336);
         assertThat(openFiles.partitions()).isEqualTo(448);
         assertThat(new OpenFileLimit(65_536).partitions()).isEqualTo(57_216);
+        assertThat(openFiles.indexFiles()).isEqualTo(112);
+        assertThat(new OpenFileLimit(65_536).indexFiles()).isEqualTo(2_000);
     }
 }

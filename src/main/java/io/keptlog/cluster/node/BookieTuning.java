@@ -39,6 +39,9 @@ final class BookieTuning {
         conf.setStatsProviderClass(BookieMetrics.class);
         network(conf, settings.self(), login);
         memory(conf, settings.heapBytes());
+        // Each ledger has an index file. The bookie closes those beyond this limit, and opens them again when it needs
+        // them.
+        conf.setOpenFileLimit(settings.indexFilesMax());
         disk(conf, Files.getFileStore(directory.ledgers()).getTotalSpace());
         return conf;
     }
@@ -70,8 +73,6 @@ final class BookieTuning {
         // These two are outside the heap. By default, index pages alone take a third of its size.
         conf.setPageLimit((int) (Math.clamp(heapBytes / 4, 8 * MIB, 512 * MIB) / conf.getPageSize()));
         conf.setJournalMaxMemorySizeMb(Math.clamp(heapBytes / 4 / MIB, 16, 256));
-        // Each ledger has an index file, and the broker needs descriptors for its clients.
-        conf.setOpenFileLimit(2_000);
         conf.setJournalWriteBufferSizeKB(256);
         conf.setWriteBufferBytes(256 << 10);
         // By default, it makes a system call for every 512 bytes of an entry.

@@ -11,6 +11,7 @@ import java.util.List;
  * @param self if it is not among them, this node is only a bookie and a broker
  * @param sessionTimeout of the broker; ZooKeeper's own timeouts are parts of it
  * @param heapBytes for ZooKeeper and the bookie together
+ * @param indexFilesMax how many index files of ledgers the bookie keeps open for writing, and how many for reading
  */
 public record NodeSettings(
         List<NodeAddress> nodes,
@@ -18,7 +19,8 @@ public record NodeSettings(
         Path dataDir,
         Path journalDir,
         Duration sessionTimeout,
-        long heapBytes) {
+        long heapBytes,
+        int indexFilesMax) {
     public NodeSettings {
         dataDir = dataDir.toAbsolutePath().normalize();
         journalDir = journalDir.toAbsolutePath().normalize();

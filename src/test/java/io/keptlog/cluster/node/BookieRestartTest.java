@@ -64,6 +64,31 @@ class BookieRestartTest {
         }
     }
 
+    /** Under a low limit of open files, a bookie closes the indexes of ledgers that are still being written. */
+    @Test
+    void indexesThatWereClosedForWantOfOpenFilesKeepTheirEntriesAndFences() throws Exception {
+        int ledgers = 12;
+        try (var bookie = new LoneBookie(directory.resolve("first"), 2)) {
+            for (int i = 0; i < 2 * ledgers; i++) {
+                bookie.add(i % ledgers, i / ledgers).get();
+            }
+            for (int ledger = 0; ledger < ledgers; ledger += 2) {
+                bookie.fence(ledger);
+            }
+            bookie.flush();
+            copy("first/ledgers", "killed/ledgers");
+        }
+        Files.deleteIfExists(directory.resolve("killed/ledgers/current/lastMark"));
+
+        try (var bookie = new LoneBookie(directory.resolve("killed"), 2)) {
+            for (int ledger = 0; ledger < ledgers; ledger++) {
+                assertThat(bookie.isFenced(ledger)).isEqualTo(ledger % 2 == 0);
+                assertThat(bookie.copyOf(ledger, 0)).isEqualTo(Copy.GOOD);
+                assertThat(bookie.copyOf(ledger, 1)).isEqualTo(Copy.GOOD);
+            }
+        }
+    }
+
     @Test
     void aTornRecordOfTheJournalReplacesNoGoodCopy() throws Exception {
         try (var bookie = new LoneBookie(directory.resolve("first"))) {

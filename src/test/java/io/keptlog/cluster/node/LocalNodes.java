@@ -82,7 +82,7 @@ final class LocalNodes implements AutoCloseable {
 
     NodeSettings settings(int node) {
         return new NodeSettings(
-                listed, addresses.get(node), disk(node), disk(node).resolve("journal"), SESSION, 16 << 20);
+                listed, addresses.get(node), disk(node), disk(node).resolve("journal"), SESSION, 16 << 20, 2_000);
     }
 
     Future<?> launch(int node) {

@@ -44,7 +44,8 @@ class LogRepairTest {
     @BeforeEach
     void aServerHasJoined(@TempDir Path root) throws IOException {
         List<NodeAddress> nodes = NodeAddress.parseAll("a:3100,b:3100,c:3100");
-        settings = new NodeSettings(nodes, nodes.getFirst(), root, root.resolve("journal"), Duration.ofSeconds(4), 0);
+        settings =
+                new NodeSettings(nodes, nodes.getFirst(), root, root.resolve("journal"), Duration.ofSeconds(4), 0, 0);
         directory = new NodeDirectory(settings);
         directory.claim();
         files = open();

@@ -33,7 +33,12 @@ final class LoneBookie implements AutoCloseable {
     private final byte[] key = DigestManager.generateMasterKey(new byte[0]);
 
     LoneBookie(Path directory) throws Exception {
+        this(directory, 2_000);
+    }
+
+    LoneBookie(Path directory, int indexFilesMax) throws Exception {
         var conf = new ServerConfiguration();
+        conf.setOpenFileLimit(indexFilesMax);
         conf.setAllowLoopback(true);
         conf.setAdvertisedAddress("127.0.0.1");
         conf.setJournalDirName(directory.resolve("journal").toString());

@@ -30,6 +30,7 @@ class NodeDirectoryTest {
                 root.resolve(data),
                 root.resolve(journals),
                 Duration.ofSeconds(4),
+                0,
                 0));
     }
 

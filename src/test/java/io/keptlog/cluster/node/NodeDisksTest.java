@@ -29,7 +29,7 @@ class NodeDisksTest {
 
     private static NodeDisks disks(Path data, Path journals, Duration session) {
         List<NodeAddress> nodes = NodeAddress.parseAll("a:3100,b:3100,c:3100");
-        return new NodeDisks(new NodeSettings(nodes, nodes.getFirst(), data, journals, session, 0));
+        return new NodeDisks(new NodeSettings(nodes, nodes.getFirst(), data, journals, session, 0, 0));
     }
 
     @Test

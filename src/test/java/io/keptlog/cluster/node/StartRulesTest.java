@@ -65,7 +65,7 @@ class StartRulesTest {
                             : NodeAnswer.compare(self, nodes.get(i), state(nodes.get(i), kinds.get(i))));
         }
         var settings = new NodeSettings(
-                nodes, nodes.getFirst(), Path.of("data"), Path.of("journal"), Duration.ofSeconds(4), 0);
+                nodes, nodes.getFirst(), Path.of("data"), Path.of("journal"), Duration.ofSeconds(4), 0, 0);
 
         var decision = StartRules.decide(settings, self, answers, Duration.ofSeconds(seconds));
 
