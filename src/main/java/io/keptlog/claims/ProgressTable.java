@@ -21,7 +21,7 @@ final class ProgressTable {
     /** @param mark identifies the delivery, so that a job that runs again does not show its earlier progress */
     private record Entry(Mark mark, byte[] json) {
         long heapBytes() {
-            return ENTRY_BYTES + json.length;
+            return (long) ENTRY_BYTES + json.length;
         }
 
         boolean isOf(@Nullable Job job) {

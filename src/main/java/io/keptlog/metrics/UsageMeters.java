@@ -159,7 +159,7 @@ public final class UsageMeters {
                 gauge(
                         "keptlog.topic.size",
                         "bytes",
-                        "Stored bytes of a topic and of the jobs that were carried out of it, without copies",
+                        "Stored bytes of a topic, its carried jobs and its results, without copies",
                         tags,
                         value,
                         Usage.Topic::sizeBytes),
