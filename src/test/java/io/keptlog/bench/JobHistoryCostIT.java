@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.bench;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.math.Stats;
@@ -15,7 +15,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executors;
 import java.util.function.IntToDoubleFunction;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -23,17 +25,21 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * What the history of jobs costs the workers, and how long the search for an id takes. Short rounds alternate, so that
+ * What the history and the results of jobs cost the workers, and how long it takes to find an id or a result. Short rounds alternate, so that
  * a busy machine disturbs both sides alike.
  */
 @Tag("bench")
 class JobHistoryCostIT {
     private static final int ROUNDS = Integer.getInteger("bench.rounds", 60);
     private static final int WARM_UP_ROUNDS = Integer.getInteger("bench.warm-up", 40);
-    private static final int WORKERS = 8;
+    private static final int WORKERS = 16;
     private static final int IDS = 200;
+    private static final String OFFSET = "\"offset\":";
 
-    /** {@code -Dbaseline.jar} names a build without the history, such as 0.6.0. */
+    /** With its quotes, it has 100 bytes. */
+    private static final String RESULT = "r".repeat(98);
+
+    /** {@code -Dbaseline.jar} names an earlier build, such as the last release. */
     @Test
     @EnabledIfSystemProperty(named = "baseline.jar", matches = ".+")
     void workersKeepTheirRate(@TempDir(factory = TargetDirectory.class) Path data) {
@@ -55,26 +61,98 @@ class JobHistoryCostIT {
             for (int claimed : List.of(1, 100)) {
                 ratios.add(medianRatio(
                         "jobs/s in claims of " + claimed + ", now and before",
-                        which -> work(groups.get(which), claimed)));
+                        which -> work(groups.get(which), claimed, false)));
             }
-            assertThat(ratios).allMatch(ratio -> ratio >= 0.95);
+            assertThat(ratios).allMatch(ratio -> ratio >= 0.97);
         }
     }
 
-    private static double work(WorkGroup group, int claimed) {
+    @Test
+    void workersWithSyncedResultsKeepMostOfTheirRate(@TempDir(factory = TargetDirectory.class) Path data) {
+        try (var server = ServerProcess.startForMeasuring(data)) {
+            List<WorkGroup> groups = Stream.generate(() -> WorkGroup.create(
+                            server.client(),
+                            server.client().newTopic(1, "consumer_offset_durability", "persisted"),
+                            "'order': 'none'"))
+                    .limit(2)
+                    .toList();
+            List<Double> ratios = Stream.of(1, 100)
+                    .map(claimed -> medianRatio(
+                            "synced jobs/s in claims of " + claimed + ", with and without results",
+                            which -> work(groups.get(which), claimed, which == 0)))
+                    .toList();
+            assertThat(ratios).allMatch(ratio -> ratio >= 0.6);
+        }
+    }
+
+    @Test
+    void aResultIsFoundAsQuicklyAmongTenMillionAsAmongAHundredThousand(
+            @TempDir(factory = TargetDirectory.class) Path data) {
+        try (var server = ServerProcess.startForMeasuring(data)) {
+            Client root = server.client();
+            List<Integer> sizes = List.of(10_000_000, 100_000);
+            List<WorkGroup> groups =
+                    sizes.stream().map(jobs -> finishedWithResults(root, jobs)).toList();
+            List<Double> ratios = Stream.of(1, 0)
+                    .map(first -> medianRatio(
+                            "ms for the result of a job that " + (first == 0 ? "was retried last" : "ran in its turn")
+                                    + ", among 10,000,000 and among 100,000",
+                            which -> {
+                                long began = System.nanoTime();
+                                for (long offset = first; offset < sizes.get(which); offset += sizes.get(which) / IDS) {
+                                    root.get(groups.get(which).path() + "/jobs/0/" + offset)
+                                            .has("/result", RESULT);
+                                }
+                                return (double) (System.nanoTime() - began) / 1e6 / IDS;
+                            }))
+                    .toList();
+            assertThat(ratios).allMatch(ratio -> ratio <= 2);
+        }
+    }
+
+    /** Runs so many jobs. {@link #IDS} of them, which are spread evenly, fail first and run again after all the others. */
+    private static WorkGroup finishedWithResults(Client root, int jobs) {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(1), "'order': 'none', 'backoff': '1d'");
+        for (int part = 0; part < IDS; part++) {
+            fill(root, group.topic(), jobs / IDS);
+            group.say(group.claim(""), "release", "").expect(200);
+            drain(group, 1_000, true);
+        }
+        group.post("/jobs/retry", "{'state': 'retrying'}").has("/count", IDS);
+        drain(group, 1, true);
+        return group;
+    }
+
+    /** Claims and acknowledges until no job is ready. The offsets of each claim must be consecutive. */
+    private static void drain(WorkGroup group, int claimed, boolean withResults) {
+        Reply claim = group.claim("max_messages=" + claimed);
+        while (claim.status() == 200) {
+            // Parsing the whole reply would take more time than the server does.
+            String text = new String(claim.body(), ISO_8859_1);
+            String next = group.path() + "/claims?max_messages=" + claimed + "&ack="
+                    + text.substring(0, 200).split("\"", 5)[3];
+            String results = !withResults
+                    ? ""
+                    : LongStream.rangeClosed(
+                                    offsetAt(text, text.indexOf(OFFSET)), offsetAt(text, text.lastIndexOf(OFFSET)))
+                            .mapToObj(offset -> "{\"offset\":" + offset + ",\"result\":\"" + RESULT + "\"}")
+                            .collect(Collectors.joining(",", "{\"results\":[", "]}"));
+            claim = group.user().send("POST", next, results);
+        }
+        claim.expect(204);
+    }
+
+    private static long offsetAt(String reply, int member) {
+        return Long.parseLong(reply, member + OFFSET.length(), reply.indexOf(',', member), 10);
+    }
+
+    private static double work(WorkGroup group, int claimed, boolean withResults) {
         int jobs = claimed == 1 ? 1_000 : 40_000;
         fill(group.user(), group.topic(), jobs);
         long began = System.nanoTime();
         try (var threads = Executors.newFixedThreadPool(WORKERS)) {
             for (int i = 0; i < WORKERS; i++) {
-                threads.execute(() -> {
-                    Reply claim = group.claim("max_messages=" + claimed);
-                    while (claim.status() == 200) {
-                        // Parsing the whole reply would take more time than the server does.
-                        String id = new String(claim.body(), 0, 200, UTF_8).split("\"", 5)[3];
-                        claim = group.claim("max_messages=" + claimed + "&ack=" + id);
-                    }
-                });
+                threads.execute(() -> drain(group, claimed, withResults));
             }
         }
         double perSecond = jobs * 1e9 / (double) (System.nanoTime() - began);

@@ -46,7 +46,7 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
     public void acknowledge() {
         acknowledge(jobs, Map.of());
         Model model = group.topic.model;
-        if (model.swarm.has("results") && model.swarm.below("repeat " + model.results, 5) == 0) {
+        if (Results.areUsed(model) && model.swarm.below("repeat " + model.results, 5) == 0) {
             // A repeat must not replace the results.
             acknowledge(jobs, Map.of());
         }

@@ -31,13 +31,20 @@ final class Results {
         this.job = job;
     }
 
+    /** A cluster gets only a few histories, so each of them has results. */
+    static boolean areUsed(Model model) {
+        return model.swarm.has("results") || !model.swarm.simulated();
+    }
+
     /** Makes a result that no other acknowledgement has, or returns null for a job without one. */
     static @Nullable String next(Model model) {
         int number = model.results++;
-        if (!model.swarm.has("results") || model.swarm.below("result " + number, 4) == 0) {
+        if (!areUsed(model) || model.swarm.below("result " + number, 4) == 0) {
             return null;
         }
-        int padding = model.swarm.has("large results", 3) ? model.swarm.below("size " + number, 20_000) : 0;
+        int padding = model.swarm.has("large results", 3) || !model.swarm.simulated()
+                ? model.swarm.below("size " + number, 20_000)
+                : 0;
         return "{\"n\":" + number + ".00000000000000000001,\"padding\":\"" + "x".repeat(padding) + "\"}";
     }
 

@@ -49,6 +49,10 @@ class CarriedJobsIT {
     private static final int JOB_BYTES = 4_000;
     private static final int JOBS_PER_MEGABYTE = 1_000_000 / JOB_BYTES;
     private static final int WAITS_EVERY = 1_000;
+
+    /** The results of jobs come on top of a topic's size limit. */
+    private static final String RESULT_LOG = "2000000";
+
     private static final Duration PATIENCE = Duration.ofMinutes(3);
     private static final String TIMEOUT = "--keptlog.write-timeout=30s";
 
@@ -246,13 +250,14 @@ class CarriedJobsIT {
         assertThat(reports.findValues("restore"))
                 .flatMap(restore -> restore.findValuesAsString("partition_id"))
                 .as("a restore names no hidden log")
-                .doesNotContain("1000000");
+                .doesNotContain("1000000", RESULT_LOG);
         for (JsonNode id : reports.findValues("id")) {
             root.post("/recovery/" + id.asLong() + "/resolve", "{}").expect(200);
         }
     }
 
     private void take(int megabytes, LongSupplier size) {
+        jobs.requireLastResults();
         for (int i = 0; i < megabytes; i++) {
             jobs.sendAndRunAMegabyte();
             peakBytes = Math.max(peakBytes, size.getAsLong());
@@ -277,6 +282,9 @@ class CarriedJobsIT {
 
     private static long bytes(File file) {
         File[] inside = file.listFiles();
+        if (file.getName().equals(RESULT_LOG)) {
+            return 0;
+        }
         return inside == null
                 ? file.length()
                 : Arrays.stream(inside).mapToLong(CarriedJobsIT::bytes).sum();
@@ -348,7 +356,27 @@ class CarriedJobsIT {
                             .expect(200);
                 }
             }
-            group().post(below + "/ack", "").expect(200);
+            String results = json.path("events")
+                    .valueStream()
+                    .map(event -> event.path("offset").asLong())
+                    .filter(offset -> waitsForRetention && !isDead(offset))
+                    .map(offset -> "{'offset': " + offset + ", 'result': '" + result(offset) + "'}")
+                    .collect(Collectors.joining(",", "{'results': [", "]}"));
+            group().post(below + "/ack", results).expect(200);
+        }
+
+        /** The results of one megabyte of jobs are enough to be moved to the result log. */
+        private static String result(long offset) {
+            return text(offset).substring(0, 300);
+        }
+
+        /** Checks a result that may still be in the group's records, and an older one. */
+        void requireLastResults() {
+            if (waitsForRetention && sent > 0) {
+                for (long offset : List.of(sent - 1, sent - 3 * JOBS_PER_MEGABYTE - 1)) {
+                    root.get(group().path() + "/jobs/0/" + offset).has("/result", result(offset));
+                }
+            }
         }
 
         void runThoseThatWait() {
