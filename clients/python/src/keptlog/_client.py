@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The settings of a connection."""
+
+import functools
+import os
+import ssl
+from collections.abc import Callable, Sequence
+from dataclasses import KW_ONLY, dataclass, field
+from pathlib import Path
+
+from ._credentials import Credentials, Password, Token, read_token
+from ._durations import Duration, seconds
+from ._http import Endpoint
+from ._latest import Latest
+from ._transport import Transport
+
+
+@dataclass(frozen=True, eq=False)
+class Client:
+    """Says where the server is, and how to log in.
+
+    A setting that is left out comes from its KEPTLOG_CLIENT_* variable, which is read at the first request. If you give
+    a token, a token file or a password, the variables for all three are ignored.
+    """
+
+    url: str | Sequence[str] | None = None
+    """The server, or several nodes of a cluster, as a list or with commas."""
+    _: KW_ONLY
+    token: str | Callable[[], str] | None = field(default=None, repr=False)
+    token_file: str | os.PathLike[str] | None = None
+    username: str | None = None
+    password: str | Callable[[], str] | None = field(default=None, repr=False)
+    act_as: str | None = None
+    """The user, if an issuer's token matches several."""
+    ca_file: str | os.PathLike[str] | None = None
+    ssl_context: ssl.SSLContext | None = None
+    """Replaces `ca_file`, for example to present a certificate."""
+    retry_timeout: Duration = "2m"
+    """How long `send`, `status` and `cancel` keep trying while the server is away."""
+    _transports: Latest[Transport] = field(default_factory=Latest, init=False, repr=False)
+
+    def _transport(self) -> Transport:
+        return self._transports.get(os.getpid(), self._connect)
+
+    def _connect(self) -> Transport:
+        url = self.url or variable("URL") or "http://127.0.0.1:3000"
+        ca_file = self.ca_file or variable("CA_FILE")
+        tls = self.ssl_context or (ssl.create_default_context(cafile=ca_file) if ca_file else None)
+        endpoints = [
+            Endpoint(one.strip(), tls) for one in (url.strip(", ").split(",") if isinstance(url, str) else url)
+        ]
+        return Transport(endpoints, self._credentials(), self.act_as or variable("ACT_AS"), seconds(self.retry_timeout))
+
+    def _credentials(self) -> Credentials:
+        token, file, password = self.token, self.token_file, self.password
+        if not (token or file or password):
+            token, file, password = variable("TOKEN"), variable("TOKEN_FILE"), variable("PASSWORD")
+        if token:
+            return Token(token)
+        if file:
+            return Token(functools.partial(read_token, Path(file)))
+        if password:
+            return Password(self.username or variable("USERNAME") or "iggy", password)
+        return Credentials()
+
+
+def variable(name: str) -> str | None:
+    return os.environ.get(f"KEPTLOG_CLIENT_{name}") or None

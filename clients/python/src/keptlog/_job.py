@@ -1,0 +1,260 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A job as its sender sees it."""
+
+import asyncio
+import base64
+import contextvars
+import json
+import math
+import time
+import uuid
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Generic, Literal, TypeVar
+from urllib.parse import quote
+
+from ._durations import Duration, seconds, to_wire
+from ._errors import JobFailed, JobNotFound, RequestFailed, ResultGone
+from ._http import Request
+from ._remote import RemoteQueue
+from ._transport import Backoff
+
+R = TypeVar("R", covariant=True)  # noqa: PLC0105
+T = TypeVar("T")
+
+State = Literal[
+    "scheduled", "ready", "held", "running", "retrying", "dead", "done", "skipped", "discarded", "handed_over", "lost",
+    "finished",
+]  # fmt: skip
+_OPEN = ("scheduled", "ready", "held", "running", "retrying")
+# Some proxies end a request after 15 s.
+_WAIT_SECONDS = 10
+_REPLY_SECONDS = 10
+
+
+@dataclass(frozen=True)
+class Failure:
+    """A try that has failed."""
+
+    time: datetime
+    reason: str | None
+    detail: str
+    """Usually the traceback."""
+
+
+@dataclass(frozen=True)
+class JobStatus:
+    """What the server knows of a job. A member is None where it does not apply, or is no longer known."""
+
+    id: str
+    state: State
+    ended: bool
+    """Whether the job will not run again by itself, so that `result` does not wait."""
+    task: str | None
+    arguments: Any
+    delivery_count: int
+    progress: Any
+    """The newest progress, while the job runs."""
+    result: Any
+    """The result as plain JSON, once the job is done."""
+    cancelled: bool
+    """Whether the job still runs although it is cancelled. A cancelled job that has ended is `skipped`."""
+    reason: str | None
+    """Why the job has last failed."""
+    failures: tuple[Failure, ...]
+    """The last ten failed tries, newest first."""
+    worker: str | None
+    sent_at: datetime | None
+    due_at: datetime | None
+    started_at: datetime | None
+    ended_at: datetime | None
+
+
+class Job(Generic[R]):
+    """One call of a task. `send` returns it, and `Queue.job` finds it by its id in any process."""
+
+    def __init__(
+        self,
+        id: str,
+        remote: Callable[[], RemoteQueue],
+        decode: Callable[[str | None, Any], R],
+        place: tuple[int, int] | None = None,
+    ) -> None:
+        self.id = id
+        self._remote = remote
+        self._decode = decode
+        self._place = place
+
+    def __repr__(self) -> str:
+        return f"<Job {self.id}>"
+
+    def status(self) -> JobStatus:
+        """Returns the job's present state, or raises JobNotFound."""
+        return self._status("GET", "")
+
+    def cancel(self) -> JobStatus:
+        """Ends a waiting job as `skipped`, and tells a running one to stop. A job that has ended stays as it is."""
+        return self._status("POST", "/cancel")
+
+    def result(self, timeout: Duration | None = None) -> R:
+        """Waits until the job has ended, and returns its result.
+
+        Raises JobFailed, ResultGone or JobNotFound, and TimeoutError if the job is still open after `timeout`.
+        """
+        wait = _Wait(self.id, timeout)
+        while True:
+            try:
+                job = self._call("GET", "", wait.next(), wait.reply_seconds())
+            except RequestFailed as error:
+                time.sleep(wait.pause_after(error, self._remote()))
+                continue
+            if job["state"] not in _OPEN:
+                return self._result_of(job)
+            wait.check()
+
+    async def status_async(self) -> JobStatus:
+        return await in_thread(self._remote(), self.status)
+
+    async def cancel_async(self) -> JobStatus:
+        return await in_thread(self._remote(), self.cancel)
+
+    async def result_async(self, timeout: Duration | None = None) -> R:
+        """Like `result`. It needs no thread while it waits, so thousands of coroutines can wait at once."""
+        wait = _Wait(self.id, timeout)
+        remote = self._remote()
+        while True:
+            try:
+                # This call finds the job and renews the credentials, and a job that has ended needs no other.
+                job = await in_thread(remote, lambda: self._call("GET", "", 0, wait.reply_seconds()))
+                if job["state"] in _OPEN:
+                    job = await self._wait_async(remote, job, wait)
+            except RequestFailed as error:
+                await asyncio.sleep(wait.pause_after(error, remote))
+                continue
+            if job["state"] not in _OPEN:
+                return self._result_of(job)
+            wait.check()
+
+    async def _wait_async(self, remote: RemoteQueue, job: Any, wait: "_Wait") -> Any:
+        length = wait.next()
+        request = await in_thread(remote, lambda: self._request(remote, "GET", "", length, wait.reply_seconds()))
+        try:
+            return (await remote.transport.request_async(request, length + wait.reply_seconds())).json()
+        except RequestFailed as error:
+            if error.status in (401, 404):
+                # The next call without a wait renews the credentials, or raises the proper error.
+                return job
+            raise
+
+    def _status(self, method: str, action: str) -> JobStatus:
+        job = self._remote().transport.retrying(lambda timeout: self._call(method, action, 0, timeout))
+        return _status_of(self.id, job)
+
+    def _call(self, method: str, action: str, wait: float, timeout: float) -> Any:
+        remote = self._remote()
+        try:
+            return remote.transport.request(self._request(remote, method, action, wait, timeout), wait + timeout).json()
+        except RequestFailed as error:
+            if error.status == 404 and error.code != "http_error":
+                raise JobNotFound(f"The queue {remote.name} has no job {self.id}. {error}") from None
+            raise
+
+    def _request(self, remote: RemoteQueue, method: str, action: str, wait: float, timeout: float) -> Request:
+        group_path = remote.layout(timeout).group_path
+        partition, offset = self._place = self._place or self._find(remote, timeout)
+        query = f"id={uuid.UUID(self.id)}" + (f"&wait={to_wire(wait)}" if wait else "")
+        return Request(method, f"{group_path}/jobs/{partition}/{offset}{action}?{query}")
+
+    def _find(self, remote: RemoteQueue, timeout: float) -> tuple[int, int]:
+        try:
+            search = f"{remote.stream_path}/jobs?id={uuid.UUID(self.id)}&scan=false"
+        except ValueError:
+            raise JobNotFound(f"{self.id!r} is not the id of a job, which is a UUID.") from None
+        cursor = ""
+        while True:
+            page = remote.transport.request(Request("GET", search + cursor), timeout).json()
+            for job in page["jobs"]:
+                if job.get("queue") == remote.name:
+                    return job["partition_id"], job["offset"]
+            if page.get("unsearched"):
+                raise RequestFailed(f"A partition cannot be searched now: {page['unsearched'][0]['reason']}", 503)
+            if not page.get("cursor"):
+                raise JobNotFound(f"The queue {remote.name} has no job {self.id}.")
+            cursor = f"&cursor={quote(page['cursor'], safe='')}"
+
+    def _result_of(self, job: Any) -> R:
+        if job["state"] != "done":
+            raise JobFailed(self.id, job["state"], job.get("reason"))
+        if job.get("result_gone"):
+            raise ResultGone(f"The job {self.id} is done, but its result has expired or was dropped.")
+        return self._decode(job.get("task"), job.get("result"))
+
+
+class _Wait:
+    """The time that is left for a result."""
+
+    def __init__(self, id: str, timeout: Duration | None) -> None:
+        self._id = id
+        self._deadline = math.inf if timeout is None else time.monotonic() + seconds(timeout)
+        self._backoff = Backoff()
+
+    def next(self) -> float:
+        """Returns how long the next request may wait for the job's end."""
+        return max(0, min(_WAIT_SECONDS, self._deadline - time.monotonic()))
+
+    def reply_seconds(self) -> float:
+        return max(2, min(_REPLY_SECONDS, self._deadline - time.monotonic()))
+
+    def check(self, cause: RequestFailed | None = None) -> None:
+        if time.monotonic() >= self._deadline:
+            raise TimeoutError(f"The job {self._id} has not ended in time. {cause or ''}".strip()) from cause
+
+    def pause_after(self, error: RequestFailed, remote: RemoteQueue) -> float:
+        if not error.transient:
+            raise error
+        self.check(error)
+        remote.transport.warn(f"Trying again. {error}")
+        return min(self._backoff.after(error), self.next())
+
+
+async def in_thread(remote: RemoteQueue, call: Callable[[], T]) -> T:
+    """Runs a blocking call with the caller's context variables, which include the current trace."""
+    return await asyncio.get_running_loop().run_in_executor(remote.executor, contextvars.copy_context().run, call)
+
+
+def _status_of(id: str, job: Any) -> JobStatus:
+    def moment(member: str) -> datetime | None:
+        return datetime.fromisoformat(job[member]) if job.get(member) else None
+
+    return JobStatus(
+        id=id,
+        state=job["state"],
+        ended=job["state"] not in _OPEN,
+        task=job.get("task"),
+        arguments=_arguments_of(job),
+        delivery_count=job.get("delivery_count", 0),
+        progress=job.get("progress"),
+        result=job.get("result"),
+        cancelled=job.get("cancelled", False),
+        reason=job.get("reason"),
+        failures=tuple(
+            Failure(datetime.fromisoformat(failure["time"]), failure["reason"], failure["detail"])
+            for failure in job.get("failures", ())
+        ),
+        worker=job.get("user_agent"),
+        sent_at=moment("time"),
+        due_at=moment("due"),
+        started_at=moment("started"),
+        ended_at=moment("ended"),
+    )
+
+
+def _arguments_of(job: Any) -> Any:
+    if "data" in job:
+        return job["data"]
+    try:
+        # A sender such as an SQS client gives its JSON no content type.
+        return json.loads(job.get("text") or base64.b64decode(job.get("base64", "")))
+    except (ValueError, RecursionError):
+        return None

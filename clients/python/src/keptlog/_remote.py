@@ -1,0 +1,163 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A queue on the server: finding it, creating it, and sending to it."""
+
+import concurrent.futures
+import json
+import os
+import string
+import threading
+import uuid
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+from urllib.parse import quote
+
+from ._batcher import Batcher
+from ._durations import to_wire
+from ._errors import RequestFailed, SendUnconfirmed
+from ._http import Request
+from ._options import SendOptions
+from ._tracing import trace_headers
+from ._transport import REQUEST_SECONDS, Transport
+
+# The server gives a new queue the defaults of SQS, which retries at once and for ever.
+_NEW_QUEUE = {"backoff": "1s", "max_deliveries": "10", "fair": "true"}
+_ASYNC_THREADS = 64
+_SAFE_IN_HEADERS = string.punctuation.replace("%", "")
+
+
+class Layout(NamedTuple):
+    topic_path: str
+    group_path: str
+    options: dict[str, str]
+
+
+class Receipt(NamedTuple):
+    id: str
+    partition: int
+    offset: int
+
+
+class RemoteQueue:
+    """Thread-safe, but only for the process that has created it."""
+
+    def __init__(self, transport: Transport, stream: str, name: str, options: Mapping[str, str]) -> None:
+        self.transport = transport
+        self.name = name
+        self.stream_path = f"/streams/{quote(stream, safe='')}"
+        self.executor = concurrent.futures.ThreadPoolExecutor(_ASYNC_THREADS, "keptlog-async")
+        """Runs the calls of coroutines. In an outage, they would otherwise fill the event loop's own executor."""
+        self._stream = stream
+        self._options = options
+        self._batcher = Batcher(transport)
+        self._layout: Layout | None = None
+        self._finding = threading.Lock()
+
+    def layout(self, timeout: float = REQUEST_SECONDS) -> Layout:
+        """Returns the queue's paths and options. The first call asks the server, and creates a missing queue."""
+        if layout := self._layout:
+            return layout
+        if not self._finding.acquire(timeout=timeout):
+            raise RequestFailed(f"The server is slow to describe the queue {self.name}.")
+        try:
+            layout = self._layout = self._layout or _layout_of(self.stream_path, self._find_or_create(timeout))
+            return layout
+        finally:
+            self._finding.release()
+
+    def forget(self) -> None:
+        """Makes the next call of `layout` ask the server again."""
+        self._layout = None
+
+    def send(self, task: str, arguments: bytes, options: SendOptions) -> Receipt:
+        query = _query(task, options)
+        own_key = options.get("idempotency_key")
+        key = os.urandom(16).hex() if own_key is None else quote(f"{task}:{own_key}", safe=_SAFE_IN_HEADERS)
+        headers = {"Content-Type": "application/json", "Idempotency-Key": key}
+        for name, value in trace_headers().items():
+            headers[f"Keptlog-Header-{name}"] = value
+        may_be_stored = False
+
+        def post(timeout: float) -> Any:
+            nonlocal may_be_stored
+            request = Request("POST", f"{self.layout(timeout).topic_path}/events?{query}", arguments, headers)
+            try:
+                return self._batcher.post(request, timeout).json()
+            except RequestFailed as error:
+                may_be_stored |= error.status is None or error.status >= 500
+                raise
+
+        try:
+            try:
+                receipt = self.transport.retrying(post)
+            except RequestFailed as error:
+                if error.status != 404:
+                    raise
+                # The queue was deleted, or `keptlog dev` has started again without its data.
+                self.forget()
+                receipt = self.transport.retrying(post)
+        except RequestFailed as error:
+            if may_be_stored or error.transient:
+                raise SendUnconfirmed(
+                    f"A send of {task} was not confirmed, so the job may be stored. {error}"
+                ) from error
+            raise
+        stored = receipt["confirmations"][0]
+        # The receipt of a repeat has no id if retention has deleted the first job.
+        return Receipt(
+            receipt.get("message_id") or str(uuid.UUID(int=0)), stored["partition_id"], stored["base_offset"]
+        )
+
+    def _find_or_create(self, timeout: float) -> Any:
+        find = Request("GET", f"{self.stream_path}/queues/{self.name}")
+        try:
+            return self.transport.request(find, timeout).json()
+        except RequestFailed as error:
+            if error.status != 404:
+                raise
+            missing = error
+        try:
+            if missing.code == "stream_id_not_found":
+                self._create("/streams", {"name": self._stream}, timeout)
+            queue = {"name": self.name, "options": {**_NEW_QUEUE, **self._options}}
+            self._create(f"{self.stream_path}/queues", queue, timeout)
+        except RequestFailed as error:
+            if error.status != 403:
+                raise
+            message = f"The stream {self._stream} has no queue {self.name}, and this user may not create it. {error}"
+            raise RequestFailed(message, error.status, error.code) from None
+        return self.transport.request(find, timeout).json()
+
+    def _create(self, path: str, thing: Mapping[str, object], timeout: float) -> None:
+        try:
+            self.transport.request(Request("POST", path, json.dumps(thing).encode()), timeout)
+        except RequestFailed as error:
+            # Another process may have been faster.
+            if error.code not in ("stream_name_already_exists", "consumer_group_name_already_exists"):
+                raise
+
+
+def _layout_of(stream_path: str, queue: Any) -> Layout:
+    def segment(name: str, id: int) -> str:
+        # Names are safer, because a server that starts afresh gives the ids to others. But digits are read as an id.
+        return str(id) if name.isdigit() else quote(name, safe="")
+
+    group = queue["group"]
+    topic_path = f"{stream_path}/topics/{segment(queue['topic_name'], queue['topic_id'])}"
+    options = {name: option["value"] for name, option in group["options"].items()}
+    return Layout(topic_path, f"{topic_path}/consumer-groups/{segment(group['name'], group['id'])}", options)
+
+
+def _query(task: str, options: SendOptions) -> str:
+    query = f"task={quote(task, safe='')}"
+    key, delay, at = options.get("key"), options.get("delay"), options.get("at")
+    if key is not None:
+        query += f"&key={quote(str(key), safe='')}"
+    if delay is not None and at is not None:
+        raise ValueError("Give a job either delay or at, but not both.")
+    if delay is not None:
+        query += f"&deliver_after={to_wire(delay)}"
+    if at is not None:
+        if at.utcoffset() is None:
+            raise ValueError("The option at needs a time zone, as in datetime.now(UTC).")
+        query += f"&deliver_at={quote(at.isoformat(), safe='')}"
+    return query

@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A job as its handler sees it."""
+
+import base64
+import contextvars
+import uuid
+from collections.abc import Callable
+from datetime import datetime
+from typing import Any
+
+from ._codec import to_json
+from ._transport import log
+
+_PROGRESS_MAX_BYTES = 1 << 10
+
+CURRENT: contextvars.ContextVar["RunningJob"] = contextvars.ContextVar("keptlog.current_job")
+
+
+class RunningJob:
+    """The job that a handler is running. `current_job` returns it."""
+
+    def __init__(self, event: Any, last_delivery: bool, report: Callable[["RunningJob", bytes], None]) -> None:
+        self._event = event
+        self._report = report
+        self._cancelled = False
+        self.delivery_count: int = event["delivery_count"]
+        """The number of this try, from 1."""
+        self.last_delivery = last_delivery
+        """Whether the job becomes a dead letter if this try fails."""
+
+    def __repr__(self) -> str:
+        return f"<RunningJob {self.id}>"
+
+    @property
+    def id(self) -> str:
+        return str(uuid.UUID(int=int(self._event["id"])))
+
+    @property
+    def key(self) -> str | None:
+        key: str | dict[str, str] | None = self._event.get("key")
+        return base64.b64decode(key["base64"]).decode(errors="surrogateescape") if isinstance(key, dict) else key
+
+    @property
+    def sent_at(self) -> datetime:
+        return datetime.fromisoformat(self._event["time"])
+
+    @property
+    def scheduled_for(self) -> datetime | None:
+        """The time for which a schedule has made this job. It is None for other jobs."""
+        time = self._event["headers"].get("keptlog-scheduled-for")
+        return datetime.fromisoformat(time) if time else None
+
+    @property
+    def cancelled(self) -> bool:
+        """Whether the handler should stop, because whatever it returns from now on is ignored.
+
+        The job was cancelled, has passed its time limit or has lost its lease, or its worker cannot wait any longer.
+        """
+        return self._cancelled
+
+    def progress(self, value: object) -> None:
+        """Reports up to 1 KiB of JSON. This makes no request: the next extension of the lease has the newest value."""
+        try:
+            self._report(self, to_json(value, "The progress", _PROGRESS_MAX_BYTES))
+        except ValueError as error:
+            log.warning("The progress of the job %s is dropped. %s", self.id, error)
+
+
+def current_job() -> RunningJob:
+    """Returns the job that the calling handler is running."""
+    try:
+        return CURRENT.get()
+    except LookupError:
+        raise RuntimeError("No job is running here. Send the task instead of calling it.") from None

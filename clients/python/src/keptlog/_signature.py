@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The arguments and the result of a task's function on the wire."""
+
+import inspect
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+from ._codec import Converter, convert_members, converter, resolve, to_json, unexpected
+from ._transport import log
+
+ARGUMENTS_MAX_BYTES = 1 << 20
+RESULT_MAX_BYTES = 64 << 10
+
+
+class Signature:
+    def __init__(self, name: str, function: Callable[..., Any]) -> None:
+        signature = inspect.signature(function)
+        namespace = getattr(inspect.unwrap(function), "__globals__", {})
+        self._name = name
+        self._positional: list[str] = []
+        self._required: set[str] = set()
+        hints: dict[str, Any] = {}
+        self._dump_rest: Converter = unexpected
+        self._load_rest: Converter = unexpected
+        for parameter in signature.parameters.values():
+            hint = resolve(parameter.annotation, namespace)
+            if parameter.kind in (parameter.POSITIONAL_ONLY, parameter.VAR_POSITIONAL):
+                raise TypeError(f"A job names its arguments, so the task {name} cannot have the parameter {parameter}.")
+            if parameter.kind is parameter.VAR_KEYWORD:
+                self._dump_rest, self._load_rest = converter(hint, dump=True), converter(hint, dump=False)
+                continue
+            hints[parameter.name] = hint | None if parameter.default is None and isinstance(hint, type) else hint
+            if parameter.kind is parameter.POSITIONAL_OR_KEYWORD:
+                self._positional.append(parameter.name)
+            if parameter.default is parameter.empty:
+                self._required.add(parameter.name)
+        self._dump = {name: converter(hint, dump=True) for name, hint in hints.items()}
+        self._load = {name: converter(hint, dump=False) for name, hint in hints.items()}
+        returned = resolve(signature.return_annotation, namespace)
+        self._dump_result, self._load_result = converter(returned, dump=True), converter(returned, dump=False)
+
+    def encode_arguments(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
+        members = dict(zip(self._positional, args, strict=False))
+        if len(members) < len(args):
+            raise self._misfit(f"it takes {len(members)} positional arguments, but got {len(args)}")
+        if twice := members.keys() & kwargs.keys():
+            raise self._misfit(f"{', '.join(sorted(twice))} is given twice")
+        members = self._convert({**members, **kwargs}, self._dump, self._dump_rest)
+        return to_json(members, f"The arguments of {self._name}", ARGUMENTS_MAX_BYTES)
+
+    def decode_arguments(self, members: Mapping[str, Any]) -> dict[str, Any]:
+        return self._convert(members, self._load, self._load_rest)
+
+    def encode_result(self, result: Any) -> bytes:
+        return to_json(self._lenient(self._dump_result, result), "The result", RESULT_MAX_BYTES)
+
+    def decode_result(self, result: Any) -> Any:
+        return self._lenient(self._load_result, result)
+
+    def _convert(
+        self, members: Mapping[str, Any], converters: Mapping[str, Converter], rest: Converter
+    ) -> dict[str, Any]:
+        try:
+            converted = convert_members(members, converters, rest)
+        except TypeError as error:
+            raise self._misfit(str(error)) from None
+        if not converted.keys() >= self._required:
+            raise self._misfit(f"{', '.join(sorted(self._required - converted.keys()))} is missing")
+        return converted
+
+    def _misfit(self, problem: str) -> TypeError:
+        return TypeError(f"The arguments do not fit the task {self._name}: {problem}")
+
+    def _lenient(self, convert: Converter, result: Any) -> Any:
+        """The work is done by now, so a wrong annotation must not cost its result."""
+        try:
+            return convert(result)
+        except (TypeError, ValueError) as error:
+            log.warning("The result of %s does not fit its annotation, and is left as it is: %s", self._name, error)
+            return result

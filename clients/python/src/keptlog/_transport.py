@@ -1,0 +1,146 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Requests to a server or a cluster, with credentials, failover and retries."""
+
+import asyncio
+import functools
+import importlib.metadata
+import logging
+import random
+import ssl
+import time
+from collections.abc import Callable, Sequence
+from typing import TypeVar
+from urllib.parse import quote
+
+from ._credentials import Credentials
+from ._errors import RequestFailed
+from ._http import Endpoint, Reply, Request
+
+T = TypeVar("T")
+
+log = logging.getLogger("keptlog")
+
+REQUEST_SECONDS = 30.0
+_WARNING_INTERVAL_SECONDS = 60
+_WARNINGS_REMEMBERED = 100
+
+
+@functools.cache
+def product() -> str:
+    """Returns the library's name and version for the header User-Agent."""
+    try:
+        return f"keptlog-python/{importlib.metadata.version('keptlog')}"
+    except importlib.metadata.PackageNotFoundError:
+        return "keptlog-python"
+
+
+class Backoff:
+    """The pauses between retries, which double from 0.1 s to 2 s."""
+
+    def __init__(self) -> None:
+        self._next = 0.1
+
+    def after(self, error: RequestFailed) -> float:
+        pause, self._next = self._next, min(2 * self._next, 2)
+        return max(pause * random.uniform(0.8, 1), error.retry_after)
+
+
+class Transport:
+    """Thread-safe, but only for the process that has created it. Its failures are RequestFailed errors."""
+
+    def __init__(
+        self, endpoints: Sequence[Endpoint], credentials: Credentials, act_as: str | None, retry_seconds: float
+    ) -> None:
+        self.retry_seconds = retry_seconds
+        self._endpoints = endpoints
+        self._current = endpoints[0]
+        self._credentials = credentials
+        self._headers = {"User-Agent": product()} | ({"Keptlog-User": quote(act_as, safe="")} if act_as else {})
+        self._warned: dict[str, float] = {}
+
+    def request(self, request: Request, timeout: float = REQUEST_SECONDS) -> Reply:
+        """Makes one attempt, and another if the server refuses a token that has been replaced."""
+        log_in = functools.partial(self._exchange, token=None, timeout=timeout)
+        token = self._credentials.token(log_in)
+        try:
+            return self._exchange(request, token, timeout)
+        except RequestFailed as error:
+            if error.status != 401 or (renewed := self._credentials.token(log_in, refused=token)) == token:
+                raise
+        return self._exchange(request, renewed, timeout)
+
+    async def request_async(self, request: Request, timeout: float) -> Reply:
+        """Makes one attempt, and needs no thread while it waits for the reply."""
+        log_in = functools.partial(self._exchange, token=None, timeout=timeout)
+        token = await asyncio.to_thread(self._credentials.token, log_in)
+        endpoint = self._current
+        try:
+            reply = await endpoint.exchange_async(request, self._headers_with(token), timeout)
+        except OSError as error:
+            raise self._no_answer(endpoint, error) from error
+        return self._checked(reply, endpoint)
+
+    def retrying(self, attempt: Callable[[float], T], patience: float | None = None) -> T:
+        """Repeats an attempt through transient failures for `patience` seconds. The attempt gets its timeout."""
+        deadline = time.monotonic() + (self.retry_seconds if patience is None else patience)
+        backoff = Backoff()
+        while True:
+            try:
+                return attempt(max(1, min(REQUEST_SECONDS, deadline - time.monotonic())))
+            except RequestFailed as error:
+                left = deadline - time.monotonic()
+                if not error.transient or left <= 0:
+                    raise
+                self.warn(f"Trying again. {error}")
+                time.sleep(min(backoff.after(error), left))
+
+    def checked(self, reply: Reply) -> Reply:
+        """Treats an answer from inside a shared request like the reply to a request of its own."""
+        return self._checked(reply, self._current)
+
+    def warn(self, message: str) -> None:
+        """Logs a warning, but the same one only once a minute."""
+        now = time.monotonic()
+        if self._warned.get(message, now) <= now:
+            if len(self._warned) >= _WARNINGS_REMEMBERED:
+                self._warned.clear()
+            self._warned[message] = now + _WARNING_INTERVAL_SECONDS
+            log.warning("%s", message)
+
+    def _exchange(self, request: Request, token: str | None, timeout: float) -> Reply:
+        endpoint = self._current
+        try:
+            reply = endpoint.exchange(request, self._headers_with(token), timeout)
+        except OSError as error:
+            raise self._no_answer(endpoint, error) from error
+        return self._checked(reply, endpoint)
+
+    def _headers_with(self, token: str | None) -> dict[str, str]:
+        return {**self._headers, "Authorization": f"Bearer {token}"} if token else self._headers
+
+    def _checked(self, reply: Reply, endpoint: Endpoint) -> Reply:
+        for warning in reply.headers.get(b"keptlog-warning", b"").splitlines():
+            self.warn(f"The server warns: {warning.decode(errors='replace')}")
+        if reply.status < 300:
+            return reply
+        if reply.status in (502, 503, 504):
+            self._pass_over(endpoint)
+        pause = reply.headers.get(b"retry-after", b"")
+        try:
+            body = reply.json()
+            code, reason, field = body["code"], body["reason"], body["field"] or ""
+        except (ValueError, KeyError, TypeError):
+            # The reply comes from a proxy or the web server, and not from Keptlog's API.
+            code, reason, field = "http_error", repr(reply.body[:200].decode(errors="replace")), ""
+        message = f"{endpoint.url} answers {reply.status} {code}: {reason}"
+        raise RequestFailed(message, reply.status, code, field, int(pause) if pause.isdigit() else 0)
+
+    def _no_answer(self, endpoint: Endpoint, error: OSError) -> RequestFailed:
+        self._pass_over(endpoint)
+        is_mismatch = isinstance(error, ssl.SSLCertVerificationError) or "WRONG_VERSION_NUMBER" in str(error)
+        message = f"{endpoint.url} does not answer: {str(error) or type(error).__name__}"
+        return RequestFailed(message, code="tls_failed" if is_mismatch else "")
+
+    def _pass_over(self, endpoint: Endpoint) -> None:
+        if self._current is endpoint:
+            self._current = self._endpoints[(self._endpoints.index(endpoint) + 1) % len(self._endpoints)]

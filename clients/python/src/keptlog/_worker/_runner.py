@@ -1,0 +1,235 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The half of a worker that calls the handlers."""
+
+import asyncio
+import binascii
+import contextlib
+import contextvars
+import inspect
+import json
+import logging
+import socket
+import threading
+import time
+from collections.abc import Awaitable, Sequence
+from typing import TYPE_CHECKING, Any
+
+from .. import _tracing
+from .._running import CURRENT, RunningJob
+from .._transport import log
+from . import _outcomes
+from ._channel import DONE, END, PROGRESS, READY, RELEASE, Channel
+from ._claim import is_last_delivery, task_of
+from ._outcomes import Release
+
+if TYPE_CHECKING:
+    from .._queue import Queue
+    from .._task import Task
+
+_PROGRESS_SECONDS = 0.2
+# An acknowledgement can have 2 MB of results, and a proxy often allows 1 MiB.
+_RESULTS_MAX_BYTES = 512 << 10
+
+
+class Runner:
+    def __init__(self, queues: Sequence["Queue"], control: socket.socket, slots: Sequence[socket.socket]) -> None:
+        self._control = Channel(control)
+        self._loop = _EventLoop()
+        self.lanes = [Lane(queues, Channel(slot), self._loop) for slot in slots]
+
+    def start_lanes(self) -> None:
+        for number, lane in enumerate(self.lanes):
+            threading.Thread(target=lane.run, name=f"keptlog-handler-{number}", daemon=True).start()
+
+    def run(self) -> None:
+        """Tells handlers to stop and passes their progress on, until the coordinator has gone."""
+        self._control.write(READY)
+        with contextlib.suppress(EOFError):
+            while True:
+                claims = [message[1:].decode() for message in self._control.read(_PROGRESS_SECONDS)]
+                for lane in self.lanes:
+                    lane.flush_progress()
+                    for claim in claims:
+                        lane.stop(claim)
+        for lane in self.lanes:
+            lane.stop("")
+        self._loop.close()
+        self._control.close()
+
+
+class Lane:
+    """Runs the jobs of one slot."""
+
+    def __init__(self, queues: Sequence["Queue"], channel: Channel, loop: "_EventLoop") -> None:
+        self._queues = queues
+        self._channel = channel
+        self._loop = loop
+        # The lock guards the channel's writes and the following fields.
+        self._lock = threading.Lock()
+        self._claim_id = ""
+        self._job: RunningJob | None = None
+        self._coroutine: asyncio.Task[Any] | None = None
+        self._progress: bytes | None = None
+        self._progress_due = 0.0
+
+    def run(self) -> None:
+        with contextlib.closing(self._channel), contextlib.suppress(EOFError):
+            while True:
+                for message in self._channel.read():
+                    queue, start_until, claim = message[1:].split(b" ", 2)
+                    self._run_claim(self._queues[int(queue)], float(start_until), json.loads(claim))
+
+    def stop(self, claim_id: str) -> None:
+        """Tells the handler to stop if it runs a job of this claim. An empty id stands for any claim."""
+        with self._lock:
+            if self._job is not None and not self._job.cancelled and claim_id in ("", self._claim_id):
+                self._job._cancelled = True
+                if self._coroutine is not None:
+                    self._coroutine.get_loop().call_soon_threadsafe(self._coroutine.cancel)
+
+    def flush_progress(self) -> None:
+        if self._progress is not None:
+            with self._lock:
+                self._write_progress()
+
+    def _run_claim(self, queue: "Queue", start_until: float, claim: Any) -> None:
+        events = claim["events"]
+        is_traced = _tracing.is_configured()
+        result_bytes = 0
+        for event in events:
+            job = RunningJob(event, is_last_delivery(claim, event), self._report)
+            with self._lock:
+                self._claim_id, self._job = claim["claim_id"], job
+            # Each job has its own context, so that it sees no context variable that an earlier handler has set.
+            outcome = contextvars.copy_context().run(self._run_job, queue, job, event, is_traced)
+            with self._lock:
+                self._job = self._coroutine = self._progress = None
+                self._progress_due = 0
+                if job.cancelled:
+                    outcome = _outcomes.returned()
+                if not isinstance(outcome, bytes):
+                    self._channel.write(RELEASE + json.dumps(outcome).encode(), END)
+                    return
+                result_bytes += len(outcome)
+                if event is events[-1] or result_bytes > _RESULTS_MAX_BYTES:
+                    self._channel.write(DONE + outcome, END)
+                    return
+                self._channel.write(DONE + outcome)
+                if time.monotonic() >= start_until:
+                    self._channel.write(END)
+                    return
+
+    def _run_job(self, queue: "Queue", job: RunningJob, event: Any, is_traced: bool) -> bytes | Release:
+        """Returns the job's result, which is empty if it has none, or else its release."""
+        name = task_of(event)
+        if name is None:
+            return _logged(job, name, _outcomes.rejected("The job names no task in its header keptlog-task."))
+        if (task := queue._tasks.get(name)) is None:
+            return _logged(job, name, _outcomes.of_unknown_task(name, event))
+        CURRENT.set(job)
+        try:
+            signature = task._signature()
+            try:
+                arguments = signature.decode_arguments(_object_in(event))
+            except TypeError as error:
+                return _logged(job, name, _outcomes.rejected(str(error)))
+            if is_traced:
+                with _tracing.job_span(queue.name, name, job.id, event["headers"]):
+                    result = self._call(task, job, arguments)
+            else:
+                result = self._call(task, job, arguments)
+            try:
+                encoded = b"" if result is None or job.cancelled else signature.encode_result(result)
+            except (TypeError, ValueError) as error:
+                return _logged(job, name, _outcomes.rejected(str(error)))
+        except BaseException as error:
+            if isinstance(error, KeyboardInterrupt) and threading.current_thread() is threading.main_thread():
+                raise
+            # The traceback begins in the handler, without the frames of this module.
+            frames = error.__traceback__
+            while frames and frames.tb_next and frames.tb_frame.f_code.co_filename == __file__:
+                frames = frames.tb_next
+            return _logged(job, name, _outcomes.of_exception(error.with_traceback(frames)), error)
+        if log.isEnabledFor(logging.DEBUG):
+            log.debug("The handler has returned: task=%r id=%s", name, job.id)
+        return encoded
+
+    def _call(self, task: "Task[..., Any, Any]", job: RunningJob, arguments: dict[str, Any]) -> Any:
+        result = task.function(**arguments)
+        if not inspect.isawaitable(result):
+            return result
+        result, error = asyncio.run_coroutine_threadsafe(self._await(result, job), self._loop.get()).result()
+        if error is not None:
+            raise error
+        return result
+
+    async def _await(self, awaitable: Awaitable[Any], job: RunningJob) -> tuple[Any, BaseException | None]:
+        with self._lock:
+            self._coroutine = asyncio.current_task()
+            if job.cancelled and self._coroutine is not None:
+                self._coroutine.cancel()
+        try:
+            return await awaitable, None
+        except BaseException as error:  # noqa: BLE001 - A SystemExit would otherwise end the loop of all handlers.
+            return None, error
+
+    def _report(self, job: RunningJob, progress: bytes) -> None:
+        with self._lock:
+            if job is self._job:
+                self._progress = progress
+                if time.monotonic() >= self._progress_due:
+                    self._write_progress()
+
+    def _write_progress(self) -> None:
+        if self._progress is not None:
+            self._channel.write(PROGRESS + self._progress)
+            self._progress, self._progress_due = None, time.monotonic() + _PROGRESS_SECONDS
+
+
+class _EventLoop:
+    """The one event loop of all async handlers, so that they can share clients and pools. It starts with the first."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._closing = asyncio.Event()
+
+    def get(self) -> asyncio.AbstractEventLoop:
+        with self._lock:
+            if self._loop is None:
+                loop = self._loop = asyncio.new_event_loop()
+                threading.Thread(target=self._run, args=(loop,), name="keptlog-event-loop", daemon=True).start()
+            return self._loop
+
+    def close(self) -> None:
+        with self._lock:
+            if self._loop is not None:
+                self._loop.call_soon_threadsafe(self._closing.set)
+
+    def _run(self, loop: asyncio.AbstractEventLoop) -> None:
+        with asyncio.Runner(loop_factory=lambda: loop) as runner:
+            runner.run(self._closing.wait())
+
+
+def _object_in(event: Any) -> dict[str, Any]:
+    try:
+        members = json.loads(binascii.a2b_base64(event["base64"]))
+    except (ValueError, RecursionError) as error:
+        raise TypeError(f"The job's payload is not JSON: {error}") from None
+    if not isinstance(members, dict):
+        raise TypeError("The job's payload must be a JSON object, whose members are the task's arguments.")
+    return members
+
+
+def _logged(job: RunningJob, task: str | None, release: Release, error: BaseException | None = None) -> Release:
+    if job.cancelled:
+        level, event, error = logging.INFO, "The handler has stopped as it was told", None
+    elif release["outcome"] == "return":
+        level, event, error = logging.INFO if error else logging.WARNING, "The job is put off", None
+    elif release["outcome"] == "reject" or job.last_delivery:
+        level, event = logging.ERROR, "The job has failed for good"
+    else:
+        level, event = logging.WARNING, "The job has failed, and will be tried again"
+    message = "%s: task=%r id=%s delivery=%d reason=%r"
+    log.log(level, message, event, task, job.id, job.delivery_count, release["reason"], exc_info=error)
+    return release

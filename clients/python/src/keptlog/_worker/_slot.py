@@ -1,0 +1,216 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One unit of a worker's concurrency: a thread that looks after one claim at a time while the runner runs its jobs."""
+
+import json
+import math
+import time
+import uuid
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from .._errors import RequestFailed
+from .._transport import log
+from . import _outcomes
+from ._channel import CLAIM, DONE, END, PROGRESS, RELEASE, Channel
+from ._claim import Claim, is_final, task_of
+from ._gate import Gate, cannot_afford_crash
+from ._outcomes import Release
+from ._source import Source
+
+# This is the longest time for which a slow job keeps prefetched jobs away from idle workers.
+_HOLD_SECONDS = 0.1
+# A pause between reads lets the outcomes of short jobs arrive together, instead of waking this thread for each.
+_GATHER_SECONDS = 0.001
+_RETRY_SECONDS = 0.25
+_STOP_GRACE_SECONDS = 2
+
+
+class Supervision(NamedTuple):
+    """What a slot needs from its coordinator."""
+
+    is_stopping: Callable[[], bool]
+    time_limit: Callable[[Claim, Any], float]
+    stop_handler: Callable[[str], None]
+    """Takes the id of the handler's claim."""
+    on_stuck_handler: Callable[[], None]
+    crash: Callable[[], str | None]
+    """Says how the runner's process has died, or returns None if the coordinator has ended it."""
+
+
+class Slot:
+    def __init__(self, channel: Channel, source: Source, gate: Gate, supervision: Supervision) -> None:
+        self._channel = channel
+        self._source = source
+        self._gate = gate
+        self._supervision = supervision
+
+    def run(self) -> None:
+        claim = None
+        while claim := self._source.next(claim):
+            if self._supervision.is_stopping():
+                claim.release(claim.events, _outcomes.returned())
+            elif (delay := self._gate.enter(claim, self._keep)) is not None:
+                reason = "The job waits for an idle worker, because one of its earlier workers has died."
+                claim.release(claim.events, _outcomes.put_off(reason, delay) if delay else _outcomes.returned())
+            else:
+                started = time.monotonic()
+                try:
+                    done = _Run(claim, self._channel, self._gate, self._supervision).to_end()
+                finally:
+                    self._gate.leave(claim)
+                self._source.record(claim, done, time.monotonic() - started)
+
+    def _keep(self, claim: Claim) -> bool:
+        """Extends a claim that waits at the gate, and says whether it should go on waiting."""
+        try:
+            return not self._supervision.is_stopping() and not claim.extend()
+        except RequestFailed as error:
+            log.debug("A claim that waits to run alone could not be extended. %s", error)
+            return False
+
+
+class _Run:
+    """Follows the runner through one claim, and notes the outcomes in the claim."""
+
+    def __init__(self, claim: Claim, channel: Channel, gate: Gate, supervision: Supervision) -> None:
+        self._claim = claim
+        self._channel = channel
+        self._gate = gate
+        self._supervision = supervision
+        self._open = claim.events[::-1]
+        """The jobs without an outcome, in reverse. The last one may be running."""
+        self._done = 0
+        self._progress: bytes | None = None
+        self._job_started = time.monotonic()
+        self._hold_until = self._job_started + _HOLD_SECONDS
+        self._extend_at = self._job_started + claim.extend_seconds
+
+    def to_end(self) -> int:
+        """Returns the number of jobs that are done."""
+        claim = self._claim
+        body = claim.body.replace(b"\n", b" ")
+        self._channel.write(b"%s%d %r %s" % (CLAIM, claim.feed.number, self._hold_until, body))
+        try:
+            self._follow()
+        except EOFError:
+            self._runner_has_gone()
+        return self._done
+
+    def _follow(self) -> None:
+        while True:
+            # The time is taken before the read, so that the read has all that the runner has written until then.
+            now = time.monotonic()
+            messages = self._channel.read(min(self._hold_until, self._extend_at, self._deadline()) - now)
+            if self._take(messages):
+                return
+            if now >= self._deadline():
+                self._time_out()
+                return
+            if now >= self._hold_until:
+                self._hold_until = math.inf
+                self._return_all_but(1)
+                self._try(lambda: self._claim.try_to_settle(self._claim.attempt_seconds()))
+            elif now >= self._extend_at and not self._extend():
+                self._lose()
+                return
+            elif messages and len(self._open) > 2:
+                time.sleep(_GATHER_SECONDS)
+
+    def _take(self, messages: list[bytes]) -> bool:
+        """Returns whether the runner has ended the claim."""
+        for message in messages:
+            kind = message[:1]
+            if kind == DONE:
+                self._claim.done(self._open.pop(), message[1:])
+                self._done += 1
+                self._progress, self._job_started = None, time.monotonic()
+            elif kind == PROGRESS:
+                self._progress = message[1:]
+            elif kind == RELEASE:
+                self._release_current(json.loads(message[1:]))
+            elif kind == END:
+                self._return_all_but(0)
+                return True
+        return False
+
+    def _deadline(self) -> float:
+        return self._job_started + self._supervision.time_limit(self._claim, self._open[-1]) if self._open else math.inf
+
+    def _return_all_but(self, count: int) -> None:
+        rest = len(self._open) - count
+        if rest > 0:
+            self._claim.release(self._open[:rest][::-1], _outcomes.returned())
+            del self._open[:rest]
+
+    def _release_current(self, release: Release) -> None:
+        # In an ordered queue, a release takes the later jobs of its key along, and then nobody could return them.
+        self._return_all_but(1)
+        self._claim.release([self._open.pop()], release)
+
+    def _extend(self) -> bool:
+        """Returns whether the claim is still ours, as far as we know."""
+        self._extend_at = time.monotonic() + self._claim.extend_seconds
+        if not self._open:
+            return True
+        offset = self._open[-1]["offset"]
+
+        def extend() -> None:
+            if offset in self._claim.extend(offset, self._progress):
+                self._supervision.stop_handler(self._claim.id)
+            self._claim.try_to_settle(self._claim.attempt_seconds())
+
+        return self._try(extend)
+
+    def _try(self, attempt: Callable[[], None]) -> bool:
+        """Returns False after a final refusal. An outage does not end a claim, because a restart renews its lease."""
+        try:
+            attempt()
+        except RequestFailed as error:
+            if is_final(error):
+                log.warning("The job's lease is lost: %s. %s", self._describe(), error)
+                return False
+            self._claim.feed.remote.transport.warn(f"Trying again. {error}")
+            self._extend_at = time.monotonic() + max(_RETRY_SECONDS, min(error.retry_after, self._claim.extend_seconds))
+        return True
+
+    def _time_out(self) -> None:
+        limit = self._supervision.time_limit(self._claim, self._open[-1])
+        log.error("The job has passed its time limit of %g s: %s", limit, self._describe())
+        self._release_current(_outcomes.failed(f"The job has passed its time limit of {limit:g} s."))
+        self._supervision.stop_handler(self._claim.id)
+        self._try(lambda: self._claim.try_to_settle(self._claim.attempt_seconds()))
+        self._await_stop(time.monotonic() + _STOP_GRACE_SECONDS)
+
+    def _lose(self) -> None:
+        deadline = self._deadline()
+        self._open.clear()
+        self._supervision.stop_handler(self._claim.id)
+        self._await_stop(deadline + _STOP_GRACE_SECONDS)
+
+    def _await_stop(self, deadline: float) -> None:
+        """Ignores the runner's messages until it ends the claim. The slot takes no other job meanwhile."""
+        while END not in self._channel.read(_RETRY_SECONDS):
+            if time.monotonic() > deadline:
+                deadline = math.inf
+                self._supervision.on_stuck_handler()
+                self._claim.settle()
+
+    def _runner_has_gone(self) -> None:
+        crash = self._supervision.crash()
+        if crash is None or not self._open:
+            self._return_all_but(0)
+            return
+        event = self._open[-1]
+        log.error("%s It was running this job: %s", crash, self._describe())
+        is_at_risk = cannot_afford_crash(self._claim, event)
+        if is_at_risk:
+            self._gate.suspects.add(event)
+        if self._gate.count_at_crash() > 1 and is_at_risk:
+            # Another job may be the cause. This one will run alone, and only then does a crash count against it.
+            self._return_all_but(0)
+        else:
+            self._release_current(_outcomes.failed(crash))
+
+    def _describe(self) -> str:
+        event = (self._open or self._claim.events)[-1]
+        return f"task={task_of(event)!r} id={uuid.UUID(int=int(event['id']))}"

@@ -1,0 +1,6 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A backend for `django.tasks`. Add "keptlog.django" to INSTALLED_APPS for the command `manage.py keptlog_worker`."""
+
+from ._backend import KeptlogBackend
+
+__all__ = ["KeptlogBackend"]

@@ -1,0 +1,267 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Stores Django's tasks as jobs, whose name is the task's `module_path` and whose object has `args` and `kwargs`."""
+
+import functools
+import importlib
+import os
+import re
+import socket
+import sys
+from collections.abc import Callable
+from datetime import datetime
+from typing import Any, ParamSpec, TypeVar
+
+from asgiref.sync import sync_to_async
+from django.apps import apps
+from django.conf import settings
+from django.core.exceptions import ImproperlyConfigured
+from django.db import connections, reset_queries
+from django.tasks import DEFAULT_TASK_QUEUE_NAME, Task, TaskContext, TaskResult, TaskResultStatus
+from django.tasks.backends.base import BaseTaskBackend
+from django.tasks.base import TaskError
+from django.tasks.exceptions import TaskResultDoesNotExist
+from django.tasks.signals import task_enqueued, task_finished, task_started
+from django.utils import timezone
+from django.utils.json import normalize_json
+from django.utils.module_loading import autodiscover_modules
+
+from .._client import Client
+from .._codec import to_json
+from .._errors import JobNotFound, Reject, ResultGone, Snooze
+from .._job import JobStatus
+from .._queue import TIME_LIMIT, Queue
+from .._running import current_job
+from .._signature import RESULT_MAX_BYTES
+from .._worker._outcomes import of_exception
+
+P = ParamSpec("P")
+R = TypeVar("R")
+
+_OPTIONS = ("client", "imports", "queue_options", "stream", "time_limit")
+_STATUSES = {
+    "running": TaskResultStatus.RUNNING,
+    "done": TaskResultStatus.SUCCESSFUL,
+}
+
+# Django creates a backend for each thread, and these should share their connections.
+_senders: dict[str, tuple[Any, dict[str, Queue]]] = {}
+
+
+class KeptlogBackend(BaseTaskBackend):
+    supports_defer = True
+    supports_async_task = True
+    supports_get_result = True
+    supports_priority = False
+
+    def __init__(self, alias: str, params: dict[str, Any]) -> None:
+        super().__init__(alias, params)
+        self._queue_names: list[str] = list(params.get("QUEUES", [DEFAULT_TASK_QUEUE_NAME]))
+        if not self._queue_names:
+            raise ImproperlyConfigured("QUEUES must list the queues, because workers need their names.")
+        for name in self.options:
+            if name not in _OPTIONS:
+                raise ImproperlyConfigured(f"There is no option {name!r}. The options are {', '.join(_OPTIONS)}.")
+        for name in self.options.get("queue_options", {}):
+            if name not in self.queues:
+                raise ImproperlyConfigured(f"queue_options names the queue {name!r}, which is not in QUEUES.")
+        if alias not in _senders or _senders[alias][0] != params:
+            _senders[alias] = (params, self._new_queues())
+        self._senders = _senders[alias][1]
+
+    def enqueue(self, task: "Task[P, R]", args: Any, kwargs: Any) -> "TaskResult[P, R]":
+        result = self._store(task, args, kwargs)
+        task_enqueued.send(type(self), task_result=result)
+        return result
+
+    async def aenqueue(self, task: "Task[P, R]", args: Any, kwargs: Any) -> "TaskResult[P, R]":
+        # The base class would make all sends take turns in one thread.
+        result = await sync_to_async(self._store, thread_sensitive=False)(task, args, kwargs)
+        await task_enqueued.asend(type(self), task_result=result)
+        return result
+
+    def get_result(self, result_id: str) -> "TaskResult[..., Any]":
+        for name, queue in self._senders.items():
+            job = queue.job(result_id)
+            try:
+                status = job.status()
+                if status.state == "done" and status.result is None:
+                    # Only this call tells a result that is gone from a task that has returned None.
+                    job.result()
+            except JobNotFound:
+                continue
+            except ResultGone as error:
+                raise TaskResultDoesNotExist(str(error)) from error
+            task = self._declared_tasks().get(status.task or "")
+            if task is None or not isinstance(status.arguments, dict):
+                raise TaskResultDoesNotExist(f"The job {result_id} is not a call of a task that this project declares.")
+            return self._result_from(task.using(queue_name=name, backend=self.alias), status)
+        raise TaskResultDoesNotExist(result_id)
+
+    def worker_queues(self, *names: str) -> list[Queue]:
+        """Returns these queues or all, with the project's tasks, for `keptlog.work` or the `drain` of a test."""
+        queues = self._new_queues()
+        for name, queue in queues.items():
+            for path, task in self._declared_tasks().items():
+                declare = queue.task(name=path, time_limit=self.options.get("time_limit", TIME_LIMIT))
+                declare(self._handler(task.using(queue_name=name, backend=self.alias)))
+        return [queues[name] for name in dict.fromkeys(names or self._queue_names)]
+
+    def _new_queues(self) -> dict[str, Queue]:
+        client, stream = Client(**self.options.get("client", {})), self.options.get("stream")
+        options = self.options.get("queue_options", {})
+        return {name: Queue(name, client=client, stream=stream, **options.get(name, {})) for name in self._queue_names}
+
+    def _declared_tasks(self) -> dict[str, "Task[..., Any]"]:
+        tasks = _discover(tuple(self.options.get("imports", ())), tuple(app.name for app in apps.get_app_configs()))
+        # A task with a priority belongs to another backend.
+        return {path: task for path, task in tasks.items() if not task.priority}
+
+    def _store(self, task: "Task[P, R]", args: Any, kwargs: Any) -> "TaskResult[P, R]":
+        self.validate_task(task)
+        arguments = {"args": normalize_json(args), "kwargs": normalize_json(kwargs)}
+        at = task.run_after
+        if at is not None and timezone.is_naive(at):
+            at = timezone.make_aware(at)
+        job = self._senders[task.queue_name].send(task.module_path, arguments, at=at)
+        return self._new_result(task, job.id, arguments, TaskResultStatus.READY, enqueued_at=timezone.now())
+
+    def _handler(self, task: "Task[..., Any]") -> Callable[..., Any]:
+        def handle(args: list[Any] | None = None, kwargs: dict[str, Any] | None = None) -> Any:
+            _tidy_connections()
+            try:
+                return self._run(task, {"args": args or [], "kwargs": kwargs or {}})
+            finally:
+                _tidy_connections()
+
+        return handle
+
+    def _run(self, task: "Task[..., Any]", arguments: dict[str, Any]) -> Any:
+        job = current_job()
+        now = timezone.now()
+        result = self._new_result(
+            task,
+            job.id,
+            arguments,
+            TaskResultStatus.RUNNING,
+            enqueued_at=_local(job.sent_at),
+            started_at=now,
+            last_attempted_at=now,
+            worker_ids=_worker_ids(job.delivery_count, f"{socket.gethostname()}:{os.getpid()}"),
+        )
+        task_started.send(type(self), task_result=result)
+        try:
+            context = [TaskContext(task_result=result)] if task.takes_context else []
+            value = _checked(task.call(*context, *result.args, **result.kwargs))
+        except BaseException as error:
+            is_dead = isinstance(error, Reject) or (job.last_delivery and not isinstance(error, Snooze))
+            if not isinstance(error, Snooze):
+                path = f"{type(error).__module__}.{type(error).__qualname__}"
+                result.errors.append(TaskError(exception_class_path=path, traceback=of_exception(error)["detail"]))
+            self._finish(result, TaskResultStatus.FAILED if is_dead else TaskResultStatus.READY)
+            raise
+        object.__setattr__(result, "_return_value", value)
+        # The outcome of a handler that was told to stop is ignored.
+        self._finish(result, TaskResultStatus.READY if job.cancelled else TaskResultStatus.SUCCESSFUL)
+        return value
+
+    def _finish(self, result: "TaskResult[..., Any]", status: TaskResultStatus) -> None:
+        object.__setattr__(result, "status", status)
+        if result.is_finished:
+            object.__setattr__(result, "finished_at", timezone.now())
+        # A receiver that fails must not make a finished task run again. Django logs its error.
+        task_finished.send_robust(type(self), task_result=result)
+
+    def _result_from(self, task: "Task[..., Any]", job: JobStatus) -> "TaskResult[..., Any]":
+        status = _STATUSES.get(job.state, TaskResultStatus.FAILED if job.ended else TaskResultStatus.READY)
+        failures = job.failures[::-1]
+        errors = [TaskError(exception_class_path=_class_in(one.reason), traceback=one.detail) for one in failures]
+        if status == TaskResultStatus.FAILED and not errors:
+            reason = job.reason or f"The job is {job.state}."
+            errors = [TaskError(exception_class_path=_class_in(reason), traceback=reason)]
+        # The server keeps the start of a try only while it runs, so the end of a try stands in for it afterwards.
+        times = [time for time in (*(one.time for one in failures), job.started_at, job.ended_at) if time]
+        last_time = _local(times[-1]) if times else None
+        result = self._new_result(
+            task,
+            job.id,
+            job.arguments,
+            status,
+            enqueued_at=_local(job.sent_at),
+            started_at=_local(times[0]) if times and job.delivery_count else None,
+            last_attempted_at=last_time if job.delivery_count else None,
+            finished_at=last_time if job.ended else None,
+            errors=errors,
+            worker_ids=_worker_ids(max(job.delivery_count, job.state == "done"), job.worker or ""),
+        )
+        object.__setattr__(result, "_return_value", job.result)
+        return result
+
+    def _new_result(
+        self, task: "Task[P, R]", id: str, arguments: dict[str, Any], status: TaskResultStatus, **members: Any
+    ) -> "TaskResult[P, R]":
+        unset: dict[str, Any] = dict.fromkeys(("started_at", "last_attempted_at", "finished_at"))
+        unset |= {"errors": [], "worker_ids": []}
+        return TaskResult(
+            task=task,
+            id=id,
+            status=status,
+            args=arguments.get("args", []),
+            kwargs=arguments.get("kwargs", {}),
+            backend=self.alias,
+            **unset | members,
+        )
+
+
+@functools.cache
+def _discover(imports: tuple[str, ...], app_names: tuple[str, ...]) -> dict[str, "Task[..., Any]"]:
+    """Returns the tasks in the apps' `tasks` modules, in the given modules, and in what they import below them."""
+    autodiscover_modules("tasks")
+    for name in imports:
+        importlib.import_module(name)
+    roots = tuple(f"{name}." for name in (*(f"{app}.tasks" for app in app_names), *imports))
+    modules = [module for name, module in sys.modules.copy().items() if module and f"{name}.".startswith(roots)]
+    # isinstance would evaluate lazy objects, such as the settings.
+    members = (member for module in modules for member in vars(module).values() if issubclass(type(member), Task))
+    return {task.module_path: task for task in members}
+
+
+def _checked(value: Any) -> Any:
+    """Returns a task's result as JSON's types. A result that cannot be stored makes a dead letter at once."""
+    try:
+        value = normalize_json(value)
+        to_json(value, "It", RESULT_MAX_BYTES)
+    except (TypeError, ValueError) as error:
+        raise Reject(f"The result cannot be stored. {error}") from error
+    return value
+
+
+def _tidy_connections() -> None:
+    """Does what Django does before and after a request, but leaves alone the transaction of a test."""
+    for connection in connections.all(initialized_only=True):
+        if not connection.in_atomic_block:
+            connection.close_if_unusable_or_obsolete()
+    if not any(connection.in_atomic_block for connection in connections.all(initialized_only=True)):
+        reset_queries()
+
+
+def _class_in(reason: str | None) -> str:
+    """Returns the exception class that a failure's reason names.
+
+    Django imports that name on demand, and anybody who may poll can write a reason. So the name counts only if this
+    process has loaded the class already.
+    """
+    found = re.match(r"(?:([\w.]+)\.)?(\w+)(?::|$)", reason or "")
+    module = (found[1] or "builtins") if found else ""
+    kind = getattr(sys.modules.get(module), "__dict__", {}).get(found[2]) if found else None
+    if found and isinstance(kind, type) and issubclass(kind, BaseException):
+        return f"{module}.{found[2]}"
+    return "builtins.Exception"
+
+
+def _worker_ids(attempts: int, latest: str) -> list[str]:
+    """Django counts the attempts by their workers, of which the server knows at most the latest."""
+    return [*[""] * (attempts - 1), latest] if attempts else []
+
+
+def _local(time: datetime | None) -> datetime | None:
+    return time if time is None or settings.USE_TZ else timezone.make_naive(time)

@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Helpers for the tests of an application. They use a real server. With pytest, take the fixture `keptlog_server`."""
+
+import contextlib
+import os
+import re
+import shlex
+import subprocess
+import tempfile
+import time
+import uuid
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from . import _worker
+from ._client import Client
+from ._errors import KeptlogError, RequestFailed
+from ._http import Request
+from ._queue import Queue
+
+__all__ = ["Server", "dev_server", "isolated"]
+
+_START_SECONDS = 120
+_STOP_SECONDS = 30
+
+
+@dataclass(frozen=True)
+class Server:
+    """A server with a stream that belongs to one test."""
+
+    url: str
+    stream: str
+
+    def drain(self, *queues: Queue) -> None:
+        """Runs the due jobs of these queues in the calling thread until none is left, including those that they send.
+
+        A job that waits for its delay or its back-off is not due. A failure is logged, and shows in the job's status.
+        """
+        if not queues:
+            raise TypeError("Name the queues to drain, as in drain(photos).")
+        _worker.drain(queues)
+
+
+@contextlib.contextmanager
+def dev_server() -> Iterator[str]:
+    """Starts `keptlog dev` on a free port, and yields its URL.
+
+    KEPTLOG_TEST_COMMAND replaces the command `keptlog`. If KEPTLOG_TEST_URL is set, that server is used instead.
+    """
+    if url := os.environ.get("KEPTLOG_TEST_URL"):
+        yield url
+        return
+    command = [*shlex.split(os.environ.get("KEPTLOG_TEST_COMMAND") or "keptlog"), "dev", "--port", "0"]
+    with tempfile.TemporaryDirectory() as directory:
+        log = Path(directory, "log")
+        try:
+            with log.open("w") as output:
+                server = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+        except FileNotFoundError:
+            advice = "Put it on the PATH, or set KEPTLOG_TEST_COMMAND or KEPTLOG_TEST_URL."
+            raise KeptlogError(f"The server's command {command[0]!r} was not found. {advice}") from None
+        try:
+            deadline = time.monotonic() + _START_SECONDS
+            while not (found := re.search(r"KEPTLOG_CLIENT_URL=(\S+)\s", log.read_text(errors="replace"))):
+                if server.poll() is not None or time.monotonic() > deadline:
+                    raise KeptlogError(f"`keptlog dev` has not started:\n{log.read_text(errors='replace')}")
+                time.sleep(0.05)
+            yield found[1]
+        finally:
+            server.terminate()
+            try:
+                server.wait(_STOP_SECONDS)
+            finally:
+                server.kill()
+
+
+@contextlib.contextmanager
+def isolated(url: str) -> Iterator[Server]:
+    """Makes all queues of this process use a new stream on this `keptlog dev`, whatever their client and stream are.
+
+    The KEPTLOG_CLIENT_* variables lead there too, for the programs that the test starts. The stream is deleted at the
+    end.
+    """
+    server = Server(url, f"test-{uuid.uuid4().hex}")
+    client = Client(url)
+    earlier_redirect, Queue._redirect = Queue._redirect, (client, server.stream)
+    earlier_variables = _replace_variables({"KEPTLOG_CLIENT_URL": url, "KEPTLOG_CLIENT_STREAM": server.stream})
+    # The client reads its variables now, before the test can set others.
+    transport = client._transport()
+    try:
+        yield server
+    finally:
+        _replace_variables(earlier_variables)
+        Queue._redirect = earlier_redirect
+        try:
+            transport.request(Request("DELETE", f"/streams/{server.stream}"))
+        except RequestFailed as error:
+            if error.status != 404:
+                raise
+
+
+def _replace_variables(variables: dict[str, str]) -> dict[str, str]:
+    earlier = {name: os.environ.pop(name) for name in list(os.environ) if name.startswith("KEPTLOG_CLIENT_")}
+    os.environ.update(variables)
+    return earlier

@@ -1,0 +1,52 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tasks that are hard on their worker."""
+
+import ctypes
+import os
+import signal
+import time
+from pathlib import Path
+
+import keptlog
+
+queue = keptlog.Queue("hazards", lease="1s", backoff="10ms", max_deliveries=2)
+
+
+@queue.task
+def quick() -> int:
+    return os.getpid()
+
+
+@queue.task
+def hold_lock(seconds: int) -> int:
+    # PyDLL does not release the interpreter's lock.
+    ctypes.PyDLL(None).sleep(seconds)
+    return keptlog.current_job().delivery_count
+
+
+@queue.task
+def wait_for(file: str) -> int:
+    while not Path(file).exists():
+        time.sleep(0.02)
+    return os.getpid()
+
+
+@queue.task(time_limit=0.3)
+def hang() -> None:
+    if keptlog.current_job().delivery_count == 1:
+        time.sleep(600)
+
+
+@queue.task
+def neighbour(seconds: float) -> None:
+    time.sleep(seconds)
+
+
+@queue.task
+def kill() -> None:
+    time.sleep(0.2)
+    os.kill(os.getpid(), signal.SIGKILL)
+
+
+if __name__ == "__main__":
+    queue.work(concurrency=4)

@@ -1,0 +1,12 @@
+# SPDX-License-Identifier: Apache-2.0
+import os
+
+INSTALLED_APPS = ["keptlog.django", "shop"]
+DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": os.environ["SHOP_DATABASE"]}}
+TASKS = {
+    "default": {
+        "BACKEND": "keptlog.django.KeptlogBackend",
+        "QUEUES": ["urgent", "default"],
+        "OPTIONS": {"imports": ["shop.reports"], "queue_options": {"default": {"max_deliveries": 2, "backoff": "1h"}}},
+    }
+}

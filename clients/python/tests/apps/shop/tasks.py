@@ -1,0 +1,31 @@
+# SPDX-License-Identifier: Apache-2.0
+from django.db import connection
+from django.tasks import task
+
+
+@task
+def add(a, b=0):
+    return a + b
+
+
+@task(queue_name="urgent", takes_context=True)
+async def describe(context):
+    return [context.attempt, context.task_result.id]
+
+
+@task
+def fail():
+    raise KeyError("customer")
+
+
+@task
+def query():
+    was_closed = connection.connection is None
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT 1")
+    return was_closed
+
+
+@task
+def unstorable():
+    return object()

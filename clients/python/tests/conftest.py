@@ -1,0 +1,37 @@
+# SPDX-License-Identifier: Apache-2.0
+import importlib.util
+import os
+
+import pytest
+from support import TOP, Api, Proxy
+
+import keptlog
+
+os.environ.setdefault("KEPTLOG_TEST_COMMAND", str(TOP / "bin/keptlog"))
+
+# Django 6 needs Python 3.12.
+if importlib.util.find_spec("django") is None:
+    collect_ignore = ["test_django.py"]
+
+
+@pytest.fixture
+def api(keptlog_server):
+    return Api(keptlog_server)
+
+
+@pytest.fixture
+def queue(keptlog_server):
+    return keptlog.Queue("jobs", backoff="10ms", max_deliveries=3)
+
+
+@pytest.fixture
+def own_clients(keptlog_server, monkeypatch):
+    """Lets queues use their own clients again. They still get the test's stream from its variable."""
+    monkeypatch.setattr(keptlog.Queue, "_redirect", None)
+
+
+@pytest.fixture
+def proxy(keptlog_server, own_clients):
+    proxy = Proxy(keptlog_server.url)
+    yield proxy
+    proxy.close()

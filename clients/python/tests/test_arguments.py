@@ -1,0 +1,165 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Declaring tasks, and their arguments and results."""
+
+import enum
+import math
+import re
+import subprocess
+import sys
+import uuid
+from dataclasses import dataclass, field
+from datetime import UTC, date, datetime, timedelta
+from decimal import Decimal
+from typing import Literal
+
+import pydantic
+import pytest
+from support import APPS
+
+import keptlog
+
+
+class Colour(enum.Enum):
+    RED = "red"
+
+
+class Customer(pydantic.BaseModel, strict=True):
+    name: str = pydantic.Field(alias="fullName")
+    since: date
+
+
+@dataclass
+class Part:
+    id: uuid.UUID
+    price: Decimal
+    parts: "list[Part]" = field(default_factory=list)
+
+
+def test_annotated_values_come_back_as_they_were_sent(keptlog_server, queue):
+    sent = {
+        "part": Part(uuid.uuid4(), Decimal("1.10"), [Part(uuid.uuid4(), Decimal(2))]),
+        "customer": Customer(fullName="Zoë 😀", since=date(2020, 2, 29)),
+        "counts": {7: (Colour.RED, 10**30)},
+        "at": datetime.now(UTC),
+        "tags": {"a", "b"},
+    }
+    received = []
+
+    @queue.task
+    def order(
+        part: Part, customer: Customer | None, counts: dict[int, tuple[Colour, int]], at: datetime, tags: set[str]
+    ) -> list[Part | Customer]:
+        received.append({"part": part, "customer": customer, "counts": counts, "at": at, "tags": tags})
+        return [part, customer]
+
+    job = order.send(**sent)
+    keptlog_server.drain(queue)
+
+    assert received == [sent]
+    assert job.result() == queue.job(job.id).result() == [sent["part"], sent["customer"]]
+
+
+@pytest.mark.parametrize(
+    ("args", "kwargs", "problem"),
+    [
+        ((), {}, "url is missing"),
+        (("a", 1, None, 4), {}, "takes 3 positional arguments"),
+        (("a",), {"url": "b"}, "url is given twice"),
+        (("a",), {"height": 1}, "height: this name is not expected"),
+        (("a",), {"width": "wide"}, "width: expected int, but got str"),
+        (("a",), {"mode": "slow"}, "mode: expected one of ('fast',)"),
+        (("a",), {"extra": {1}}, "set cannot be JSON"),
+        (("a",), {"extra": math.nan}, "cannot be encoded"),
+        (("\ud800",), {}, "cannot be encoded"),
+        (("a" * 2**20,), {}, "the limit is 1,048,576"),
+    ],
+)
+def test_unfit_arguments_fail_before_any_request(proxy, args, kwargs, problem):
+    queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
+
+    @queue.task
+    def resize(url: str, width: int = 200, extra=None, *, mode: Literal["fast"] = "fast"): ...
+
+    with pytest.raises((TypeError, ValueError), match=re.escape(problem)):
+        resize.send(*args, **kwargs)
+    assert proxy.requests == []
+
+
+@pytest.mark.parametrize(
+    ("result", "reason"), [(object(), "cannot be JSON"), ("x" * 2**16, "the limit is 65,536")], ids=["object", "large"]
+)
+def test_a_result_that_cannot_be_stored_is_a_dead_letter_at_once(keptlog_server, queue, result, reason):
+    job = queue.task(name="t")(lambda: result).send()
+    keptlog_server.drain(queue)
+
+    with pytest.raises(keptlog.JobFailed, match=reason):
+        job.result()
+    assert job.status().delivery_count == 1
+
+
+def test_a_result_that_does_not_fit_its_annotation_is_kept(keptlog_server, queue, caplog):
+    @queue.task
+    def count() -> str:
+        return 7
+
+    job = count.send()
+    keptlog_server.drain(queue)
+
+    assert job.result() == 7
+    assert "does not fit its annotation" in caplog.text
+
+
+def test_any_sender_can_make_a_job(keptlog_server, api, queue):
+    @queue.task
+    def double(n: int) -> int:
+        return 2 * n
+
+    def post(body, query="?task=double"):
+        receipt = api.call("POST", f"topics/jobs/events{query}", body, **{"Content-Type": "text/plain"})
+        return queue.job(receipt["message_id"])
+
+    by_name = queue.send("double", {"n": 1})
+    with_byte_order_mark = post('\ufeff{ "n": 2 }\r\n'.encode())
+    bad = {
+        "is not JSON": post(b"\xff{"),
+        "must be a JSON object": post(b"[3]"),
+        "expected int, but got str": post(b'{"n": "3"}'),
+        "names no task": post(b"{}", ""),
+    }
+    keptlog_server.drain(queue)
+
+    assert (by_name.result(), with_byte_order_mark.result()) == (2, 4)
+    for reason, job in bad.items():
+        with pytest.raises(keptlog.JobFailed, match=reason):
+            job.result()
+
+
+def test_declaring_makes_no_request_and_refuses_mistakes_at_once(proxy):
+    queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url), lease=timedelta(minutes=1), backoff="1h 30min")
+    task = queue.task(name="t")(lambda n=1: n)
+    task.schedule("s", every=60)
+
+    for mistake, message in [
+        (lambda: queue.task(name="t")(lambda: 1), "already has a task"),
+        (lambda: task.schedule("s", cron="@daily"), "already has a schedule"),
+        (lambda: task.schedule("other"), "either cron or every"),
+        (lambda: task.schedule("other", every=1, arguments={"m": 1}), "m: this name is not expected"),
+        (lambda: queue.task(name="u")(lambda *rest: 1), "cannot have the parameter"),
+        (lambda: queue.task("name"), "To name one"),
+        (lambda: task.with_options(countdown=1), "There is no option 'countdown'"),
+        (lambda: task.with_options(at=datetime(2030, 1, 1)).send(), "needs a time zone"),
+        (lambda: keptlog.Queue("a/b"), "cannot name a queue"),
+        (lambda: keptlog.Queue("q", backoff="2"), "is not a duration"),
+        (lambda: keptlog.Queue("q", retries=2), "There is no option 'retries'"),
+    ]:
+        with pytest.raises((TypeError, ValueError), match=message):
+            mistake()
+    assert task(5) == 5
+    assert proxy.requests == []
+
+
+def test_a_type_checker_knows_arguments_and_results(tmp_path):
+    # An unused "type: ignore" is an error too, so each one in that file must mark a real mistake.
+    command = [sys.executable, "-m", "mypy", "--strict", "--cache-dir", tmp_path, "--config-file=", "typed.py"]
+    checked = subprocess.run(command, cwd=APPS, capture_output=True, text=True, check=False)
+    assert checked.returncode == 0, checked.stdout

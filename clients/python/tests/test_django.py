@@ -1,0 +1,143 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The backend for django.tasks."""
+
+import asyncio
+import importlib
+import uuid
+from datetime import UTC, datetime, timedelta
+
+import django
+import pytest
+from django.db import connection, transaction
+from django.tasks import default_task_backend, signals
+from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist, TaskResultMismatch
+from support import APPS, PATIENCE, eventually, program
+
+import keptlog
+
+
+@pytest.fixture(scope="module")
+def tasks(tmp_path_factory):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.syspath_prepend(APPS)
+        patch.setenv("DJANGO_SETTINGS_MODULE", "shop.settings")
+        patch.setenv("SHOP_DATABASE", str(tmp_path_factory.mktemp("shop") / "database"))
+        django.setup()
+        yield importlib.import_module("shop.tasks")
+
+
+@pytest.fixture
+def drain(keptlog_server, tasks):
+    return lambda: keptlog_server.drain(*default_task_backend.worker_queues())
+
+
+@pytest.fixture
+def signalled():
+    seen = []
+
+    def note(signal, task_result, **_):
+        seen.append((names[signal], task_result.status))
+
+    names = {signals.task_enqueued: "enqueued", signals.task_started: "started", signals.task_finished: "finished"}
+    for signal in names:
+        signal.connect(note)
+    yield seen
+    for signal in names:
+        signal.disconnect(note)
+
+
+def test_a_task_runs_and_has_its_result(tasks, drain, signalled):
+    result = tasks.add.enqueue(1, b=2)
+    stored = keptlog.Queue("default").job(result.id).status()
+    assert (stored.task, stored.arguments) == ("shop.tasks.add", {"args": [1], "kwargs": {"b": 2}})
+    result.refresh()
+    assert (result.status, result.attempts, result.started_at) == ("READY", 0, None)
+
+    drain()
+
+    found = tasks.add.get_result(result.id)
+    assert (found.status, found.return_value, found.args, found.kwargs) == ("SUCCESSFUL", 3, [1], {"b": 2})
+    assert found.attempts == 1
+    assert found.enqueued_at <= found.started_at <= found.finished_at
+    assert signalled == [("enqueued", "READY"), ("started", "RUNNING"), ("finished", "SUCCESSFUL")]
+    with pytest.raises(TaskResultMismatch):
+        tasks.fail.get_result(result.id)
+
+
+def test_an_async_task_gets_its_context_in_its_own_queue(tasks, drain):
+    result = asyncio.run(tasks.describe.aenqueue())
+    drain()
+
+    found = asyncio.run(default_task_backend.aget_result(result.id))
+    assert (found.return_value, found.task.queue_name) == ([1, result.id], "urgent")
+
+
+def test_a_failed_try_is_ready_until_the_job_is_dead(api, tasks, drain, signalled):
+    result = tasks.fail.enqueue()
+    drain()
+    result.refresh()
+    assert (result.status, result.attempts, result.finished_at) == ("READY", 1, None)
+
+    api.call("POST", "topics/default/consumer-groups/default/jobs/retry", {"state": "retrying"})
+    drain()
+
+    result.refresh()
+    assert (result.status, result.attempts) == ("FAILED", 2)
+    assert [error.exception_class for error in result.errors] == [KeyError, KeyError]
+    assert "in fail" in result.errors[0].traceback
+    assert [status for name, status in signalled if name == "finished"] == ["READY", "FAILED"]
+
+
+def test_a_result_that_is_not_json_fails_at_once(tasks, drain, signalled):
+    result = tasks.unstorable.enqueue()
+    drain()
+
+    result.refresh()
+    assert (result.status, result.attempts, signalled[-1]) == ("FAILED", 1, ("finished", "FAILED"))
+
+
+def test_run_after_is_supported_and_priorities_are_not(tasks, drain):
+    at = datetime.now(UTC).replace(microsecond=0) + timedelta(hours=1)
+    result = tasks.add.using(run_after=at).enqueue(1)
+
+    assert keptlog.Queue("default").job(result.id).status().due_at == at
+    with pytest.raises(InvalidTask, match="priority"):
+        tasks.add.using(priority=1)
+
+
+def test_no_name_from_a_message_is_imported(api, tasks, drain):
+    job = keptlog.Queue("default").send("shop.undeclared.run", {"args": [], "kwargs": {}})
+    drain()
+    assert "does not know the task" in job.status().reason
+    for id in (job.id, str(uuid.uuid4()), "no id"):
+        with pytest.raises(TaskResultDoesNotExist):
+            default_task_backend.get_result(id)
+
+    result = tasks.add.enqueue(1)
+    claims = "topics/default/consumer-groups/default/claims"
+    forged = {"outcome": "reject", "reason": "shop.undeclared.Error: forged", "detail": "forged"}
+    api.call("POST", f"{claims}/{api.call('POST', claims)['claim_id']}/release", forged)
+    result.refresh()
+    assert result.errors[0].exception_class is Exception
+
+
+def test_connections_are_closed_around_a_task_but_not_in_a_tests_transaction(tasks, drain):
+    connection.ensure_connection()
+    outside = tasks.query.enqueue()
+    drain()
+    assert connection.connection is None
+    with transaction.atomic():
+        inside = tasks.query.enqueue()
+        drain()
+
+    assert [tasks.query.get_result(result.id).return_value for result in (outside, inside)] == [True, False]
+
+
+def test_manage_py_starts_a_worker_for_all_queues_and_imports(keptlog_server, tasks):
+    results = [tasks.describe.enqueue(), importlib.import_module("shop.reports").report.enqueue()]
+
+    with program("manage.py", "keptlog_worker", "--concurrency", "2") as worker:
+        for result in results:
+            eventually(lambda result=result: result.refresh() or result.status == "SUCCESSFUL")
+        worker.terminate()
+        assert worker.wait(PATIENCE) == 0

@@ -1,0 +1,230 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Sending, and the connection to the server."""
+
+import asyncio
+import itertools
+import os
+import socket
+import ssl
+import subprocess
+import threading
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from support import PATIENCE, Proxy, eventually, working
+
+import keptlog
+
+
+def test_the_first_use_creates_a_safe_queue(api):
+    job = keptlog.Queue("jobs", lease=90).send("t", {"a": 1}, key="ä b&c")
+
+    assert api.call("GET", "queues/jobs")["durability"] == "persisted"
+    expected = {"fair": "true", "backoff": "1s", "max_deliveries": "10", "lease": "90s"}
+    assert expected.items() <= api.options("jobs").items()
+    (stored,) = api.call("GET", "topics/jobs/consumer-groups/jobs/jobs?state=ready")["jobs"]
+    assert (stored["message_id"], stored["task"], stored["key"], stored["data"]) == (job.id, "t", "ä b&c", {"a": 1})
+
+
+def test_a_deleted_queue_is_created_again(api, queue):
+    queue.send("t")
+    api.call("DELETE", f"/streams/{api.stream}")
+
+    assert queue.send("t").status().state == "ready"
+
+
+def test_a_queue_may_have_a_name_of_digits(keptlog_server):
+    assert keptlog.Queue("2027").send("t").status().state == "ready"
+
+
+def test_jobs_for_later(queue):
+    at = datetime.now(UTC).replace(microsecond=0) + timedelta(days=1)
+
+    assert queue.send("t", at=at).status().due_at == at
+    assert queue.send("t", delay="1h").status().state == "scheduled"
+
+
+def test_a_send_without_an_answer_is_repeated_and_stores_one_job(api, proxy):
+    losses = iter(["lose the reply", 502])
+    proxy.rule = lambda path: next(losses, None) if "/events" in path else None
+
+    job = keptlog.Queue("jobs", client=keptlog.Client(proxy.url)).send("t")
+
+    assert len(proxy.paths("/events")) == 3
+    assert job.status().state == "ready"
+    assert api.group("jobs")["balance"]["given"] == 1
+
+
+def test_a_send_gives_up_and_says_that_the_job_may_be_stored(proxy):
+    proxy.rule = lambda path: "lose the reply" if "/events" in path else None
+
+    with pytest.raises(keptlog.SendUnconfirmed, match="may be stored"):
+        keptlog.Queue("jobs", client=keptlog.Client(proxy.url, retry_timeout=1)).send("t")
+    assert keptlog.Client().retry_timeout == "2m"
+
+
+def test_a_callers_idempotency_key_holds_for_its_task(queue):
+    key = "order 7\r\nX-Other: ü"
+    first, again, other = (queue.send(task, idempotency_key=key) for task in ("bill", "bill", "ship"))
+
+    assert first.id == again.id != other.id
+    with pytest.raises(keptlog.RequestFailed, match="idempotency_key_reused"):
+        queue.send("bill", {"other": 1}, idempotency_key=key)
+
+
+@pytest.mark.parametrize("status_of_calls", [None, 404])
+def test_concurrent_sends_share_requests_if_the_proxy_lets_them(api, proxy, status_of_calls):
+    queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
+    queue.send("t", idempotency_key="used")
+    assert proxy.paths("/calls") == []
+    batcher = queue._remote()._batcher
+    all_wait = threading.Event()
+
+    def rule(path):
+        if path == "/calls":
+            return status_of_calls
+        # The first two sends stay in flight until the others have queued behind them.
+        eventually(lambda: all_wait.is_set() or len(batcher._waiting) == 14)
+        all_wait.set()
+
+    proxy.rule = rule
+    with ThreadPoolExecutor(16) as threads:
+        sends = [threads.submit(queue.send, "t", {"n": n}) for n in range(15)]
+        refused = threads.submit(queue.send, "t", {"n": 15}, idempotency_key="used")
+
+    assert [send.result().status().arguments for send in sends] == [{"n": n} for n in range(15)]
+    assert refused.exception().status == 422
+    assert len(proxy.paths("/calls")) == 1
+    assert api.group("jobs")["balance"]["given"] == 16
+
+
+def test_coroutines_do_not_block_their_loop(proxy):
+    queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
+    double = queue.task(name="double")(lambda n: 2 * n)
+    loop_has_run = threading.Event()
+    proxy.rule = lambda path: None if loop_has_run.wait(PATIENCE) else 400
+
+    async def main():
+        asyncio.get_running_loop().call_later(0.05, loop_has_run.set)
+        jobs = await asyncio.gather(*(double.send_async(n) for n in range(70)))
+        with pytest.raises(TimeoutError):
+            await jobs[0].result_async(timeout=0.05)
+        assert (await jobs[0].status_async()).state == "ready"
+        assert (await jobs.pop().cancel_async()).state == "skipped"
+        results = asyncio.gather(*(job.result_async(PATIENCE) for job in jobs))
+        # More coroutines wait at once than the library has threads.
+        await asyncio.to_thread(eventually, lambda: len(proxy.paths("wait=10s")) >= len(jobs))
+        with working(queue):
+            return await results
+
+    assert asyncio.run(main()) == [2 * n for n in range(69)]
+
+
+@pytest.mark.filterwarnings("ignore:.*fork.*:DeprecationWarning")
+def test_a_forked_child_has_connections_of_its_own(proxy):
+    queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
+    queue.send("parent")
+    asyncio.run(queue.send_async("parent"))
+
+    if not (child := os.fork()):
+        try:
+            queue.send("child")
+            asyncio.run(asyncio.wait_for(queue.send_async("child"), PATIENCE))
+            os._exit(0)
+        finally:
+            os._exit(1)
+    assert os.waitpid(child, 0)[1] == 0
+    queue.send("parent")
+
+    parent, child = ({one.port for one in proxy.requests if f"task={name}" in one.path} for name in ("parent", "child"))
+    assert len(parent) == len(child) == 1
+    assert parent != child
+
+
+def test_the_client_moves_to_the_next_url(proxy, keptlog_server):
+    proxy.rule = lambda path: 503
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        urls = f"http://127.0.0.1:{closed.getsockname()[1]}, {proxy.url}, {keptlog_server.url}/"
+
+        assert keptlog.Queue("jobs", client=keptlog.Client(urls)).send("t").status().state == "ready"
+    assert len(proxy.requests) == 1
+
+
+def test_a_sender_needs_only_its_permission(api, own_clients):
+    api.create_queue("jobs")
+    client = keptlog.Client(username=api.create_user("sender", "send_messages"), password="a-long-password")
+
+    job = keptlog.Queue("jobs", client=client).send("t")
+
+    with pytest.raises(keptlog.RequestFailed, match="poll_messages"):
+        job.status()
+    with pytest.raises(keptlog.RequestFailed, match="403"):
+        keptlog.Queue("missing", client=client).send("t")
+
+
+def test_a_replaced_token_file_is_read_again(api, own_clients, tmp_path, monkeypatch):
+    api.create_queue("jobs")
+    old, new = (f"kpt_{uuid.uuid4().hex}" for _ in range(2))
+    user = api.create_user("app", "send_messages", "poll_messages", old=old, new=new)
+    file = tmp_path / "token"
+    file.write_text(f"{old}\n")
+    monkeypatch.setenv("KEPTLOG_CLIENT_TOKEN_FILE", str(file))
+    queue = keptlog.Queue("jobs", client=keptlog.Client())
+    task = queue.task(name="t")(lambda: "done")
+
+    with working(queue):
+        assert task.send().result(PATIENCE) == "done"
+        api.call("DELETE", f"/users/{user}/personal-access-tokens/old")
+        with pytest.raises(keptlog.RequestFailed, match="401") as refusal:
+            task.send()
+        file.write_text(f" {new}\r\n", "utf-16")
+        assert task.send().result(PATIENCE) == "done"
+    assert old not in str(refusal.value)
+
+
+def test_a_token_that_is_replaced_during_a_request_is_used_at_once(api, own_clients):
+    api.create_queue("jobs")
+    token = f"kpt_{uuid.uuid4().hex}"
+    api.create_user("app", "send_messages", token=token)
+    tokens = itertools.chain([f"kpt_{uuid.uuid4().hex}"], itertools.repeat(token))
+
+    assert keptlog.Queue("jobs", client=keptlog.Client(token=lambda: next(tokens))).send("t").id
+
+
+def test_an_ended_session_is_renewed_and_a_wrong_password_is_not_tried_again(api, proxy):
+    api.create_queue("jobs")
+    user = api.create_user("app", "send_messages")
+    password = "wrong"
+    queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url, username=user, password=lambda: password))
+    for _ in range(3):
+        with pytest.raises(keptlog.RequestFailed, match="invalid_credentials"):
+            queue.send("t")
+    password = "a-long-password"
+    queue.send("t")
+
+    api.call("DELETE", "/users/logout", Authorization=proxy.requests[-1].headers["Authorization"])
+    queue.send("t")
+
+    assert len(proxy.paths("/users/login")) == 3
+
+
+def test_https_trusts_only_the_given_certificates(keptlog_server, own_clients, tmp_path):
+    certificate, key = tmp_path / "certificate.pem", tmp_path / "key.pem"
+    request = "openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=test"
+    names = ["-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate, "-keyout", key]
+    subprocess.run([*request.split(), *names], check=True, capture_output=True)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(certificate, key)
+    proxy = Proxy(keptlog_server.url, tls)
+    try:
+        with pytest.raises(keptlog.RequestFailed, match="CERTIFICATE_VERIFY_FAILED"):
+            keptlog.Queue("jobs", client=keptlog.Client(proxy.url)).send("t")
+        job = keptlog.Queue("jobs", client=keptlog.Client(proxy.url, ca_file=certificate)).send("t")
+        with pytest.raises(TimeoutError) as timeout:
+            asyncio.run(job.result_async(1))
+        assert timeout.value.__cause__ is None
+    finally:
+        proxy.close()

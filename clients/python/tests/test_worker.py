@@ -1,0 +1,376 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A worker inside the user's process."""
+
+import asyncio
+import contextvars
+import logging
+import sys
+import threading
+import time
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from opentelemetry import trace
+from opentelemetry.sdk.trace import TracerProvider
+from support import PATIENCE, eventually, in_state, working
+
+import keptlog
+from keptlog._worker import _outcomes
+
+
+def test_a_failure_is_retried_and_shows_its_reason_and_traceback(api, queue, caplog):
+    @queue.task
+    def fail():
+        if keptlog.current_job().delivery_count == 2:
+            sys.exit(3)
+        raise ValueError("é" * 9000 + "\udc80")
+
+    with working(queue):
+        status = in_state(fail.send(), "dead")
+        (worker,) = api.call("GET", "topics/jobs/consumer-groups/jobs/workers")["workers"]
+
+    assert status.delivery_count == 3
+    assert [failure.reason[:13] for failure in status.failures] == ["ValueError: é", "SystemExit: 3", "ValueError: é"]
+    assert "in fail" in status.failures[0].detail
+    assert "_runner.py" not in status.failures[0].detail
+    assert [record.levelname for record in caplog.records if record.exc_info] == ["WARNING", "WARNING", "ERROR"]
+    assert worker["user_agent"].startswith("keptlog-python/0.")
+
+
+def test_each_worker_has_a_name_of_its_own(api, queue):
+    queue.send("t", delay="1h")
+    with working(queue), working(queue):
+        eventually(lambda: len(api.call("GET", "topics/jobs/consumer-groups/jobs/workers")["workers"]) == 2)
+
+
+def test_retry_and_snooze_choose_the_delay(keptlog_server, queue):
+    @queue.task
+    def later(snooze: bool):
+        raise keptlog.Snooze("2h") if snooze else keptlog.Retry("the provider is busy", delay=3600)
+
+    jobs = later.send(False), later.send(True)
+    keptlog_server.drain(queue)
+
+    retried, snoozed = (job.status() for job in jobs)
+    assert (retried.state, retried.delivery_count, retried.reason) == ("retrying", 1, "the provider is busy")
+    assert snoozed.delivery_count == 0
+    assert [round((status.due_at - status.sent_at) / timedelta(hours=1)) for status in (retried, snoozed)] == [1, 2]
+
+
+def test_a_queue_with_the_defaults_of_sqs_waits_a_second_and_gets_a_warning(api, caplog):
+    api.create_queue("jobs")
+    queue = keptlog.Queue("jobs")
+    times = []
+
+    @queue.task
+    def fail_once():
+        times.append(time.monotonic())
+        assert len(times) > 1
+
+    with working(queue):
+        fail_once.send().result(PATIENCE)
+
+    assert times[1] - times[0] > 0.95
+    assert caplog.text.count("retried for ever") == 1
+
+
+def test_an_unknown_task_goes_back_without_counting_for_an_hour(keptlog_server, queue, monkeypatch):
+    fresh = queue.send("newer")
+    keptlog_server.drain(queue)
+    monkeypatch.setattr(_outcomes, "_UNKNOWN_TASK_PATIENCE", timedelta(0))
+    overdue = queue.send("newer")
+    keptlog_server.drain(queue)
+
+    for job, count in ((fresh, 0), (overdue, 1)):
+        status = job.status()
+        assert (status.delivery_count, status.reason) == (count, "The worker does not know the task 'newer'.")
+        assert status.due_at - status.sent_at > timedelta(seconds=9)
+
+
+def test_the_hour_of_an_unknown_task_begins_when_the_job_is_due():
+    now = datetime.now(UTC)
+    old = {"time": (now - timedelta(minutes=61)).isoformat()}
+
+    assert _outcomes.of_unknown_task("t", old)["outcome"] == "retry"
+    assert _outcomes.of_unknown_task("t", old | {"deliver_at": now.isoformat()})["outcome"] == "return"
+
+
+def test_a_handler_that_computes_for_three_leases_keeps_its_job(keptlog_server):
+    queue = keptlog.Queue("jobs", lease="1s")
+
+    @queue.task
+    def compute():
+        until = time.monotonic() + 3
+        while time.monotonic() < until:
+            pass
+        return keptlog.current_job().delivery_count
+
+    with working(queue):
+        assert compute.send().result(PATIENCE) == 1
+
+
+def test_short_jobs_share_claims_and_a_slow_one_holds_none_back(api, proxy):
+    queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
+    finish, runs = threading.Event(), []
+
+    @queue.task
+    def step(n: int) -> int:
+        runs.append(n)
+        if n == 100:
+            finish.wait(PATIENCE)
+        return n
+
+    jobs = [step.send(n) for n in range(130)]
+    with working(queue, concurrency=1):
+        eventually(lambda: [api.group("jobs")[count] for count in ("done", "claimed")] == [100, 1])
+        assert jobs[101].status().delivery_count == 0
+        finish.set()
+        assert [job.result(PATIENCE) for job in jobs] == list(range(130))
+
+    assert runs == list(range(130))
+    assert any("prefetch=" in path and "ack=" in path for path in proxy.paths())
+
+
+def test_a_fifo_queue_keeps_the_order_of_each_key_through_failures(keptlog_server):
+    queue = keptlog.Queue("jobs.fifo", backoff="10ms")
+    runs = {"a": [], "b": []}
+
+    @queue.task
+    def step(n: int):
+        job = keptlog.current_job()
+        assert n % 7 != 6 or job.delivery_count > 1
+        runs[job.key].append(n)
+
+    jobs = [step.with_options(key=key).send(n) for n in range(30) for key in runs]
+    with working(queue, concurrency=4):
+        for job in jobs[-2:]:
+            job.result(PATIENCE)
+
+    assert runs == {"a": list(range(30)), "b": list(range(30))}
+
+
+def test_large_results_are_acknowledged_in_parts(keptlog_server, queue):
+    large = queue.task(name="large")(lambda n: f"{n}".ljust(60_000))
+    jobs = [large.send(n) for n in range(60)]
+    keptlog_server.drain(queue)
+
+    assert [int(job.result(0)) for job in jobs] == list(range(60))
+
+
+def test_the_time_limit_fails_the_try_and_tells_the_handler(keptlog_server):
+    queue = keptlog.Queue("jobs", max_deliveries=1)
+    finish, told = threading.Event(), []
+
+    @queue.task(time_limit=0.2)
+    def deaf():
+        finish.wait(PATIENCE)
+        told.append(eventually(lambda: keptlog.current_job().cancelled))
+
+    @queue.task(time_limit="200ms")
+    async def awaiting():
+        try:
+            await asyncio.sleep(PATIENCE)
+        finally:
+            told.append(keptlog.current_job().cancelled)
+
+    with working(queue):
+        jobs = deaf.send(), awaiting.send()
+        for job in jobs:
+            assert in_state(job, "dead").reason == "The job has passed its time limit of 0.2 s."
+        finish.set()
+        eventually(lambda: told == [True, True])
+
+    assert jobs[0].status().state == "dead"
+    assert queue.task(name="usual")(lambda: None).time_limit == 3600
+
+
+def test_a_handler_is_told_when_its_lease_is_lost(api):
+    queue = keptlog.Queue("jobs", lease="1s")
+    started, told = threading.Event(), threading.Event()
+
+    @queue.task
+    def wait():
+        started.set()
+        eventually(lambda: keptlog.current_job().cancelled)
+        told.set()
+
+    with working(queue):
+        wait.send()
+        assert started.wait(PATIENCE)
+        api.call("DELETE", "topics/jobs/purge")
+        assert told.wait(PATIENCE)
+
+
+def test_async_handlers_share_a_loop_and_jobs_share_no_context(queue):
+    barrier, variable = asyncio.Barrier(2), contextvars.ContextVar("variable")
+
+    @queue.task
+    async def meet() -> str:
+        await barrier.wait()
+        return keptlog.current_job().id
+
+    @queue.task
+    def remember():
+        earlier = variable.get(None)
+        variable.set("set")
+        return earlier
+
+    with working(queue):
+        jobs = meet.send(), meet.send()
+        assert [job.result(PATIENCE) for job in jobs] == [job.id for job in jobs]
+        assert [remember.send().result(PATIENCE) for _ in range(3)] == [None] * 3
+
+
+def test_a_stop_returns_the_jobs_that_do_not_finish_in_time(queue):
+    finish = threading.Event()
+    deaf = queue.task(name="deaf")(lambda: finish.wait(PATIENCE))
+
+    with working(queue, shutdown_timeout=0):
+        job = deaf.send()
+        in_state(job, "running")
+    finish.set()
+
+    status = job.status()
+    assert (status.ended, status.delivery_count, status.failures) == (False, 0, ())
+
+
+def test_workers_and_waiting_results_go_on_after_an_outage(proxy):
+    queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
+    runs = []
+
+    def refuse_some_more():
+        count = len(proxy.requests)
+        proxy.rule = lambda path: "refuse" if len(proxy.requests) < count + 6 else None
+
+    @queue.task
+    def cause_outage():
+        runs.append(1)
+        refuse_some_more()
+        return "kept"
+
+    job = cause_outage.send()
+    refuse_some_more()
+    with working(queue):
+        assert job.result(PATIENCE) == "kept"
+
+    assert runs == [1]
+
+
+def test_a_lost_reply_to_an_acknowledgement_does_not_repeat_the_job(proxy):
+    queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
+    runs = []
+    job = queue.task(name="t")(lambda: runs.append(1) or "kept").send()
+    proxy.rule = lambda path: "lose the reply" if "ack=" in path else None
+
+    with working(queue):
+        assert job.result(PATIENCE) == "kept"
+        eventually(lambda: proxy.paths("/ack"))
+
+    assert runs == [1]
+
+
+def test_a_worker_that_is_refused_at_its_start_fails(api, own_clients):
+    api.create_queue("jobs")
+    client = keptlog.Client(username=api.create_user("sender", "send_messages"), password="a-long-password")
+
+    with pytest.raises(keptlog.RequestFailed, match="poll_messages"):
+        keptlog.Queue("jobs", client=client).work(stop=threading.Event())
+
+
+def test_several_queues_serve_as_priorities(proxy):
+    urgent, bulk = (keptlog.Queue(name, client=keptlog.Client(proxy.url)) for name in ("urgent", "bulk"))
+    runs = []
+    for queue in (bulk, urgent):
+        queue.task(name="t")(lambda name: runs.append(name))
+        for _ in range(3):
+            queue.send("t", {"name": queue.name})
+
+    with working(urgent, bulk, concurrency=1):
+        eventually(lambda: len({path for path in proxy.paths("wait_only=true")}) == 2)
+        assert runs == ["urgent"] * 3 + ["bulk"] * 3
+        bulk.send("t", {"name": "late"}).result(PATIENCE)
+
+    assert all("wait_only=true" in path for path in proxy.paths("/claims?") if "wait=" in path)
+
+
+def test_the_start_sets_what_differs_and_keeps_pauses(api, proxy, caplog):
+    caplog.set_level(logging.INFO)
+    api.create_queue("jobs", lease="1m", rate_limit="10/s", paused=True, max_in_flight=5)
+    for name in ("nightly", "dropped"):
+        api.call(
+            "PUT", f"topics/jobs/schedules/{name}", {"cron": "@daily", "task": "t", "payload": "{}", "paused": True}
+        )
+    queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url), lease=60, rate_limit="10/1s", max_deliveries=4)
+    task = queue.task(name="t")(lambda n=0: None)
+    task.schedule("nightly", cron="0 3 * * *", zone="Europe/Berlin", arguments={"n": 1})
+    task.schedule("hourly", every="1h", key="k")
+
+    def start():
+        proxy.requests.clear()
+        with working(queue):
+            eventually(lambda: proxy.paths("/claims"))
+        return [one.body for one in proxy.requests if one.body]
+
+    changes = start()
+    assert (changes[0], len(changes)) == (b'{"options": {"max_deliveries": "4"}}', 3)
+    assert start() == []
+    assert {"paused": "true", "max_in_flight": "5"}.items() <= api.options("jobs").items()
+    schedules = {one["name"]: one for one in api.call("GET", "topics/jobs/schedules")}
+    expected = {"cron": "0 3 * * *", "zone": "Europe/Berlin", "payload": '{"n":1}', "task": "t", "paused": True}
+    assert expected.items() <= schedules["nightly"].items()
+    assert set(schedules) == {"nightly", "hourly", "dropped"}
+    assert "the schedule 'dropped', which the code does not declare" in caplog.text
+
+
+def test_a_schedule_runs_its_task(queue):
+    times = []
+    queue.task(name="t")(lambda: times.append(keptlog.current_job().scheduled_for)).schedule("often", every=1)
+
+    with working(queue):
+        eventually(lambda: times)
+
+    assert times[0].microsecond == 0
+    assert times[0] <= datetime.now(UTC)
+
+
+def test_a_user_who_may_change_nothing_gets_warnings_and_works(api, own_clients, caplog):
+    api.create_queue("jobs", max_deliveries=2)
+    client = keptlog.Client(username=api.create_user("worker", "poll_messages"), password="a-long-password")
+    queue = keptlog.Queue("jobs", client=client, max_deliveries=5)
+    queue.task(name="t")(lambda: "done").schedule("nightly", cron="@daily")
+
+    with working(queue):
+        assert queue.job(keptlog.Queue("jobs", client=keptlog.Client()).send("t").id).result(PATIENCE) == "done"
+
+    assert "max_deliveries from 2 to 5" in caplog.text
+    assert "may not set the schedules" in caplog.text
+
+
+def test_the_trace_continues_into_the_handler(keptlog_server, queue, monkeypatch):
+    # The provider can be set only once, and the other tests should run without one.
+    monkeypatch.setattr(trace, "_TRACER_PROVIDER", TracerProvider())
+
+    @queue.task
+    async def traced() -> list[int]:
+        span = trace.get_current_span()
+        return [span.context.trace_id, span.parent.span_id]
+
+    async def send_many():
+        return await asyncio.gather(*(traced.send_async() for _ in range(8)))
+
+    with trace.get_tracer("test").start_as_current_span("request") as span:
+        jobs = [traced.send(), *asyncio.run(send_many())]
+    keptlog_server.drain(queue)
+
+    assert [job.result() for job in jobs] == [[span.context.trace_id, span.context.span_id]] * 9
+
+
+def test_drain_runs_the_jobs_that_jobs_send_in_the_tests_thread(keptlog_server, queue):
+    other = keptlog.Queue("other", stream="elsewhere", client=keptlog.Client("http://127.0.0.1:1"))
+    threads = []
+    second = queue.task(name="second")(lambda: threads.append(threading.current_thread()))
+    other.task(name="first")(lambda: second.send().id).send()
+
+    keptlog_server.drain(queue, other)
+
+    assert threads == [threading.current_thread()]
