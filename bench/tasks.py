@@ -32,7 +32,8 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 TOP = Path(__file__).resolve().parent.parent
-LAUNCHER = shlex.split(os.environ.get("KEPTLOG_TEST_COMMAND", "")) or [str(TOP / "bin/keptlog")]
+# The server would take this variable for a misspelled setting.
+LAUNCHER = shlex.split(os.environ.pop("KEPTLOG_TEST_COMMAND", "")) or [str(TOP / "bin/keptlog")]
 LOADS = {"one": "one sender, jobs a second", "many": "{senders} senders, jobs a second", "drain": "one worker process drains a backlog, jobs a second",
          "latency": "from a send to its result, ms"}
 SYNCS = ("always", "everysec")
@@ -67,9 +68,18 @@ LANGUAGES = {
 
 def spawn(stack: contextlib.ExitStack, command: list[str], variables: dict[str, str], **options: Any) -> subprocess.Popen[str]:
     process = subprocess.Popen(command, env=os.environ | variables, text=True, start_new_session=True, **options)
-    stack.callback(process.wait)
-    stack.callback(os.killpg, process.pid, signal.SIGKILL)
+    stack.callback(end, process)
     return process
+
+
+def end(process: subprocess.Popen[str]) -> None:
+    """Gives a side the time to stop its worker."""
+    process.terminate()
+    with contextlib.suppress(subprocess.TimeoutExpired):
+        process.wait(10)
+    with contextlib.suppress(ProcessLookupError):
+        os.killpg(process.pid, signal.SIGKILL)
+    process.wait()
 
 
 def serve(stack: contextlib.ExitStack, home: Path, command: list[str], variables: dict[str, str]) -> int:
@@ -79,10 +89,10 @@ def serve(stack: contextlib.ExitStack, home: Path, command: list[str], variables
     home.mkdir()
     log = home / "log"
     with log.open("w") as output:
-        spawn(stack, [word.replace("PORT", str(port)) for word in command], variables, cwd=home, stdout=output, stderr=output)
+        server = spawn(stack, [word.replace("PORT", str(port)) for word in command], variables, cwd=home, stdout=output, stderr=output)
     deadline = time.monotonic() + START_SECONDS
     while "Ready" not in log.read_text():
-        if time.monotonic() > deadline:
+        if server.poll() is not None or time.monotonic() > deadline:
             raise SystemExit(f"A server has not started. Its log ends with:\n{log.read_text()[-2000:]}")
         time.sleep(0.1)
     return port

@@ -29,7 +29,8 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-LAUNCHER = shlex.split(os.environ.get("KEPTLOG_TEST_COMMAND", "")) or [str(Path(__file__).resolve().parent.parent / "bin/keptlog")]
+# The server would take this variable for a misspelled setting.
+LAUNCHER = shlex.split(os.environ.pop("KEPTLOG_TEST_COMMAND", "")) or [str(Path(__file__).resolve().parent.parent / "bin/keptlog")]
 USER, PASSWORD, STREAM = "root", "root-pass-1", "checks"
 WORKERS, ROUNDS, SERVER_KILLS = 2, 10, 2
 # A node listens on some ports behind the one in its name.
