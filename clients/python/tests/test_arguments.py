@@ -116,7 +116,7 @@ def test_any_sender_can_make_a_job(keptlog_server, api, queue):
 
     def post(body, query="?task=double"):
         receipt = api.call("POST", f"topics/jobs/events{query}", body, **{"Content-Type": "text/plain"})
-        return queue.job(receipt["message_id"])
+        return queue.job(receipt["confirmations"][0]["message_id"])
 
     by_name = queue.send("double", {"n": 1})
     with_byte_order_mark = post('\ufeff{ "n": 2 }\r\n'.encode())

@@ -59,6 +59,8 @@ class Batcher:
                 self._leave(call)
         if call.reply is not None:
             return self._transport.checked(call.reply)
+        if call.error is None and not self._may_share:
+            return self._transport.request(request, timeout)
         raise call.error or RequestFailed("A request that several sends have shared got no answer.")
 
     def _send(self, batch: list[_Call], timeout: float) -> None:
@@ -70,7 +72,7 @@ class Batcher:
             _distribute(self._transport.request(Request("POST", "/calls", body, _HEADERS), timeout).body, batch)
         except RequestFailed as error:
             if len(batch) > 1 and error.status in (403, 404, 405, 413, 415):
-                # A proxy refuses shared requests. The calls stay without an answer, so their senders repeat them.
+                # A proxy refuses shared requests. From now on, each call goes alone.
                 self._may_share = False
                 return
             for call in batch:

@@ -104,7 +104,7 @@ class RemoteQueue:
         stored = receipt["confirmations"][0]
         # The receipt of a repeat has no id if retention has deleted the first job.
         return Receipt(
-            receipt.get("message_id") or str(uuid.UUID(int=0)), stored["partition_id"], stored["base_offset"]
+            stored.get("message_id") or str(uuid.UUID(int=0)), stored["partition_id"], stored["base_offset"]
         )
 
     def _find_or_create(self, timeout: float) -> Any:

@@ -3,6 +3,7 @@
 
 import copy
 import functools
+import uuid
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, ParamSpec, Self, TypeVar, Unpack
 
@@ -73,7 +74,7 @@ class Task(Generic[P, R, C]):
         task._options = self._options | options
         return task
 
-    def job(self, id: str) -> Job[R]:
+    def job(self, id: str | uuid.UUID) -> Job[R]:
         """Like `Queue.job`, but a type checker knows the result."""
         return self.queue.job(id)
 

@@ -120,7 +120,9 @@ class Transport:
 
     def _checked(self, reply: Reply, endpoint: Endpoint) -> Reply:
         for warning in reply.headers.get(b"keptlog-warning", b"").splitlines():
-            self.warn(f"The server warns: {warning.decode(errors='replace')}")
+            # That warning is for Celery, which deletes a failed job unless its queue has a dead letter queue.
+            if not warning.startswith(b"no_dead_letter_queue"):
+                self.warn(f"The server warns: {warning.decode(errors='replace')}")
         if reply.status < 300:
             return reply
         if reply.status in (502, 503, 504):

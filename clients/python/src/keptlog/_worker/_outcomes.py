@@ -27,7 +27,8 @@ def put_off(reason: str, delay: float | str) -> Release:
 
 
 def failed(reason: str) -> Release:
-    return {"outcome": "retry", "reason": _beginning(reason, _REASON_MAX_BYTES)}
+    # The server lists a try among the job's failures only if it has a detail.
+    return {"outcome": "retry", "reason": _beginning(reason, _REASON_MAX_BYTES), "detail": _shortened(reason)}
 
 
 def rejected(reason: str) -> Release:
