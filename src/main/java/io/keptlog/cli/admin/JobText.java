@@ -4,11 +4,13 @@ package io.keptlog.cli.admin;
 import static io.keptlog.cli.admin.GroupText.safe;
 
 import io.keptlog.cli.terminal.Table;
+import io.keptlog.client.internal.JsonText;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobState;
 import java.util.List;
 import java.util.StringJoiner;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.StringNode;
 
 /** What has become of jobs, in words. */
 final class JobText {
@@ -53,6 +55,20 @@ final class JobText {
                     + (failure.hasNonNull("reason") ? ": " + safe(failure.path("reason")) : "."));
         }
         lines.add(state(job));
+        if (job.has("started")) {
+            lines.add("It started at " + safe(job.path("started")) + ".");
+        }
+        if (job.has("progress")) {
+            lines.add("Its progress is: " + json(job.path("progress")));
+        }
+        if (job.path("cancelled").asBoolean(false)) {
+            lines.add("It is cancelled, so it ends when its worker stops or finishes it.");
+        }
+        if (job.has("result")) {
+            lines.add("Its result is: " + json(job.path("result")));
+        } else if (job.path("result_gone").asBoolean(false)) {
+            lines.add("If it had a result, that has expired or was dropped.");
+        }
         if (job.has("reason")) {
             lines.add("The reason of its last failure is: " + safe(job.path("reason")));
         }
@@ -60,6 +76,10 @@ final class JobText {
             lines.add("Its count of deliveries is " + job.path("delivery_count") + ".");
         }
         return lines.toString();
+    }
+
+    private static String json(JsonNode value) {
+        return safe(StringNode.valueOf(JsonText.of(value)));
     }
 
     private static String state(JsonNode job) {
@@ -77,7 +97,7 @@ final class JobText {
                 })
                 .orElseGet(() -> switch (JobEnd.parse(name).orElse(JobEnd.FINISHED)) {
                     case DONE -> worker + " acknowledged it" + when;
-                    case SKIPPED -> "It was skipped" + when;
+                    case SKIPPED -> "It was skipped or cancelled" + when;
                     case DISCARDED -> "It was purged, or deleted in its dead letter queue" + when;
                     case HANDED_OVER -> "It was handed over to another queue" + when;
                     case LOST -> "The group has lost it, usually because its message was deleted or damaged first.";

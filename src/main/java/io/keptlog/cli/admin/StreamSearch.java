@@ -13,7 +13,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
 
@@ -24,15 +23,19 @@ import tools.jackson.databind.JsonNode;
 final class StreamSearch {
     private final ServerClient client;
     private final String id;
-    private final Consumer<JsonNode> onFound;
+    private final Listener onFound;
 
     /** The jobs by their stream, topic, group, partition and offset. A scan finds the jobs of the hint again. */
     private final Map<List<String>, JsonNode> jobs = new LinkedHashMap<>();
 
     private final List<String> unsearched = new ArrayList<>();
 
+    interface Listener {
+        void found(JsonNode job) throws IOException, InterruptedException;
+    }
+
     /** @param onFound gets each job once, as soon as it is found */
-    StreamSearch(ServerClient client, String id, Consumer<JsonNode> onFound) {
+    StreamSearch(ServerClient client, String id, Listener onFound) {
         this.client = client;
         this.id = id;
         this.onFound = onFound;
@@ -45,7 +48,7 @@ final class StreamSearch {
      * @throws Impossible if no job has the id
      * @throws IOException if no job was found, but some partition could not be searched
      */
-    List<JsonNode> find(Map<String, String> streams) throws IOException {
+    List<JsonNode> find(Map<String, String> streams) throws IOException, InterruptedException {
         var unscanned = new LinkedHashMap<>(streams);
         try {
             for (Map.Entry<String, String> stream : streams.entrySet()) {
@@ -79,24 +82,27 @@ final class StreamSearch {
         return List.copyOf(jobs.values());
     }
 
-    private void scan(Map.Entry<String, String> stream) throws IOException {
+    private void scan(Map.Entry<String, String> stream) throws IOException, InterruptedException {
         unsearched.addAll(ask(stream, Map.of()).unsearched());
     }
 
-    private JobCalls.Found ask(Map.Entry<String, String> stream, Map<String, String> parameters) throws IOException {
+    private JobCalls.Found ask(Map.Entry<String, String> stream, Map<String, String> parameters)
+            throws IOException, InterruptedException {
         return JobCalls.find(ServerClient.path("streams", stream.getValue()), id, parameters, path -> {
             JsonNode page = client.get(path);
-            page.path("jobs").forEach(job -> add(job.asObject().put("stream", stream.getKey())));
+            for (JsonNode job : page.path("jobs")) {
+                add(job.asObject().put("stream", stream.getKey()));
+            }
             return page;
         });
     }
 
-    private void add(JsonNode job) {
+    private void add(JsonNode job) throws IOException, InterruptedException {
         List<String> place = Stream.of("stream", "topic", "group", "partition_id", "offset")
                 .map(member -> job.path(member).asString(""))
                 .toList();
         if (jobs.put(place, job) == null) {
-            onFound.accept(job);
+            onFound.found(job);
         }
     }
 }

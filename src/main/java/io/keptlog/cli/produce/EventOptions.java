@@ -8,7 +8,7 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The options with which {@code produce} sends events: messages with a content type or a time, and each with a key of its own. */
+/** The options with which {@code produce} sends events: messages with a content type, a task or a time, and each with a key of its own. */
 final class EventOptions {
     enum Split {
         lines,
@@ -62,8 +62,22 @@ final class EventOptions {
     @Nullable
     Duration deliverAfter;
 
+    @Option(
+            names = "--task",
+            paramLabel = "NAME",
+            description =
+                    "The task that every message calls. Workers and lists of jobs find it in the header keptlog-task."
+                            + " If a single message is sent, the summary has its ID.")
+    @Nullable
+    String task;
+
     boolean areGiven() {
-        return keyFrom != null || split != null || contentType != null || deliverAt != null || deliverAfter != null;
+        return task != null
+                || keyFrom != null
+                || split != null
+                || contentType != null
+                || deliverAt != null
+                || deliverAfter != null;
     }
 
     /** For a message that is read now. */

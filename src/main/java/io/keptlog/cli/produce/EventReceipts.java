@@ -9,8 +9,10 @@ import io.keptlog.domain.Offsets;
 import java.io.IOException;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -19,6 +21,8 @@ import org.jspecify.annotations.Nullable;
 /** Adds up what became of the events that {@code produce} has sent, by partition. Thread-safe. */
 final class EventReceipts {
     private final SortedMap<Integer, Stored> partitions = new TreeMap<>();
+    private final boolean showsId;
+    private @Nullable UUID lastId;
     private long open;
     private long unknown;
     private @Nullable IOException failure;
@@ -56,6 +60,10 @@ final class EventReceipts {
         }
     }
 
+    EventReceipts(boolean showsId) {
+        this.showsId = showsId;
+    }
+
     /** @throws IOException an earlier event has failed */
     synchronized void expect(CompletableFuture<Receipt> receipt, Supplier<String> place) throws IOException {
         open++;
@@ -67,6 +75,7 @@ final class EventReceipts {
         open--;
         if (receipt != null) {
             partitions.merge(receipt.partition(), Stored.of(receipt), Stored::plus);
+            lastId = receipt.messageId();
         } else if (why instanceof SendException failed) {
             unknown += failed.outcome() == SendException.Outcome.UNKNOWN ? 1 : 0;
             if (failure == null) {
@@ -98,8 +107,14 @@ final class EventReceipts {
     }
 
     synchronized Map<String, Object> json() {
-        return new TreeMap<>(Map.of(
+        Map<String, Object> summary = new TreeMap<>(Map.of(
                 "messages", stored(), "partitions", partitions.values().stream().toList()));
+        shownId().ifPresent(id -> summary.put("message_id", id.toString()));
+        return summary;
+    }
+
+    private Optional<UUID> shownId() {
+        return Optional.ofNullable(lastId).filter(id -> showsId && stored() == 1);
     }
 
     /** A line for each partition. */
@@ -113,6 +128,7 @@ final class EventReceipts {
                                 + ": "
                                 + one.durability() + ", in " + one.storedIn().replace('_', ' ') + ", copies: "
                                 + one.copies())
-                        .collect(Collectors.joining("\n"));
+                        .collect(Collectors.joining(
+                                "\n", "", shownId().map(id -> "\nID: " + id).orElse("")));
     }
 }

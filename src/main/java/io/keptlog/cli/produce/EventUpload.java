@@ -30,7 +30,7 @@ final class EventUpload {
 
     private final TopicName topic;
     private final OutputOption output;
-    private final EventReceipts receipts = new EventReceipts();
+    private final EventReceipts receipts;
     private final AtomicBoolean summarized = new AtomicBoolean();
     private long aheadBytes;
 
@@ -38,7 +38,9 @@ final class EventUpload {
         void readAll(EventSource.Sink sink) throws IOException, InterruptedException;
     }
 
-    EventUpload(TopicName topic, OutputOption output) {
+    /** @param showsId whether the summary of a single message has its id */
+    EventUpload(TopicName topic, OutputOption output, boolean showsId) {
+        this.receipts = new EventReceipts(showsId);
         this.topic = topic;
         this.output = output;
     }

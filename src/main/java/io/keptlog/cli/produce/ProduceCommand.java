@@ -205,12 +205,15 @@ public final class ProduceCommand extends ServerCommand {
         if (key != null && key.contains("\uFFFD")) {
             throw nothingSent("--key is not text in this locale. Set LC_ALL=C.UTF-8");
         }
+        if (events.task != null && events.task.contains("\uFFFD")) {
+            throw nothingSent("--task is not text in this locale. Set LC_ALL=C.UTF-8");
+        }
         if (events.deliverAt != null && events.deliverAfter != null) {
             throw nothingSent("use either --deliver-at or --deliver-after, not both");
         }
         if (raw || ack.equals("none")) {
             throw nothingSent(
-                    "--key-from, --split, --content-type, --deliver-at and --deliver-after cannot be combined with --raw or --ack none");
+                    "--key-from, --split, --content-type, --task, --deliver-at and --deliver-after cannot be combined with --raw or --ack none");
         }
     }
 
@@ -228,11 +231,11 @@ public final class ProduceCommand extends ServerCommand {
             for (UserHeaders.Header header : userHeaders) {
                 all = all.withHeader(header.name(), header.value());
             }
-            return all;
+            return events.task == null ? all : all.withTask(events.task);
         });
         Durability durability =
                 archived ? Durability.ARCHIVED : persisted ? Durability.PERSISTED : Durability.REPLICATED;
-        new EventUpload(topic, output).run(client, durability, retryFor, sink -> {
+        new EventUpload(topic, output, events.task != null).run(client, durability, retryFor, sink -> {
             try (var bar = new Progress("produce")) {
                 sendAll(
                         bar,

@@ -40,6 +40,7 @@ final class CommandHandler implements EventHandler, AutoCloseable {
     private final EventEnvironment environment;
     private final Duration timeout;
     private final boolean sendsDetail;
+    private final boolean storesResult;
     private final WorkState state;
     private final Processes processes;
     private final Suspects suspects = new Suspects();
@@ -70,13 +71,19 @@ final class CommandHandler implements EventHandler, AutoCloseable {
 
     /** @throws Misuse there is no such program */
     CommandHandler(
-            List<String> command, EventEnvironment environment, Duration timeout, boolean sendsDetail, WorkState state)
+            List<String> command,
+            EventEnvironment environment,
+            Duration timeout,
+            boolean sendsDetail,
+            boolean storesResult,
+            WorkState state)
             throws Misuse {
         Programs.require(command.getFirst());
         this.command = command;
         this.environment = environment;
         this.timeout = timeout;
         this.sendsDetail = sendsDetail;
+        this.storesResult = storesResult;
         this.state = state;
         this.processes = new Processes();
     }
@@ -85,14 +92,22 @@ final class CommandHandler implements EventHandler, AutoCloseable {
     public void handle(Event event) throws InterruptedException, DeliveryFailed {
         running.incrementAndGet();
         try {
-            decide(event, run(event));
+            ResultOutput output = storesResult ? new ResultOutput() : null;
+            decide(event, run(event, output));
+            if (output != null) {
+                output.storeIn(event.job());
+            }
         } finally {
             running.decrementAndGet();
         }
     }
 
-    private Exit run(Event event) throws InterruptedException, DeliveryFailed {
+    /** @param output gets the command's standard output; null passes that on to the worker's own */
+    private Exit run(Event event, @Nullable ResultOutput output) throws InterruptedException, DeliveryFailed {
         ProcessBuilder builder = processes.builder(command).inheritIO();
+        if (output != null) {
+            builder.redirectOutput(ProcessBuilder.Redirect.PIPE);
+        }
         environment.describe(event, builder.environment());
         StandardError errors = sendsDetail ? StandardError.redirect(builder) : null;
         Process process;
@@ -103,7 +118,7 @@ final class CommandHandler implements EventHandler, AutoCloseable {
                 errors.started();
             }
         }
-        boolean isInTime = await(process);
+        boolean isInTime = await(process, output);
         String detail = "";
         if (errors != null) {
             errors.awaitEnd(isInTime && process.exitValue() == 0 ? OUTPUT_WAIT : OUTPUT_WAIT_AFTER_FAILURE);
@@ -116,11 +131,11 @@ final class CommandHandler implements EventHandler, AutoCloseable {
     }
 
     /** Returns false if the command had to be ended. */
-    private boolean await(Process process) throws InterruptedException {
+    private boolean await(Process process, @Nullable ResultOutput output) throws InterruptedException, DeliveryFailed {
         long endNanos = System.nanoTime() + timeout.toNanos();
         boolean succeeded = false;
         try {
-            boolean isInTime = process.waitFor(timeout);
+            boolean isInTime = output == null ? process.waitFor(timeout) : output.readUntilExit(process, endNanos);
             succeeded = isInTime && process.exitValue() == 0;
             return isInTime;
         } finally {

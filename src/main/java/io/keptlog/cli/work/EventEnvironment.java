@@ -56,6 +56,8 @@ final class EventEnvironment {
         variables.put(PREFIX + "TIME", event.time().toString());
         variables.put(PREFIX + "DELIVERY_COUNT", Integer.toString(event.deliveryCount()));
         put(variables, "KEY", event.keyBytes());
+        String task = event.task();
+        put(variables, "TASK", task == null ? null : task.getBytes(UTF_8));
         String type = event.contentType();
         put(variables, "CONTENT_TYPE", type == null ? null : type.getBytes(UTF_8));
         putHeaders(event, variables);

@@ -96,11 +96,18 @@ public final class WorkCommand extends ServerCommand {
     private boolean noDetail;
 
     @Option(
+            names = "--result",
+            description =
+                    "Store the standard output of a successful command as the job's result: as JSON if it is JSON, and"
+                            + " otherwise as text. Output that is not UTF-8 or has more than 64 KiB makes the job a dead letter.")
+    private boolean result;
+
+    @Option(
             names = "--timeout",
             paramLabel = "TIME",
             converter = Time.class,
             description = "End a delivery that takes longer, and retry it. Default: 1h, or 30s with --post-to."
-                    + " The command's process group gets SIGTERM, and 3 s later SIGKILL; also if the command fails, or the server ends the"
+                    + " The command's process group gets SIGTERM, and 3 s later SIGKILL; also if the command fails, its job is cancelled, or the server ends the"
                     + " claim.")
     private @Nullable Duration timeout;
 
@@ -163,8 +170,8 @@ public final class WorkCommand extends ServerCommand {
         Duration limit = Objects.requireNonNullElse(timeout, postTo == null ? COMMAND_TIMEOUT : POST_TIMEOUT);
         if (postTo == null) {
             Map<String, String> names = Map.of("STREAM", topic.stream(), "TOPIC", topic.topic(), "GROUP", group);
-            try (var handler =
-                    new CommandHandler(command, new EventEnvironment(names, keptVariables), limit, !noDetail, state)) {
+            try (var handler = new CommandHandler(
+                    command, new EventEnvironment(names, keptVariables), limit, !noDetail, result, state)) {
                 work(client, state, limit, handler, () -> handler.giveUpIfNothingRuns(untilEmpty));
             }
             return;
@@ -182,6 +189,7 @@ public final class WorkCommand extends ServerCommand {
                 postTo != null || (secretFile == null && postCaFile == null),
                 "--secret-file and --post-ca-file need --post-to.");
         require(postTo == null || keptVariables.isEmpty(), "--keep-env needs a command.");
+        require(postTo == null || !result, "--result needs a command.");
         require(parallel >= 1 && parallel <= PARALLEL_MAX, "--parallel must be between 1 and " + PARALLEL_MAX + ".");
         require(
                 timeout == null || (timeout.isPositive() && timeout.compareTo(TIME_MAX) <= 0),
@@ -233,7 +241,8 @@ public final class WorkCommand extends ServerCommand {
             System.out.println(Output.json(summary));
         } else {
             System.err.println("Deliveries: " + summary.done() + " done, " + summary.failed() + " failed, "
-                    + summary.rejected() + " rejected.");
+                    + summary.rejected() + " rejected"
+                    + (summary.cancelled() == 0 ? "." : ", " + summary.cancelled() + " cancelled."));
         }
     }
 

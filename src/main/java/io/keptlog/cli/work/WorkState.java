@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.work;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.client.Event;
@@ -38,11 +39,13 @@ final class WorkState implements WorkerListener {
     private final AtomicLong done = new AtomicLong();
     private final AtomicLong failed = new AtomicLong();
     private final AtomicLong rejected = new AtomicLong();
+    private final AtomicLong cancelled = new AtomicLong();
     private final AtomicLong emptyClaims = new AtomicLong();
     private volatile Runnable onStop = () -> {};
 
     /** Counts of deliveries. Its members are those of the JSON output. */
-    record Summary(long done, long failed, long rejected) {}
+    record Summary(
+            long done, long failed, long rejected, @JsonInclude(JsonInclude.Include.NON_DEFAULT) long cancelled) {}
 
     private record Outage(long sinceNanos, String why, boolean isAccessDenied) {}
 
@@ -140,7 +143,7 @@ final class WorkState implements WorkerListener {
     }
 
     Summary summary() {
-        return new Summary(done.get(), failed.get(), rejected.get());
+        return new Summary(done.get(), failed.get(), rejected.get(), cancelled.get());
     }
 
     @Override
@@ -163,7 +166,18 @@ final class WorkState implements WorkerListener {
                 ? "it was ended, because the server has ended its claim"
                 : Objects.requireNonNullElse(why.getMessage(), why.toString());
         Output.warn(name(event) + (isRejected ? " was rejected" : " failed") + " in delivery " + event.deliveryCount()
-                + ": " + reason + ".");
+                + ": " + reason + (reason.endsWith(".") ? "" : "."));
+    }
+
+    @Override
+    public void onCancelled(Event event) {
+        cancelled.incrementAndGet();
+        System.err.println("The delivery of " + name(event) + " was ended, because its job is cancelled.");
+    }
+
+    @Override
+    public void onResultNotKept(String why) {
+        Output.warn("jobs are done, but their results were not kept. " + why);
     }
 
     static String name(Event event) {
@@ -173,7 +187,7 @@ final class WorkState implements WorkerListener {
     @Override
     public void onUnconfirmed(List<Event> events, KeptlogException why) {
         Output.warn(
-                name(events.getFirst()) + " may come again, because its result was not stored: " + why.getMessage());
+                name(events.getFirst()) + " may come again, because its outcome was not stored: " + why.getMessage());
     }
 
     @Override

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.JobCalls;
 import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.Retry;
@@ -16,10 +17,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Spliterator;
 import java.util.Spliterators;
+import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
 /**
@@ -28,8 +31,7 @@ import tools.jackson.databind.JsonNode;
  * <p>Options have the server's names and units, such as {@code Map.of("durability", "persisted", "message_expiry", "30 days")}.
  */
 public final class Admin {
-    /** The longest wait of one request, which is below the idle timeouts of common proxies. */
-    private static final Duration WAIT_MAX = Duration.ofSeconds(25);
+    private static final String EXACT_BYTES = "payload=base64";
 
     private final ClientContext context;
     private final Supplier<Retry.Policy> retries;
@@ -172,26 +174,72 @@ public final class Admin {
      * returns the job as it is then.
      */
     public JobReport awaitJob(String stream, String topic, String group, int partition, long offset, Duration timeout) {
-        Require.that(partition >= 0 && offset >= 0, "A partition and an offset must not be negative.");
+        return await(place(stream, topic, group, partition, offset, null), topic, group, timeout);
+    }
+
+    /**
+     * Waits for a job that an earlier call has returned, such as {@link #findJobs}. With a timeout of zero, it only looks at the job again,
+     * which also fetches its result.
+     *
+     * @throws KeptlogException with the status 404, also if another message has taken the job's offset after a purge or a restore
+     */
+    public JobReport awaitJob(String stream, JobReport job, Duration timeout) {
+        return await(place(stream, job), job.topic(), job.group(), timeout);
+    }
+
+    private JobReport await(JobCalls.Place job, String topic, String group, Duration timeout) {
         Require.that(!timeout.isNegative(), "The timeout must not be negative.");
-        String path = ClientContext.groupPath(stream, topic, group) + "/jobs/" + partition + "/" + offset
-                + "?payload=base64&wait=";
-        long beganNanos = System.nanoTime();
-        Supplier<Duration> left = () -> timeout.minusNanos(System.nanoTime() - beganNanos);
-        while (true) {
-            JsonNode reply = call(isRetry -> {
-                Duration wait = Collections.max(List.of(Duration.ZERO, Collections.min(List.of(left.get(), WAIT_MAX))));
-                return context.send(Request.of(
-                                "GET",
-                                path + wait.toMillis() + "ms",
-                                context.requestTimeout().plus(wait)))
-                        .json();
-            });
-            var job = new JobReport(reply, topic, group);
-            if (job.isEndedOrDead() || left.get().compareTo(Duration.ofMillis(1)) < 0) {
-                return job;
-            }
-        }
+        return new JobReport(
+                withoutRetries().call(isRetry -> JobCalls.await(job, EXACT_BYTES, timeout, retries, this::send)),
+                topic,
+                group);
+    }
+
+    /**
+     * Makes sure that a job is never handed out again, unless its group is reset. A waiting job ends at once as
+     * {@link JobEnding#SKIPPED}. A running one {@linkplain JobReport#isCancelled is cancelled}, and ends when its worker has stopped
+     * or finished it. A finished job and a dead letter stay as they are. The server must run 0.8.0 or later.
+     *
+     * @return the job after the call
+     * @throws KeptlogException as for {@link #job}
+     */
+    public JobReport cancelJob(String stream, String topic, String group, int partition, long offset) {
+        return cancel(place(stream, topic, group, partition, offset, null), topic, group);
+    }
+
+    /**
+     * Cancels a job that an earlier call has returned, such as {@link #findJobs}.
+     *
+     * @throws KeptlogException with the status 404, also if another message has taken the job's offset after a purge or a restore
+     */
+    public JobReport cancelJob(String stream, JobReport job) {
+        return cancel(place(stream, job), job.topic(), job.group());
+    }
+
+    private JobReport cancel(JobCalls.Place job, String topic, String group) {
+        return new JobReport(call(isRetry -> JobCalls.cancel(job, EXACT_BYTES, this::send)), topic, group);
+    }
+
+    private static JobCalls.Place place(String stream, JobReport job) {
+        Event event = job.event();
+        return place(
+                stream,
+                job.topic(),
+                job.group(),
+                job.partition(),
+                job.offset(),
+                event == null ? null : event.messageId());
+    }
+
+    private static JobCalls.Place place(
+            String stream, String topic, String group, int partition, long offset, @Nullable UUID id) {
+        Require.that(partition >= 0 && offset >= 0, "A partition and an offset must not be negative.");
+        return new JobCalls.Place(
+                ClientContext.groupPath(stream, topic, group), partition, offset, id == null ? null : id.toString());
+    }
+
+    private Answer send(String method, String path, Duration wait) throws IOException, InterruptedException {
+        return context.send(Request.of(method, path, context.requestTimeout().plus(wait)));
     }
 
     /**

@@ -7,7 +7,8 @@ import java.util.List;
 @FunctionalInterface
 public interface BatchHandler {
     /**
-     * Returning acknowledges all these events, and nothing else does. The thread is interrupted as that of an {@link EventHandler} is.
+     * Returning acknowledges all these events, and nothing else does. The thread is interrupted as that of an {@link EventHandler} is,
+     * but not for a job that {@linkplain RunningJob#isCancelled is cancelled}.
      *
      * @param events at least one, all of one partition, and those of each key in their order
      * @throws BatchFailedException names the event that has failed

@@ -8,16 +8,27 @@ import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.util.RawValue;
 
 /** The events of one claim, and the calls that acknowledge or release them. Each call can be repeated after a lost reply. Thread-safe. */
 final class Claim {
     private static final String DELAY = "delay";
     private static final String MIN_DELAY = "min_delay";
     private static final String DETAIL = "detail";
+    private static final String RESULTS = "results";
+    /** The results of one request. The server takes 2 MB, and a proxy such as nginx 1 MiB. */
+    private static final int RESULTS_MAX_BYTES = 768 << 10;
+    /** What each result needs besides its JSON, for its offset and the names of both members. */
+    private static final int RESULT_OVERHEAD_BYTES = 48;
     /** The server refuses a longer delay, and the event would come again when its lease ends. */
     private static final Duration DELAY_MAX = Duration.ofDays(30);
     /** The server remembers a finished claim for this long. */
@@ -48,6 +59,7 @@ final class Claim {
         partition = reply.path("partition_id").asInt(PartitionOwners.ANY_PARTITION);
         leaseMillis = reply.path("lease_ms").asLong(0);
         events = whole.events();
+        events.forEach(Event::markClaimed);
         boolean leaseExpired = reply.path("lease_expired").asBoolean(false);
         risk = events.isEmpty()
                 ? CrashRisk.NONE
@@ -64,16 +76,106 @@ final class Claim {
         return gaps.isEmpty();
     }
 
+    /** Acknowledges events together with their results, in as many requests as these need. */
     void acknowledge(List<Event> done) throws InterruptedException {
-        settle("/ack", done, Map.of(), true);
+        if (fitOneRequest(done)) {
+            settle("/ack", done, results(done), true);
+        } else {
+            acknowledgeInHalves(done);
+        }
     }
 
-    /** One attempt to extend the lease, which takes at most this long. */
-    void extend(Duration limit) throws IOException, InterruptedException {
+    /** Keeps the order, because the server takes the acknowledgements of a key only in order. */
+    private void acknowledgeInHalves(List<Event> done) throws InterruptedException {
+        acknowledge(done.subList(0, done.size() / 2));
+        acknowledge(done.subList(done.size() / 2, done.size()));
+    }
+
+    /** Whether one request can carry the results of these events. That always holds for a single event. */
+    static boolean fitOneRequest(List<Event> done) {
+        long bytes = 0;
+        for (Event event : done) {
+            ClaimedJob.Json result = event.claimedJob().result();
+            bytes += result == null ? 0 : result.bytes() + RESULT_OVERHEAD_BYTES;
+        }
+        return bytes <= RESULTS_MAX_BYTES;
+    }
+
+    /** Returns the member {@code results} of an acknowledgement, or an empty map if no event has a result. */
+    static Map<String, Object> results(List<Event> done) {
+        return listed(RESULTS, "result", done, ClaimedJob::result);
+    }
+
+    private static Map<String, Object> listed(
+            String listName,
+            String valueName,
+            List<Event> events,
+            Function<ClaimedJob, ClaimedJob.@Nullable Json> valueOf) {
+        List<Map<String, Object>> list = new ArrayList<>();
+        for (Event event : events) {
+            ClaimedJob.Json value = valueOf.apply(event.claimedJob());
+            if (value != null) {
+                list.add(Map.of("offset", event.offset(), valueName, new RawValue(value.text())));
+            }
+        }
+        return list.isEmpty() ? Map.of() : Map.of(listName, list);
+    }
+
+    /** Tells the listener if the reply to an acknowledgement warns that a result was not kept. */
+    void reportWarnings(Answer acknowledged) {
+        for (String warning : acknowledged.header("Keptlog-Warning")) {
+            if (warning.contains("result_not_kept")) {
+                resultNotKept(warning);
+            }
+        }
+    }
+
+    private void resultNotKept(String why) {
+        if (requests.mayWarnOfResult()) {
+            listener.onResultNotKept(why);
+        }
+    }
+
+    /**
+     * Tries once to extend the lease, and marks the jobs that the server says are cancelled.
+     *
+     * @param running the events whose progress the request carries. It is sent each time, because a restart of the server loses it
+     * @param limit how long a request may take
+     */
+    void extend(List<Event> running, Duration limit) throws IOException, InterruptedException {
+        Map<String, Object> body = listed("progress", "progress", running, ClaimedJob::progress);
         Duration usual = requests.client.requestTimeout();
-        var unused = requests.extend(
-                Request.json("POST", path + "/extend", Map.of(), limit.compareTo(usual) < 0 ? limit : usual),
-                partition);
+        Answer answer;
+        try {
+            answer = requests.extend(
+                    Request.json("POST", path + "/extend", body, limit.compareTo(usual) < 0 ? limit : usual),
+                    partition);
+        } catch (ServerRefused e) {
+            if (body.isEmpty() || !refusesBody(e)) {
+                throw e;
+            }
+            // A server before 0.8.0 refuses progress, which must not cost the jobs their lease.
+            extend(List.of(), limit);
+            return;
+        }
+        Set<Long> cancelled = answer.json()
+                .path("cancelled")
+                .valueStream()
+                .map(JsonNode::asLong)
+                .collect(Collectors.toSet());
+        events.stream().filter(event -> cancelled.contains(event.offset())).forEach(event -> event.claimedJob()
+                .markCancelled());
+    }
+
+    /** Whether the server or a proxy may have refused a request because of a member of its body, or because of the body's size. */
+    static boolean refusesBody(IOException failure) {
+        return failure instanceof ServerRefused refused
+                && (refused.status() == HttpURLConnection.HTTP_BAD_REQUEST
+                        || refused.status() == HttpURLConnection.HTTP_ENTITY_TOO_LARGE);
+    }
+
+    void reportCancelled(Event event) {
+        listener.onCancelled(event);
     }
 
     /** Gives events back without counting their delivery. The server may have taken them back already, as successors of a failed one. */
@@ -132,14 +234,14 @@ final class Claim {
         body.put("offsets", settled.stream().map(Event::offset).toList());
         Request request = Request.json("POST", path + call, body, requests.client.requestTimeout());
         try {
-            var unused = Retry.runWhile(
+            reportWarnings(Retry.runWhile(
                     Retry.within(SETTLE_MAX, requests.outage::retriesResult),
-                    isRetry -> requests.settle(request, partition));
+                    isRetry -> requests.settle(request, partition)));
         } catch (IOException e) {
             boolean mayBeOlder = e instanceof ServerRefused bad && bad.status() == HttpURLConnection.HTTP_BAD_REQUEST;
-            boolean isTooLarge =
-                    e instanceof ServerRefused large && large.status() == HttpURLConnection.HTTP_ENTITY_TOO_LARGE;
-            if ((mayBeOlder || isTooLarge) && body.remove(DETAIL) != null) {
+            if (refusesBody(e) && body.containsKey(RESULTS)) {
+                acknowledgeAfterRefusal(settled, e);
+            } else if (refusesBody(e) && body.remove(DETAIL) != null) {
                 settle(call, settled, body, reportsExpiry);
             } else if (mayBeOlder && body.containsKey(MIN_DELAY)) {
                 // A server before 0.2.0.
@@ -148,6 +250,16 @@ final class Claim {
             } else if (reportsExpiry || !(e instanceof ServerRefused refused && refused.isCode("claim_expired"))) {
                 listener.onUnconfirmed(settled, KeptlogException.of(e));
             }
+        }
+    }
+
+    /** The jobs have run, so they are acknowledged in any case. Only the results that the server refuses are left out. */
+    private void acknowledgeAfterRefusal(List<Event> done, IOException refusal) throws InterruptedException {
+        if (done.size() == 1 || (refusal instanceof ServerRefused refused && refused.isUnknown(RESULTS))) {
+            settle("/ack", done, Map.of(), true);
+            resultNotKept("The server refuses them, and may be older than 0.8.0. " + refusal.getMessage());
+        } else {
+            acknowledgeInHalves(done);
         }
     }
 }

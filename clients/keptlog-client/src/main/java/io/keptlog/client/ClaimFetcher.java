@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.lang.System.Logger.Level;
 import java.net.HttpURLConnection;
 import java.time.Duration;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,7 +75,7 @@ final class ClaimFetcher {
     @Nullable
     Claim next(@Nullable Claim done, int prefetch) throws IOException, InterruptedException {
         boolean fallback = System.nanoTime() - fallbackUntilNanos < 0;
-        if (done != null && (fallback || !done.isWhole())) {
+        if (done != null && (fallback || !done.isWhole() || !Claim.fitOneRequest(done.events))) {
             done.acknowledge(done.events);
             return null;
         }
@@ -85,17 +86,21 @@ final class ClaimFetcher {
         String extras = (partition == onlyPartition ? "" : "&prefer_partition=" + partition)
                 + (done == null ? "" : "&ack=" + Request.encoded(done.id))
                 + (fallback || prefetch == 0 ? "" : "&prefetch=" + prefetch + "&max_bytes=" + PREFETCH_MAX_BYTES);
+        Map<String, Object> results = done == null ? Map.of() : Claim.results(done.events);
         int owner = owners.serverOf(partition);
         Answer shared;
         Answer answer;
         try {
-            shared = tryShared(extras, owner);
-            answer = shared != null ? shared : send(request(WAIT, extras), owner);
+            shared = tryShared(extras, results, owner);
+            answer = shared != null ? shared : send(request(WAIT, extras, results), owner);
 
         } catch (IOException e) {
             Answer refusal = e instanceof ServerRefused refused ? refused.answer() : null;
-            boolean unsupported =
-                    !extras.isEmpty() && refusal != null && refusal.status() == HttpURLConnection.HTTP_BAD_REQUEST;
+            // If the results were refused, the separate acknowledgement deals with that, and prefetching goes on.
+            boolean unsupported = !extras.isEmpty()
+                    && results.isEmpty()
+                    && refusal != null
+                    && refusal.status() == HttpURLConnection.HTTP_BAD_REQUEST;
             if (unsupported) {
                 fallbackUntilNanos = System.nanoTime() + FALLBACK_TIME.toNanos();
             }
@@ -115,22 +120,25 @@ final class ClaimFetcher {
         return claim;
     }
 
-    private Request request(Duration wait, String extras) {
-        return new Request(
+    /** @param members those of the JSON body, which is left out if there are none */
+    private Request request(Duration wait, String extras, Map<String, Object> members) {
+        var request = new Request(
                 "POST",
                 groupPath + "/claims?payload=base64&wait=" + wait.toMillis() + "ms" + parameters + extras,
                 Reply.headers(),
                 Body.NONE,
                 context.requestTimeout().plus(wait));
+        return members.isEmpty() ? request : request.withJson(members);
     }
 
     /** Null if the claim needs a request of its own. It is safe to repeat the acknowledgement there. */
-    private @Nullable Answer tryShared(String extras, int owner) throws IOException, InterruptedException {
+    private @Nullable Answer tryShared(String extras, Map<String, Object> members, int owner)
+            throws IOException, InterruptedException {
         if (!requests.shouldShare()) {
             return null;
         }
         try {
-            return context.workerCalls().share(request(SharedRequests.WAIT, extras), owner);
+            return context.workerCalls().share(request(SharedRequests.WAIT, extras, members), owner);
         } catch (ServerRefused refused) {
             if (refused.status() == HttpURLConnection.HTTP_ENTITY_TOO_LARGE) {
                 return null;
@@ -159,7 +167,7 @@ final class ClaimFetcher {
             do {
                 startNanos = System.nanoTime();
                 var unused = context.sendToOwner(
-                        request(IDLE_WAIT, "&wait_only=true"), owners.serverOf(onlyPartition), IDLE_WAIT);
+                        request(IDLE_WAIT, "&wait_only=true", Map.of()), owners.serverOf(onlyPartition), IDLE_WAIT);
             } while (System.nanoTime() - startNanos >= IDLE_WAIT.toNanos());
         } catch (IOException e) {
             ClientContext.LOG.log(Level.DEBUG, "Waiting for work has failed, so the worker claims every second.", e);
@@ -170,7 +178,11 @@ final class ClaimFetcher {
     /** Acknowledges the claim in a request of its own unless the response confirms it. Returns whether that was needed. */
     private static boolean acknowledgeIfOpen(@Nullable Claim done, @Nullable Answer answer)
             throws InterruptedException {
-        if (done == null || (answer != null && !answer.header("Keptlog-Ack").isEmpty())) {
+        if (done == null) {
+            return false;
+        }
+        if (answer != null && !answer.header("Keptlog-Ack").isEmpty()) {
+            done.reportWarnings(answer);
             return false;
         }
         done.acknowledge(done.events);

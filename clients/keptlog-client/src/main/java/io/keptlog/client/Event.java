@@ -9,6 +9,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
@@ -20,6 +21,8 @@ public final class Event {
     private final long idLow;
     private final byte[] payload;
     private final Attributes attributes;
+    /** A claim sets this before any handler sees the event. */
+    private @Nullable ClaimedJob job;
 
     record Attributes(
             byte @Nullable [] key, @Nullable String contentType, List<Header> headers, @Nullable Instant deliverAt) {
@@ -87,6 +90,36 @@ public final class Event {
                 .putLong(idLow)
                 .array();
         return new BigInteger(1, bigEndian).toString();
+    }
+
+    /** The same id as a UUID, which is how receipts, jobs and the console show it. */
+    public UUID messageId() {
+        return new UUID(idHigh, idLow);
+    }
+
+    /** The name of the task that the sender has set with {@link Message#withTask}, or null. */
+    public @Nullable String task() {
+        return Header.task(attributes.headers());
+    }
+
+    /**
+     * The job that a worker's handler is running for this event.
+     *
+     * @throws IllegalStateException if the event comes from a reader or from a list of jobs
+     */
+    public RunningJob job() {
+        return claimedJob();
+    }
+
+    ClaimedJob claimedJob() {
+        if (job == null) {
+            throw new IllegalStateException("Only an event that a group's worker has claimed is a running job.");
+        }
+        return job;
+    }
+
+    void markClaimed() {
+        job = new ClaimedJob();
     }
 
     /** When the server appended the message, to the millisecond. */

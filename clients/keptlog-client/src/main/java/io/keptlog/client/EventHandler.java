@@ -5,8 +5,9 @@ package io.keptlog.client;
 @FunctionalInterface
 public interface EventHandler {
     /**
-     * Returning acknowledges the event. The thread is interrupted when the worker has lost its claim, when the handler's time is up, and when
-     * a shutdown cannot wait any longer. After that, returning acknowledges nothing.
+     * Returning acknowledges the event. The thread is interrupted when the worker has lost its claim, when the handler's time is up, when the job is
+     * cancelled, and when a shutdown cannot wait any longer. After that, returning acknowledges nothing. To store a result or report progress, use
+     * {@link Event#job}.
      *
      * @throws RejectException makes the event a dead letter now
      * @throws RetryException retries it after a pause of your choice

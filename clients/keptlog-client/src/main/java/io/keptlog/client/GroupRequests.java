@@ -18,12 +18,16 @@ final class GroupRequests {
     /** A larger reply gains nothing from sharing, and the server would have to hold it in memory. */
     private static final int SHARED_REPLY_MAX_BYTES = 128 << 10;
 
+    private static final long WARNING_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(1);
+
     final ClientContext client;
     final String groupPath;
     final OutageNotifier outage;
     private final PartitionOwners owners;
     private volatile boolean clientIsBusy;
     private volatile long keepsUpUntilNanos = System.nanoTime();
+
+    private long nextWarningNanos = System.nanoTime();
 
     GroupRequests(ClientContext client, String groupPath, PartitionOwners owners, OutageNotifier outage) {
         this.outage = outage;
@@ -42,6 +46,15 @@ final class GroupRequests {
             // When the load ends, jobs should soon come at once again.
             keepsUpUntilNanos -= KEEPS_UP_NANOS / 4;
         }
+    }
+
+    /** Whether to tell the listener of a result that was not kept. The cause usually affects every job for a while. */
+    synchronized boolean mayWarnOfResult() {
+        boolean isDue = System.nanoTime() - nextWarningNanos >= 0;
+        if (isDue) {
+            nextWarningNanos = System.nanoTime() + WARNING_PAUSE_NANOS;
+        }
+        return isDue;
     }
 
     /** Counts a call for which one of the worker's threads waits, and says whether it should share a request. */

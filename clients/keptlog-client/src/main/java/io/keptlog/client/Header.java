@@ -9,9 +9,20 @@ import org.jspecify.annotations.Nullable;
 
 /** A header of a message. A name may occur several times. The array is not copied. */
 public record Header(String name, byte[] value) {
+    static final String TASK = "keptlog-task";
+
     /** The value as UTF-8. */
     public String text() {
         return new String(value, UTF_8);
+    }
+
+    /** Like the server, this takes the first header with the task's name in any case. */
+    static @Nullable String task(List<Header> headers) {
+        return headers.stream()
+                .filter(header -> header.name.equalsIgnoreCase(TASK))
+                .findFirst()
+                .map(Header::text)
+                .orElse(null);
     }
 
     static @Nullable String last(List<Header> headers, String name) {

@@ -7,7 +7,7 @@ import java.util.Locale;
 public enum JobEnding {
     /** A worker has acknowledged the job. */
     DONE,
-    /** An operator, or the group's option {@code on_dead_letter}, has finished the job without a successful run. */
+    /** The job was cancelled, or an operator or the group's option {@code on_dead_letter} has finished it without a successful run. */
     SKIPPED,
     /** The job was purged, or was deleted in its dead letter queue. */
     DISCARDED,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import io.keptlog.client.internal.JsonText;
 import java.time.Instant;
 import java.util.List;
 import java.util.OptionalInt;
@@ -122,8 +123,37 @@ public final class JobReport {
                 .toList();
     }
 
-    boolean isEndedOrDead() {
-        return state() == null || state() == Job.State.DEAD;
+    /** The name of the job's task, also if Celery or Laravel has sent it. It is null if the job has none, or if its message is gone. */
+    public @Nullable String task() {
+        return json.path("task").stringValue(null);
+    }
+
+    /** When the worker got a running job. */
+    public @Nullable Instant started() {
+        return Event.time(json, "started");
+    }
+
+    /** The newest progress of a running job as JSON, or null if its worker has reported none. */
+    public @Nullable String progressJson() {
+        return json.has("progress") ? JsonText.of(json.path("progress")) : null;
+    }
+
+    /** Whether a running job is cancelled. It is not handed out again, but its worker may still finish it. */
+    public boolean isCancelled() {
+        return json.path("cancelled").asBoolean(false);
+    }
+
+    /**
+     * The result of a job that is done, as JSON with all its digits. It is null if the job has no result, or if that
+     * {@linkplain #isResultGone is gone}. Lists and searches leave results out, so ask {@link Admin#job} or {@code awaitJob}.
+     */
+    public @Nullable String resultJson() {
+        return json.has("result") ? JsonText.of(json.path("result")) : null;
+    }
+
+    /** Whether the job is done, and may have had a result that has expired or was dropped. */
+    public boolean isResultGone() {
+        return json.path("result_gone").asBoolean(false);
     }
 
     @Override

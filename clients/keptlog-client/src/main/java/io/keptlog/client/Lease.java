@@ -22,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class Lease implements AutoCloseable {
     private static final int EXTENSIONS_PER_LEASE = 3;
+    /** An extension also carries the jobs' progress, and its reply says which of them are cancelled. */
+    private static final long INTERVAL_MAX_MILLIS = 2_000;
+
     private static final long REQUEST_MIN_MILLIS = 1_000;
 
     private final Claim claim;
@@ -29,6 +32,8 @@ final class Lease implements AutoCloseable {
     private final Executor extensions;
     private final OutageNotifier outage;
     private final Consumer<Thread> onInterrupt;
+
+    private final boolean inBatches;
 
     private final long intervalMillis;
     private final Backoff backoff = new Backoff();
@@ -44,7 +49,7 @@ final class Lease implements AutoCloseable {
     enum State {
         HELD,
         /** The worker shuts down and cannot wait for the handler. The lease is still extended. */
-        CANCELLED,
+        STOPPING,
         /** A handler's time is up, or the server has ended the claim. */
         LOST,
         CLOSED
@@ -53,8 +58,8 @@ final class Lease implements AutoCloseable {
     /**
      * How a call of the handler has ended.
      *
-     * @param state {@code CANCELLED} also if it has not started
-     * @param failure null if it has done its work, or was cancelled
+     * @param state {@code STOPPING} also if it has not started, or if its job is cancelled. Its events must then be given back
+     * @param failure null if it has done its work, and in the state {@code STOPPING}
      */
     record Result(State state, @Nullable Throwable failure) {
         boolean isDone() {
@@ -65,15 +70,20 @@ final class Lease implements AutoCloseable {
     private static final class Call {
         final Thread thread = Thread.currentThread();
         final long deadlineNanos;
+        final List<Event> events;
         State state = State.HELD;
+        /** Whether the handler was interrupted because its job is cancelled. Its time limit still applies. */
+        boolean cancelled;
 
-        Call(Duration limit) {
+        Call(List<Event> events, Duration limit) {
+            this.events = events;
             deadlineNanos = System.nanoTime() + limit.toNanos();
         }
     }
 
     /**
      * @param extensions runs each at once, on a thread of its own, so that a stalled partition delays no other lease and no timeout
+     * @param inBatches whether the handler takes batches. It is then not interrupted for a cancelled job
      * @param onInterrupt gets the thread whose handler should stop
      */
     Lease(
@@ -81,13 +91,15 @@ final class Lease implements AutoCloseable {
             ScheduledExecutorService timer,
             Executor extensions,
             OutageNotifier outage,
+            boolean inBatches,
             Consumer<Thread> onInterrupt) {
         this.claim = claim;
         this.timer = timer;
         this.extensions = extensions;
         this.outage = outage;
         this.onInterrupt = onInterrupt;
-        this.intervalMillis = claim.leaseMillis / EXTENSIONS_PER_LEASE;
+        this.inBatches = inBatches;
+        this.intervalMillis = Math.min(claim.leaseMillis / EXTENSIONS_PER_LEASE, INTERVAL_MAX_MILLIS);
     }
 
     /** @param open the set that holds this lease until it is closed */
@@ -98,7 +110,7 @@ final class Lease implements AutoCloseable {
     }
 
     private synchronized boolean isNeeded() {
-        return state == State.HELD || state == State.CANCELLED;
+        return state == State.HELD || state == State.STOPPING;
     }
 
     private synchronized void extendAfter(long millis) {
@@ -109,7 +121,10 @@ final class Lease implements AutoCloseable {
 
     private void extend() {
         try {
-            claim.extend(Duration.ofMillis(Math.max(intervalMillis, REQUEST_MIN_MILLIS)));
+            claim.extend(
+                    runningEvents(),
+                    Duration.ofMillis(Math.max(claim.leaseMillis / EXTENSIONS_PER_LEASE, REQUEST_MIN_MILLIS)));
+            interruptCancelled();
             backoff.reset();
             outage.succeeded();
             extendAfter(intervalMillis);
@@ -127,36 +142,59 @@ final class Lease implements AutoCloseable {
         }
     }
 
+    private synchronized List<Event> runningEvents() {
+        return calls.stream().flatMap(call -> call.events.stream()).toList();
+    }
+
+    private boolean mustStop(List<Event> events) {
+        return !inBatches && events.get(0).claimedJob().isCancelled();
+    }
+
+    private synchronized void interruptCancelled() {
+        for (Call call : calls) {
+            if (call.state == State.HELD && !call.cancelled && mustStop(call.events)) {
+                call.cancelled = true;
+                interrupt(call, State.HELD);
+            }
+        }
+    }
+
     /**
-     * Calls the handler on this thread, unless the lease has ended.
+     * Calls the handler on this thread, unless the lease has ended or the job is cancelled.
      *
      * @param limit the same for all calls
      */
     Result call(BatchHandler handler, List<Event> events, Duration limit) {
-        Call call = enter(limit);
+        Call call = enter(events, limit);
         if (call == null) {
-            return new Result(State.CANCELLED, null);
+            return new Result(State.STOPPING, null);
         }
+        events.forEach(event -> event.claimedJob().clearResult());
         Throwable thrown = null;
         try {
             handler.handle(events);
         } catch (Throwable failure) {
-            thrown = failure;
+            thrown = ClaimedJob.unwrapped(failure);
         }
         State ended = leave(call);
+        if (call.cancelled) {
+            // The server ends a cancelled job as skipped when it is given back.
+            claim.reportCancelled(events.get(0));
+            return new Result(State.STOPPING, null);
+        }
         if (ended == State.LOST && thrown == null) {
             // A handler that catches its interrupt and returns has not done the work.
             thrown = new InterruptedException("The handler's time was up, or its claim was lost.");
         }
         // A shutdown is not the event's fault.
-        return new Result(ended, ended == State.CANCELLED ? null : thrown);
+        return new Result(ended, ended == State.STOPPING ? null : thrown);
     }
 
-    private synchronized @Nullable Call enter(Duration limit) {
-        if (state != State.HELD) {
+    private synchronized @Nullable Call enter(List<Event> events, Duration limit) {
+        if (state != State.HELD || mustStop(events)) {
             return null;
         }
-        var call = new Call(limit);
+        var call = new Call(events, limit);
         calls.add(call);
         if (timeout == null) {
             timeout = timer.schedule(this::timeOut, limit.toNanos(), TimeUnit.NANOSECONDS);

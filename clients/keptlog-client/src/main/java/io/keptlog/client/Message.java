@@ -12,6 +12,8 @@ import org.jspecify.annotations.Nullable;
 
 /** What a producer sends. Each {@code with} method returns a changed copy. Arrays are not copied before {@link Producer#send}. */
 public final class Message {
+    private static final int TASK_MAX_CHARS = 255;
+
     private final byte[] payload;
     private final byte @Nullable [] key;
     private final @Nullable String contentType;
@@ -88,6 +90,26 @@ public final class Message {
         return new Message(payload, key, contentType, rest, id, sending);
     }
 
+    /**
+     * Names the task that the message calls, in the header {@code keptlog-task}. Workers of the libraries for Python and
+     * TypeScript choose their function by it, and lists of jobs show it.
+     *
+     * @param name 1 to 255 characters, with no control characters and no space at either end; null for no task
+     */
+    public Message withTask(@Nullable String name) {
+        if (name == null) {
+            return withoutHeader(Header.TASK);
+        }
+        Require.that(
+                !name.isEmpty()
+                        && name.codePointCount(0, name.length()) <= TASK_MAX_CHARS
+                        && name.strip().equals(name)
+                        && name.chars().noneMatch(Character::isISOControl),
+                "A task's name must have 1 to " + TASK_MAX_CHARS
+                        + " characters, without control characters and without a space at either end.");
+        return withoutHeader(Header.TASK).withHeader(Header.TASK, name);
+    }
+
     /** Sets the id: a UUID, 32 hex digits, or a decimal number below 2^128. Otherwise it gets a unique one. Ids do not prevent duplicates. */
     public Message withId(@Nullable String id) {
         return new Message(payload, key, contentType, headers, id, sending);
@@ -101,7 +123,7 @@ public final class Message {
 
     /**
      * Groups hand the event out no earlier than this, by the server's clock. Readers see it at once. The time may be at most 366 days ahead; null
-     * or a time in the past means now. {@link Admin#skipJobs} cancels the event for a group.
+     * or a time in the past means now. {@link Admin#cancelJob} cancels the event for a group.
      */
     public Message withDeliverAt(@Nullable Instant time) {
         return with(new Sending(sending.partition(), time, sending.idempotencyKey()));
@@ -148,6 +170,11 @@ public final class Message {
     /** The last header with exactly this name, as UTF-8. */
     public @Nullable String header(String name) {
         return Header.last(headers, name);
+    }
+
+    /** The name from {@link #withTask}, or null. */
+    public @Nullable String task() {
+        return Header.task(headers);
     }
 
     public @Nullable String id() {

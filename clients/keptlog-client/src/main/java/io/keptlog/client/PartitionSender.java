@@ -16,6 +16,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
@@ -298,7 +299,11 @@ final class PartitionSender {
                         confirmation.path("partition_id").asInt(partition),
                         Durability.of(confirmation.path("durability")),
                         confirmation.path("stored_in").asString(""),
-                        confirmation.path("copies").asInt(1)),
+                        confirmation.path("copies").asInt(1),
+                        batch.messages.size() == 1 && confirmation.hasNonNull("message_id")
+                                ? UUID.fromString(
+                                        confirmation.path("message_id").asString())
+                                : null),
                 exact ? end : -1);
     }
 

@@ -160,7 +160,7 @@ final class SharedClaim {
         settle();
     }
 
-    /** @param failure null if the handler was cancelled or never called */
+    /** @param failure null if the handler was never called, or was stopped for a shutdown or a cancelled job */
     private void notDone(Event event, @Nullable Throwable failure) throws InterruptedException {
         synchronized (this) {
             abort();

@@ -213,7 +213,7 @@ public final class Worker implements AutoCloseable {
 
     /** Returns null if this thread has nothing left to acknowledge. */
     private @Nullable Done handle(Claim claim) throws InterruptedException {
-        var lease = new Lease(claim, timer, extensions, outage, gate::abandon);
+        var lease = new Lease(claim, timer, extensions, outage, inBatches, gate::abandon);
         lease.start(leases);
         if (prefetches && claim.events.size() > 1) {
             var shared = new SharedClaim(claim, lease, prefetchSizer, listener);
@@ -352,7 +352,7 @@ public final class Worker implements AutoCloseable {
         }
         try {
             if (!pool.awaitTermination(shutdownTimeout.toNanos(), TimeUnit.NANOSECONDS)) {
-                cancelHandlers();
+                interruptHandlers();
                 if (!pool.awaitTermination(GRACE.toNanos(), TimeUnit.NANOSECONDS)) {
                     ClientContext.LOG.log(
                             Level.WARNING,
@@ -361,7 +361,7 @@ public final class Worker implements AutoCloseable {
                 }
             }
         } catch (InterruptedException e) {
-            cancelHandlers();
+            interruptHandlers();
             Thread.currentThread().interrupt();
         } finally {
             pool.shutdownNow();
@@ -369,8 +369,8 @@ public final class Worker implements AutoCloseable {
         }
     }
 
-    private void cancelHandlers() {
-        leases.forEach(lease -> lease.end(Lease.State.CANCELLED));
+    private void interruptHandlers() {
+        leases.forEach(lease -> lease.end(Lease.State.STOPPING));
     }
 
     /** The settings of a worker. */

@@ -12,7 +12,7 @@ public interface WorkerListener {
     }
 
     /**
-     * The handler has thrown, or was interrupted other than by a shutdown. The event comes again or becomes a dead letter. If a
+     * The handler has thrown, or was interrupted other than by a shutdown or a cancellation. The event comes again or becomes a dead letter. If a
      * whole batch has failed, this is its first event.
      */
     default void onFailure(Event event, Throwable failure) {
@@ -20,7 +20,20 @@ public interface WorkerListener {
                 Level.WARNING, "The handler failed: " + event + " delivery=" + event.deliveryCount(), failure);
     }
 
-    /** The server has not confirmed the results of these events, for example because another worker has them now. They may come again. */
+    /** The handler was interrupted because its job is cancelled. The job ends as skipped, which is no failure. */
+    default void onCancelled(Event event) {
+        ClientContext.LOG.log(Level.INFO, "A job was cancelled: " + event);
+    }
+
+    /**
+     * A job is done, but the server has not kept its result, for example because its disk is full or it runs a release before 0.8.0. This is
+     * called at most once a minute.
+     */
+    default void onResultNotKept(String why) {
+        ClientContext.LOG.log(Level.WARNING, "Jobs are done, but their results were not kept: " + why);
+    }
+
+    /** The server has not confirmed the outcomes of these events, for example because another worker has them now. They may come again. */
     default void onUnconfirmed(List<Event> events, KeptlogException why) {
         ClientContext.LOG.log(
                 Level.WARNING,

@@ -2,18 +2,30 @@
 package io.keptlog.client.internal;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.StringJoiner;
 import java.util.function.LongConsumer;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
-/** The requests with which the library and the command line find, list, retry and skip jobs. */
+/** The requests with which the library and the command line find, list, await, cancel, retry and skip jobs. */
 public final class JobCalls {
+    /** The longest wait of one request, which is below the idle timeouts of common proxies. */
+    private static final Duration WAIT_MAX = Duration.ofSeconds(25);
+
+    /** The states of jobs that have not ended and are no dead letters. */
+    private static final Set<String> WILL_RUN = Set.of("ready", "scheduled", "held", "retrying", "running");
+
     private JobCalls() {}
 
     public interface Post {
@@ -21,14 +33,80 @@ public final class JobCalls {
     }
 
     public interface Get {
-        JsonNode send(String path) throws IOException;
+        JsonNode send(String path) throws IOException, InterruptedException;
+    }
+
+    /** Makes one attempt at a request without a body. */
+    public interface Send {
+        /** @param wait how long the server may wait before it replies */
+        Answer send(String method, String path, Duration wait) throws IOException, InterruptedException;
+    }
+
+    /**
+     * The place of one job.
+     *
+     * @param id that of the job's message, so that the server refuses another message at this offset; null if it is unknown
+     */
+    public record Place(String groupPath, int partition, long offset, @Nullable String id) {
+        private String path(String call, String... parameters) {
+            var query = new StringJoiner("&", "?", "").setEmptyValue("");
+            Stream.of(parameters).filter(one -> !one.isEmpty()).forEach(query::add);
+            if (id != null) {
+                query.add("id=" + Request.encoded(id));
+            }
+            return groupPath + "/jobs/" + partition + "/" + offset + call + query;
+        }
+    }
+
+    /**
+     * Returns a job when it has ended or has become a dead letter, or as it is when the time is up.
+     *
+     * @param parameter a further query parameter with its value, or empty
+     * @param retries supplies a new policy for each request
+     */
+    public static JsonNode await(
+            Place job, String parameter, Duration timeout, Supplier<Retry.Policy> retries, Send send)
+            throws IOException, InterruptedException {
+        long beganNanos = System.nanoTime();
+        Supplier<Duration> left = () -> timeout.minusNanos(System.nanoTime() - beganNanos);
+        while (true) {
+            JsonNode reply = Retry.run(retries.get(), isRetry -> {
+                Duration wait = Collections.max(List.of(Duration.ZERO, Collections.min(List.of(left.get(), WAIT_MAX))));
+                return get(job, parameter, wait, send);
+            });
+            if (!WILL_RUN.contains(reply.path("state").asString()) || left.get().compareTo(Duration.ofMillis(1)) < 0) {
+                return reply;
+            }
+        }
+    }
+
+    private static JsonNode get(Place job, String parameter, Duration wait, Send send)
+            throws IOException, InterruptedException {
+        try {
+            return JsonText.readJob(send.send("GET", job.path("", parameter, "wait=" + wait.toMillis() + "ms"), wait));
+        } catch (ServerRefused e) {
+            if (job.id == null || !e.isUnknown("id")) {
+                throw e;
+            }
+            return get(new Place(job.groupPath, job.partition, job.offset, null), parameter, wait, send);
+        }
+    }
+
+    /**
+     * Cancels a job, and returns it. It is safe to repeat this call.
+     *
+     * @param parameter a further query parameter with its value, or empty
+     */
+    public static JsonNode cancel(Place job, String parameter, Send send) throws IOException, InterruptedException {
+        return JsonText.readJob(send.send("POST", job.path("/cancel", parameter), Duration.ZERO));
     }
 
     /** @param unsearched a sentence for each partition that could not be searched; empty if the search was complete */
     public record Found(List<JsonNode> jobs, Set<String> unsearched) {}
 
     /** Searches a stream for an id, through all pages. */
-    public static Found find(String streamPath, String id, Map<String, String> parameters, Get get) throws IOException {
+    public static Found find(String streamPath, String id, Map<String, String> parameters, Get get)
+            throws IOException, InterruptedException {
         var found = new Found(new ArrayList<>(), new LinkedHashSet<>());
         var query = new HashMap<>(parameters);
         query.put("id", id);

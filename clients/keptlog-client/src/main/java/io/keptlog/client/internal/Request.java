@@ -43,6 +43,13 @@ public record Request(
         return new Request(method, path, all, body, timeout, onHead, onPartialBody);
     }
 
+    /** Returns this request with the value as its body, in JSON. */
+    public Request withJson(Object value) {
+        Body json = Body.of(JsonMapper.shared().writeValueAsBytes(value));
+        return new Request(method, path, headers, json, timeout, onHead, onPartialBody)
+                .withHeader("Content-Type", "application/json");
+    }
+
     Request withTimeoutAtMost(Duration limit) {
         return timeout.compareTo(limit) <= 0
                 ? this
@@ -65,8 +72,7 @@ public record Request(
 
     /** A request whose body is the value as JSON. */
     public static Request json(String method, String path, Object value, Duration timeout) {
-        byte[] body = JsonMapper.shared().writeValueAsBytes(value);
-        return new Request(method, path, Map.of("Content-Type", "application/json"), Body.of(body), timeout);
+        return of(method, path, timeout).withJson(value);
     }
 
     /** Joins the parts to a path and percent-encodes each. */

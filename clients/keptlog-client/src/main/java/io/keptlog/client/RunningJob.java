@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The job that a handler is running, which {@link Event#job} returns. Through it, the handler stores a result, reports
+ * progress, and sees whether the job is cancelled. No method makes a request. Thread-safe.
+ */
+public interface RunningJob {
+    /**
+     * Sets the job's result, which is stored with its acknowledgement if the handler returns. Everybody who may poll the
+     * topic can read it with {@link JobReport#resultJson}.
+     *
+     * @param value anything that Jackson can write. A {@code String} becomes a JSON string
+     * @throws RejectException if the value cannot be JSON, or has more than 64 KiB as JSON. Unless the handler catches
+     *     this, the job becomes a dead letter instead of running again
+     */
+    void setResult(@Nullable Object value);
+
+    /** Works like {@link #setResult} for a text that is JSON already. Its numbers keep all their digits. */
+    void setResultJson(String json);
+
+    /**
+     * Sets the job's progress. The worker sends the newest value every 2 s, and the server keeps it in memory while the job
+     * runs. A value that cannot be JSON, or has more than 1 KiB as JSON, is logged and dropped.
+     *
+     * @param value anything that Jackson can write
+     */
+    void setProgress(@Nullable Object value);
+
+    /** Works like {@link #setProgress} for a text that is JSON already. */
+    void setProgressJson(String json);
+
+    /**
+     * Whether somebody has {@linkplain Admin#cancelJob cancelled} the job. The worker hears of that within about 2 s, and
+     * then interrupts an {@link EventHandler}. It never interrupts a {@link BatchHandler}, which can ask this instead.
+     */
+    boolean isCancelled();
+}

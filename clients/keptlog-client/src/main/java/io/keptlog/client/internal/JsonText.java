@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client.internal;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.Set;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.exc.StreamReadException;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.node.POJONode;
+import tools.jackson.databind.util.RawValue;
+
+/** Handles the results and the progress of jobs as text, because a tree of nodes would round their numbers. */
+public final class JsonText {
+    private static final Set<String> KEPT_AS_TEXT = Set.of("result", "progress");
+
+    /** Numbers are only copied, so their length costs nothing extra. */
+    private static final JsonMapper JSON = JsonMapper.builder(JsonFactory.builder()
+                    .streamReadConstraints(StreamReadConstraints.builder()
+                            .maxNumberLength(Integer.MAX_VALUE)
+                            .maxNameLength(Integer.MAX_VALUE)
+                            // The job around a result is one more level.
+                            .maxNestingDepth(StreamReadConstraints.DEFAULT_MAX_DEPTH + 1)
+                            .build())
+                    .build())
+            .disable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+            .build();
+
+    private JsonText() {}
+
+    /**
+     * Returns the same JSON without white space.
+     *
+     * @throws JacksonException if the text is not exactly one JSON value, or is nested too deeply
+     */
+    public static String compact(String json) {
+        try (JsonParser parser = JSON.createParser(json)) {
+            if (parser.nextToken() == null) {
+                throw new StreamReadException(parser, "The text is empty");
+            }
+            String value = copyValue(parser);
+            if (parser.nextToken() != null) {
+                throw new StreamReadException(parser, "The text has more than one value");
+            }
+            return value;
+        }
+    }
+
+    /** Copies the value that begins at the parser's token, and leaves the parser at the value's last token. */
+    private static String copyValue(JsonParser parser) {
+        var bytes = new ByteArrayOutputStream();
+        try (JsonGenerator out = JSON.createGenerator(bytes)) {
+            int depth = 0;
+            do {
+                JsonToken token = parser.currentToken();
+                if (token.isNumeric()) {
+                    out.writeNumber(parser.getString());
+                } else {
+                    out.copyCurrentEvent(parser);
+                }
+                depth += token.isStructStart() ? 1 : token.isStructEnd() ? -1 : 0;
+            } while (depth > 0 && parser.nextToken() != null);
+        }
+        return bytes.toString(UTF_8);
+    }
+
+    /** Reads a reply that has one job. Its result and its progress stay text, which {@link #of} returns. */
+    static ObjectNode readJob(Answer answer) throws IOException {
+        ObjectNode job = JSON.createObjectNode();
+        try (JsonParser parser = JSON.createParser(answer.body())) {
+            if (parser.nextToken() != JsonToken.START_OBJECT) {
+                throw new StreamReadException(parser, "Expected an object");
+            }
+            for (String name = parser.nextName(); name != null; name = parser.nextName()) {
+                parser.nextToken();
+                if (KEPT_AS_TEXT.contains(name)) {
+                    job.putRawValue(name, new RawValue(copyValue(parser)));
+                } else {
+                    job.set(name, JSON.readTree(parser));
+                }
+            }
+        } catch (JacksonException e) {
+            throw new IOException("The reply is not a job in JSON. Is this the address of a Keptlog server?", e);
+        }
+        return job;
+    }
+
+    /** Returns the JSON of a job's result or progress. */
+    public static String of(JsonNode member) {
+        return member instanceof POJONode node && node.getPojo() instanceof RawValue raw
+                ? String.valueOf(raw.rawValue())
+                : member.toString();
+    }
+}
