@@ -12,7 +12,8 @@ import org.springframework.aot.hint.annotation.Reflective;
  * Calls a method of a bean for each event of a topic. All instances of the application share the work; events with the same key are handled in order.
  *
  * <p>The method takes the payload (the application's own type from JSON, a {@code String} or a {@code byte[]}), an {@link io.keptlog.client.Event},
- * or both, and any parameters with Spring's {@code @Header} or {@code @Headers}. A payload with {@code @Valid} is validated first.
+ * or both, and any parameters with Spring's {@code @Header} or {@code @Headers}. A payload with {@code @Valid} is validated first. With a
+ * {@link io.keptlog.client.RunningJob} as a parameter, the method can report progress, store a result, and see whether its job is cancelled.
  *
  * <p>Returning acknowledges the event; if the method returns a future, its completion does. Throwing retries the event after the group's
  * back-off, except for a {@link io.keptlog.client.RejectException} and an event that cannot be converted or is not valid, which make it a dead letter at once. An
@@ -55,6 +56,12 @@ public @interface KeptlogListener {
      * {@link io.keptlog.client.BatchFailedException}.
      */
     String batch() default "false";
+
+    /**
+     * With "true", the value that the method or its future returns is stored as the job's result, in JSON. If it cannot be JSON or has more
+     * than 64 KiB, the event becomes a dead letter. A batch listener takes a list of {@link io.keptlog.client.RunningJob} instead.
+     */
+    String storeResult() default "false";
 
     /** The name for {@link KeptlogListenerRegistry}, health and logs. The default is the class and the method, such as {@code Orders.ship}. */
     String id() default "";

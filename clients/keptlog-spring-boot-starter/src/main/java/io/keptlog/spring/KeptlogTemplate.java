@@ -100,7 +100,7 @@ public class KeptlogTemplate {
         return HAS_TRANSACTIONS && AfterCommit.isInTransaction();
     }
 
-    /** Converts a payload as {@code send} does, so that you can add headers, an id, a partition or a time of delivery before you send it. */
+    /** Converts a payload as {@code send} does, so that you can add a task, headers, an id, a partition or a time of delivery before you send it. */
     public Message toMessage(Object payload) {
         return converter.toMessage(payload);
     }

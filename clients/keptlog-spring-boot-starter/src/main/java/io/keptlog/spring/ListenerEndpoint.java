@@ -61,7 +61,13 @@ record ListenerEndpoint(
                     text(resolver.apply(listener.maxMessages())).map(value -> number("maxMessages", value)),
                     text(resolver.apply(listener.lease())).map(value -> duration("lease", value)),
                     text(resolver.apply(listener.start())).map(ListenerEndpoint::start),
-                    new ListenerMethod(bean.instance(), bean.type(), method, isBatch, support));
+                    new ListenerMethod(
+                            bean.instance(),
+                            bean.type(),
+                            method,
+                            isBatch,
+                            flag("storeResult", resolver.apply(listener.storeResult())),
+                            support));
             Assert.state(
                     !endpoint.isBroadcast()
                             || (!isBatch
@@ -69,6 +75,9 @@ record ListenerEndpoint(
                                     && endpoint.maxMessages.isEmpty()
                                     && endpoint.lease.isEmpty()),
                     "batch, concurrency, maxMessages and lease need a group.");
+            Assert.state(
+                    !endpoint.isBroadcast() || !endpoint.method.usesJob(),
+                    "storeResult and a RunningJob need a group.");
             return endpoint;
         } catch (IllegalArgumentException | IllegalStateException e) {
             throw invalid(name, e);

@@ -8,7 +8,7 @@ import org.springframework.aot.hint.ExecutableMode;
 import org.springframework.aot.hint.ReflectionHints;
 import org.springframework.aot.hint.annotation.ReflectiveProcessor;
 
-/** Tells Spring AOT that a listener is called by reflection, and that Jackson constructs its payloads. */
+/** Tells Spring AOT that a listener is called by reflection, and that Jackson constructs its payloads and writes its results. */
 final class ListenerHints implements ReflectiveProcessor {
     @Override
     public void registerReflectionHints(ReflectionHints hints, AnnotatedElement element) {
@@ -16,6 +16,7 @@ final class ListenerHints implements ReflectiveProcessor {
             hints.registerMethod(method, ExecutableMode.INVOKE);
             var bindings = new BindingReflectionHintsRegistrar();
             bindings.registerReflectionHints(hints, method.getGenericParameterTypes());
+            bindings.registerReflectionHints(hints, method.getGenericReturnType());
             for (Class<?> parameter : method.getParameterTypes()) {
                 TypeNames.withSubtypes(parameter).forEach(type -> bindings.registerReflectionHints(hints, type));
             }

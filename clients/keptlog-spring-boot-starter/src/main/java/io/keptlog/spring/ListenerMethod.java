@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
@@ -40,14 +41,22 @@ final class ListenerMethod {
     private final @Nullable ParameterValidator validator;
     private final boolean isBatch;
     private final Type payloadType;
+    private final boolean storesResult;
+    private final PayloadConverter converter;
 
     /** Refuses a method whose work could still be under way when its event is acknowledged. */
-    ListenerMethod(Object bean, Class<?> type, Method method, boolean isBatch, ListenerSupport support) {
+    ListenerMethod(
+            Object bean, Class<?> type, Method method, boolean isBatch, boolean storesResult, ListenerSupport support) {
         Class<?> result = method.getReturnType();
         boolean isFuture = Future.class.isAssignableFrom(result) || CompletionStage.class.isAssignableFrom(result);
-        Assert.state(
-                isFuture || result == void.class,
-                "The method must return void or a CompletableFuture, not " + result.getName() + ".");
+        if (storesResult) {
+            requireResult(result, isBatch);
+        } else {
+            Assert.state(
+                    isFuture || result == void.class,
+                    "The method must return void or a CompletableFuture, not " + result.getName()
+                            + ". To store a value as the job's result, set storeResult = \"true\".");
+        }
         Assert.state(
                 isFuture
                         || !(AnnotatedElementUtils.hasAnnotation(method, Async.class)
@@ -63,6 +72,8 @@ final class ListenerMethod {
 
         this.bean = bean;
         this.isBatch = isBatch;
+        this.storesResult = storesResult;
+        converter = support.converter();
         invocable = AopUtils.selectInvocableMethod(method, bean.getClass());
         ReflectionUtils.makeAccessible(invocable);
         // These have the annotations of an interface too.
@@ -85,6 +96,29 @@ final class ListenerMethod {
         validator = HAS_VALIDATION
                 ? ParameterValidator.of(bean, method, declared, parameters, isBatch, support.beans())
                 : null;
+    }
+
+    private static void requireResult(Class<?> result, boolean isBatch) {
+        Assert.state(!isBatch, "A batch has no single result. Take a List of RunningJob instead of storeResult.");
+        Assert.state(result != void.class, "With storeResult, the method must return a value.");
+        Assert.state(
+                Future.class.isAssignableFrom(result)
+                        || ClassUtils.getAllInterfacesForClassAsSet(result).stream()
+                                .noneMatch(ListenerMethod::isLazy),
+                "A " + result.getName()
+                        + " would do its work after the event is acknowledged. Return a value or a CompletableFuture.");
+    }
+
+    /** Whether values of this interface stand for work that begins only when somebody runs them or subscribes to them. */
+    private static boolean isLazy(Class<?> type) {
+        return type == Runnable.class
+                || type == Callable.class
+                || type.getSimpleName().endsWith("Publisher");
+    }
+
+    /** Whether the method needs its event to be a job, which the event of a broadcast is not. */
+    boolean usesJob() {
+        return storesResult || parameters.stream().anyMatch(ListenerParameter::isJob);
     }
 
     /** {@code Event} if the method takes no payload. */
@@ -122,9 +156,12 @@ final class ListenerMethod {
         try {
             Object result = invocable.invoke(bean, values);
             if (result instanceof CompletionStage<?> stage) {
-                stage.toCompletableFuture().get();
+                result = stage.toCompletableFuture().get();
             } else if (result instanceof Future<?> future) {
-                future.get();
+                result = future.get();
+            }
+            if (storesResult) {
+                converter.jobOf(arguments.get(0).event()).setResult(result);
             }
         } catch (InvocationTargetException | ExecutionException e) {
             Throwable failure = e;

@@ -3,6 +3,7 @@ package io.keptlog.spring;
 
 import io.keptlog.client.Event;
 import io.keptlog.client.RejectException;
+import io.keptlog.client.RunningJob;
 import java.lang.annotation.Annotation;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
@@ -32,8 +33,9 @@ import org.springframework.util.Assert;
  *
  * @param payloadType null unless the parameter takes the payload
  * @param reader throws a {@link RejectException} if the event has no such value
+ * @param isJob whether the parameter takes the {@link RunningJob}
  */
-record ListenerParameter(@Nullable Type payloadType, Function<Event, @Nullable Object> reader) {
+record ListenerParameter(@Nullable Type payloadType, Function<Event, @Nullable Object> reader, boolean isJob) {
     private static final Set<Class<?>> HONOURED = Set.of(Header.class, Headers.class, Payload.class);
     /** Annotations that say where a value comes from or goes, or how it is checked. Others, such as those of aspects, are not ours to judge. */
     private static final List<String> FOREIGN = List.of(
@@ -46,6 +48,10 @@ record ListenerParameter(@Nullable Type payloadType, Function<Event, @Nullable O
             "jakarta.inject.",
             "jakarta.ws.rs.",
             "javax.validation.");
+
+    ListenerParameter(@Nullable Type payloadType, Function<Event, @Nullable Object> reader) {
+        this(payloadType, reader, false);
+    }
 
     /** Fails for a parameter that would not get what its author expects. */
     static ListenerParameter of(
@@ -74,6 +80,8 @@ record ListenerParameter(@Nullable Type payloadType, Function<Event, @Nullable O
             return headers(type);
         } else if (type.toClass() == Event.class) {
             return new ListenerParameter(null, event -> event);
+        } else if (type.toClass() == RunningJob.class) {
+            return new ListenerParameter(null, support.converter()::jobOf, true);
         }
         Payload payload = annotations
                 .get(Payload.class)
@@ -111,7 +119,7 @@ record ListenerParameter(@Nullable Type payloadType, Function<Event, @Nullable O
         ResolvableType element = declared.asCollection().getGeneric();
         if (!isBatch) {
             Assert.state(
-                    element.toClass() != Event.class && element.toClass() != Message.class,
+                    !Set.of(Event.class, Message.class, RunningJob.class).contains(element.toClass()),
                     "A list of events needs batch = \"true\".");
             return parameter;
         }

@@ -7,6 +7,7 @@ import io.keptlog.client.Event;
 import io.keptlog.client.Message;
 import io.keptlog.client.RejectException;
 import io.keptlog.client.ReturnException;
+import io.keptlog.client.RunningJob;
 import java.lang.reflect.Type;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -69,6 +70,11 @@ final class PayloadConverter {
         }
         knownTypes.add(name, type);
         return message.withHeader(TypeNames.HEADER, name);
+    }
+
+    /** Returns the event's job, which writes its result and its progress with the application's mapper. */
+    RunningJob jobOf(Event event) {
+        return new MappedJob(event.job(), json);
     }
 
     /** Fails for a type that Jackson could read from no event. The trial's JSON breaks off, so no constructor is called with made-up values. */

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.spring;
+
+import io.keptlog.client.RejectException;
+import io.keptlog.client.RunningJob;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.json.JsonMapper;
+
+/** A running job that turns objects into JSON with the application's mapper, so that results look like its payloads. */
+record MappedJob(RunningJob job, JsonMapper mapper) implements RunningJob {
+    private static final Log LOG = LogFactory.getLog(MappedJob.class);
+
+    @Override
+    public void setResult(@Nullable Object value) {
+        try {
+            job.setResultJson(mapper.writeValueAsString(value));
+        } catch (JacksonException e) {
+            throw new RejectException("The result cannot be stored as JSON: " + e.getOriginalMessage(), e);
+        }
+    }
+
+    @Override
+    public void setResultJson(String json) {
+        job.setResultJson(json);
+    }
+
+    @Override
+    public void setProgress(@Nullable Object value) {
+        try {
+            job.setProgressJson(mapper.writeValueAsString(value));
+        } catch (JacksonException e) {
+            LOG.warn("A job's progress was dropped, because it is not JSON: " + e.getOriginalMessage());
+        }
+    }
+
+    @Override
+    public void setProgressJson(String json) {
+        job.setProgressJson(json);
+    }
+
+    @Override
+    public boolean isCancelled() {
+        return job.isCancelled();
+    }
+}
