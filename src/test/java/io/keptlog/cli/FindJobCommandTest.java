@@ -66,6 +66,48 @@ class FindJobCommandTest {
     }
 
     @Test
+    void showsProgressAndResultsAndWaitsForOrCancelsTheJobOfOneGroup(@Autowired Client root, @LocalServerPort int port)
+            throws IOException {
+        CommandUser user = CommandUser.of(root, port, directory);
+        String topic = root.newTopic(1);
+        WorkGroup first = WorkGroup.create(root, topic, "");
+        WorkGroup second = WorkGroup.create(root, topic, "");
+        String id = root.send("POST", topic + "/events?task=resize", "a").text("/confirmations/0/message_id");
+        String job = "job " + id + " --stream " + topic.split("/", -1)[2];
+        String ofFirst = job + " --group " + first.name();
+        String ofSecond = job + " --group " + second.name();
+
+        assertThat(user.run(job + " --cancel").err()).contains("2 jobs", first.name(), second.name(), "--group");
+        assertThat(user.run(job + " --group absent").err()).contains("Its jobs are in", first.name());
+        CommandRun late = user.run(ofFirst + " --wait 10ms");
+        assertThat(late.exitCode()).isOne();
+        assertThat(late.err()).contains("Its state is ready");
+
+        Reply claim = first.claim("");
+        first.say(claim, "extend", "{'progress': [{'offset': 0, 'progress': {'step': 2}}]}")
+                .expect(200);
+        assertThat(user.run(ofFirst).out())
+                .contains("task resize", "It started at", "progress is: {\"step\":2}")
+                .doesNotContain(second.name());
+        CommandRun cancelled = user.run(ofFirst + " --cancel");
+        assertThat(cancelled.exitCode()).as(cancelled.err()).isZero();
+        assertThat(cancelled.out()).contains("running", "It is cancelled");
+
+        first.say(claim, "ack", "{'results': [{'offset': 0, 'result': [1.10, '\\u001b\\u009b']}]}")
+                .expect(200);
+        CommandRun done = user.run(ofFirst + " --wait 1m");
+        assertThat(done.exitCode()).isZero();
+        assertThat(done.out()).contains("Its result is: [1.10,").doesNotContain("\u001b", "\u009b");
+        assertThat(user.run(job).out()).contains("Its result is: [1.10,", "It waits for a worker");
+        assertThat(user.run(job + " -o json").out()).contains("\"result\":[1.10,");
+        assertThat(user.run(ofFirst + " --cancel").err()).contains("was not stopped", "done");
+
+        CommandRun skipped = user.run(ofSecond + " --cancel --wait 1m -o json");
+        assertThat(skipped.exitCode()).isZero();
+        assertThat(skipped.out()).contains("\"state\":\"skipped\"", "\"group\":\"" + second.name());
+    }
+
+    @Test
     void scansOnlyTheStreamThatHasTheMessageAndPrintsItsJobBeforeThat() throws IOException {
         try (var server = new ThreeStreams(true, true)) {
             CommandRun run = server.run(ID);

@@ -19,9 +19,11 @@ import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -29,6 +31,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.ToIntFunction;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -414,5 +417,65 @@ class WorkCommandTest {
         assertThat(work("99", "-- true").err()).contains("group 99 not found");
         assertThat(work(group.name(), "-- true").err()).contains("1 message left, but it is paused");
         assertThat(root.get(topic + "/consumer-groups").json()).hasSize(1);
+    }
+
+    @Test
+    void theOutputOfACommandBecomesItsResult() throws IOException {
+        WorkGroup group = WorkGroup.create(root, topic, "").fill("a", "b", "c", "d", "e", "f", "g", "h");
+        Path handler = script(
+                """
+                case $KEPTLOG_OFFSET in
+                  0) printf '{ "price": 1.10,\\n "id": 123456789012345678901234567890 }\\r\\n';;
+                  1) echo 007; echo 'größe "2"' > /dev/stdout;;
+                  2) ;;
+                  3) sleep 60 2> /dev/null & echo $! > lingering; echo left;;
+                  4) head -c 65534 /dev/zero | tr '\\0' x;;
+                  5) head -c 65535 /dev/zero | tr '\\0' x;;
+                  6) head -c 5000000 /dev/zero;;
+                  7) printf '\\377';;
+                esac""");
+
+        CommandRun run = work(group.name(), "--result -- " + handler);
+
+        ProcessHandle.of(Long.parseLong(
+                        Files.readString(directory.resolve("lingering")).strip()))
+                .ifPresent(ProcessHandle::destroy);
+        assertThat(run.err())
+                .contains("5 done, 0 failed, 3 rejected.", "65537 bytes", "too much for a result", "not text in UTF-8");
+        String jobs = topic + "/consumer-groups/" + group.name() + "/jobs/0/";
+        assertThat(root.get(jobs + 0).text()).contains("{\"price\":1.10,\"id\":123456789012345678901234567890}");
+        root.get(jobs + 1).has("/result", "007\ngröße \"2\"");
+        root.get(jobs + 2).has("/result", "");
+        root.get(jobs + 3).has("/result", "left");
+        assertThat(root.get(jobs + 4).text("/result")).hasSize(65_534);
+        root.get(jobs + 5).has("/state", "dead").has("/delivery_count", 1);
+    }
+
+    @Test
+    void theCommandOfACancelledJobIsEndedAndTheWorkerGoesOn() throws IOException {
+        WorkGroup group = WorkGroup.create(root, topic, "'lease': '1h'");
+        CommandRun sent =
+                user.run("produce " + CommandUser.names(topic) + " --task größe -o json", "{}\n".getBytes(UTF_8));
+        root.send("POST", topic + "/events?task=next", "b").expect(201);
+        String job = topic + "/consumer-groups/" + group.name() + "/jobs/0/0";
+        assertThat(sent.out()).contains(root.get(job).has("/task", "größe").text("/message_id"));
+        Path handler = script(
+                """
+                if [ $KEPTLOG_OFFSET = 1 ]; then echo $KEPTLOG_TASK > task; exit 0; fi
+                trap 'touch ended; exit 1' TERM
+                touch started
+                sleep 600 & wait""");
+        CompletableFuture<Void> cancelled = CompletableFuture.runAsync(() -> {
+            Awaitility.await().atMost(Duration.ofMinutes(1)).until(() -> Files.exists(directory.resolve("started")));
+            root.post(job + "/cancel", "").expect(200);
+        });
+
+        CommandRun run = work(group.name(), "-o json -- " + handler);
+
+        cancelled.join();
+        assertThat(run.out()).isEqualTo("{\"done\":1,\"failed\":0,\"rejected\":0,\"cancelled\":1}\n");
+        assertThat(directory.resolve("ended")).exists();
+        assertThat(directory.resolve("task")).hasContent("next");
+        root.get(job).has("/state", "skipped");
     }
 }
