@@ -187,21 +187,24 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
 
     @Test
     void aResultThatCannotBeStoredMakesADeadLetterAtOnce() {
-        store("large", "wrapped", "broken");
+        store("large", "wrapped", "broken", "deep");
         worker().start(event -> {
             Runnable tooLarge = () -> event.job().setResult("ö".repeat(32 << 10));
             switch (event.text()) {
                 case "large" -> tooLarge.run();
                 case "wrapped" -> CompletableFuture.runAsync(tooLarge).join();
+                case "deep" -> event.job().setResultJson("[".repeat(101) + "]".repeat(101));
                 default -> event.job().setResultJson("{} {}");
             }
         });
 
-        for (int offset = 0; offset < 3; offset++) {
+        for (int offset = 0; offset < 4; offset++) {
             JobReport dead = ended(offset);
             assertThat(dead.state()).isEqualTo(Job.State.DEAD);
             assertThat(dead.deliveries()).hasValue(1);
-            assertThat(dead.reason()).contains(offset < 2 ? "65538 bytes" : "more than one value");
+            assertThat(dead.reason())
+                    .contains(List.of("65538 bytes", "65538 bytes", "more than one value", "100 levels")
+                            .get(offset));
         }
     }
 

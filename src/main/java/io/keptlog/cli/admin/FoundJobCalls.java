@@ -64,7 +64,7 @@ final class FoundJobCalls {
     JsonNode cancel(JsonNode job) throws IOException, InterruptedException {
         try {
             return asFound(
-                    job, Retry.run(Retry.within(RETRY_TIME), isRetry -> JobCalls.cancel(place(job), "", this::send)));
+                    job, Retry.run(Retry.within(RETRY_TIME), isRetry -> JobCalls.cancel(place(job), this::send)));
         } catch (ServerRefused e) {
             // A job that is gone has the same status and code, so only the reason tells the two apart.
             if (e.error().path("reason").asString("").equals("No such endpoint.")) {

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
 import tools.jackson.core.JacksonException;
+import tools.jackson.core.exc.StreamConstraintsException;
 
 /**
  * Collects the standard output of one command, and makes it the job's result. It never waits for the end of the output,
@@ -81,6 +82,9 @@ final class ResultOutput {
     private static boolean isJson(String text) {
         try {
             return !JsonText.compact(text).isEmpty();
+        } catch (StreamConstraintsException tooDeep) {
+            // Storing it as a string would surprise the reader of the result, so the job refuses it with the reason.
+            return true;
         } catch (JacksonException notJson) {
             return false;
         }

@@ -31,8 +31,6 @@ import tools.jackson.databind.JsonNode;
  * <p>Options have the server's names and units, such as {@code Map.of("durability", "persisted", "message_expiry", "30 days")}.
  */
 public final class Admin {
-    private static final String EXACT_BYTES = "payload=base64";
-
     private final ClientContext context;
     private final Supplier<Retry.Policy> retries;
 
@@ -190,7 +188,7 @@ public final class Admin {
     private JobReport await(JobCalls.Place job, String topic, String group, Duration timeout) {
         Require.that(!timeout.isNegative(), "The timeout must not be negative.");
         return new JobReport(
-                withoutRetries().call(isRetry -> JobCalls.await(job, EXACT_BYTES, timeout, retries, this::send)),
+                withoutRetries().call(isRetry -> JobCalls.await(job, "payload=base64", timeout, retries, this::send)),
                 topic,
                 group);
     }
@@ -204,7 +202,7 @@ public final class Admin {
      * @throws KeptlogException as for {@link #job}
      */
     public JobReport cancelJob(String stream, String topic, String group, int partition, long offset) {
-        return cancel(place(stream, topic, group, partition, offset, null), topic, group);
+        return cancelJob(stream, job(stream, topic, group, partition, offset));
     }
 
     /**
@@ -213,11 +211,9 @@ public final class Admin {
      * @throws KeptlogException with the status 404, also if another message has taken the job's offset after a purge or a restore
      */
     public JobReport cancelJob(String stream, JobReport job) {
-        return cancel(place(stream, job), job.topic(), job.group());
-    }
-
-    private JobReport cancel(JobCalls.Place job, String topic, String group) {
-        return new JobReport(call(isRetry -> JobCalls.cancel(job, EXACT_BYTES, this::send)), topic, group);
+        JsonNode cancelled = call(isRetry -> JobCalls.cancel(place(stream, job), this::send));
+        // This reply does not have the payload's exact bytes, so the event of the earlier report is kept.
+        return new JobReport(cancelled, job.topic(), job.group(), job.event());
     }
 
     private static JobCalls.Place place(String stream, JobReport job) {

@@ -29,9 +29,13 @@ public final class JobReport {
     private final @Nullable Event event;
 
     JobReport(JsonNode json, String topic, String group) {
+        this(json, topic, group, json.has("time") ? new Event(json) : null);
+    }
+
+    JobReport(JsonNode json, String topic, String group, @Nullable Event event) {
         this.topic = topic;
         this.group = group;
-        this.event = json.has("time") ? new Event(json) : null;
+        this.event = event;
         this.json = json.asObject().without("base64");
     }
 

@@ -92,13 +92,9 @@ public final class JobCalls {
         }
     }
 
-    /**
-     * Cancels a job, and returns it. It is safe to repeat this call.
-     *
-     * @param parameter a further query parameter with its value, or empty
-     */
-    public static JsonNode cancel(Place job, String parameter, Send send) throws IOException, InterruptedException {
-        return JsonText.readJob(send.send("POST", job.path("/cancel", parameter), Duration.ZERO));
+    /** Cancels a job, and returns it. It is safe to repeat this call. */
+    public static JsonNode cancel(Place job, Send send) throws IOException, InterruptedException {
+        return JsonText.readJob(send.send("POST", job.path("/cancel"), Duration.ZERO));
     }
 
     /** @param unsearched a sentence for each partition that could not be searched; empty if the search was complete */

@@ -11,6 +11,7 @@ import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
 import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.exc.StreamConstraintsException;
 import tools.jackson.core.exc.StreamReadException;
 import tools.jackson.core.json.JsonFactory;
 import tools.jackson.databind.DeserializationFeature;
@@ -24,13 +25,14 @@ import tools.jackson.databind.util.RawValue;
 public final class JsonText {
     private static final Set<String> KEPT_AS_TEXT = Set.of("result", "progress");
 
+    /** The server refuses a result or progress with more levels. */
+    private static final int DEPTH_MAX = 100;
+
     /** Numbers are only copied, so their length costs nothing extra. */
     private static final JsonMapper JSON = JsonMapper.builder(JsonFactory.builder()
                     .streamReadConstraints(StreamReadConstraints.builder()
                             .maxNumberLength(Integer.MAX_VALUE)
                             .maxNameLength(Integer.MAX_VALUE)
-                            // The job around a result is one more level.
-                            .maxNestingDepth(StreamReadConstraints.DEFAULT_MAX_DEPTH + 1)
                             .build())
                     .build())
             .disable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
@@ -69,6 +71,9 @@ public final class JsonText {
                     out.copyCurrentEvent(parser);
                 }
                 depth += token.isStructStart() ? 1 : token.isStructEnd() ? -1 : 0;
+                if (depth > DEPTH_MAX) {
+                    throw new StreamConstraintsException("It is nested deeper than " + DEPTH_MAX + " levels");
+                }
             } while (depth > 0 && parser.nextToken() != null);
         }
         return bytes.toString(UTF_8);
