@@ -117,8 +117,9 @@ class DocumentedCommandsIT {
     }
 
     @Test
-    void aFinishedJobIsFoundByItsIdAndASenderWaitsForAnother() throws Exception {
-        assertThat(seen("docs/job-status.md")).contains("acknowledged it at");
+    void aJobIsFoundByItsIdAnotherReturnsAResultAndAThirdIsCancelled() throws Exception {
+        assertThat(seen("docs/job-status.md"))
+                .contains("acknowledged it at", "Its result is: \"PHOTO 2\"", "It was skipped or cancelled");
     }
 
     @Test
