@@ -1748,6 +1748,35 @@ paths:
       summary: Mark a recovery report as resolved
       tags:
       - Durability
+  /schedules:
+    get:
+      description: Lists the schedules of the topics for which the caller has manage_topic.
+      operationId: listAllSchedules
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/AllSchedules"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: List the schedules of all topics
+      tags:
+      - Schedules
   /sign-in:
     get:
       description: "Has the issuers with a console-client-id, for the console's login\
@@ -2118,8 +2147,9 @@ paths:
       description: "Needs any permission on the stream, and searches the topics that\
         \ you may poll. The reply has one job for each group that was given the message,\
         \ including dead letters and the copies of SNS. An id that the server has\
-        \ made is usually found at once. For any other id, the server reads the messages\
-        \ in pages of about two seconds, beginning with the most recent ones."
+        \ made is usually found at once. For a key or any other id, the server reads\
+        \ the messages in pages of about two seconds, beginning with the most recent\
+        \ ones."
       operationId: findJobs
       parameters:
       - example: orders
@@ -2128,13 +2158,19 @@ paths:
         required: true
         schema:
           type: string
-      - description: "The id of a message, of a task of Celery or Laravel, or the\
-          \ one that Publish has returned. If a longer text has one UUID inside it,\
-          \ the search looks for both."
+      - description: "Give this or key. The id of a message, of a task of Celery or\
+          \ Laravel, or the one that Publish has returned. If a longer text has one\
+          \ UUID inside it, the search looks for both."
         example: 01a3f2c4-9b10-4003-8d5e-2f6a7c1e90b4
         in: query
         name: id
-        required: true
+        schema:
+          type: string
+          minLength: 1
+      - description: "The whole key of the messages, exactly as it was sent. In SQS,\
+          \ that is the MessageGroupId."
+        in: query
+        name: key
         schema:
           type: string
           minLength: 1
@@ -2182,7 +2218,7 @@ paths:
           $ref: "#/components/responses/Refused429"
         "503":
           $ref: "#/components/responses/Refused503"
-      summary: Find the jobs that have an id
+      summary: Find the jobs that have an id or a key
       tags:
       - Claims
   /streams/{stream_id}/purge:
@@ -8514,6 +8550,18 @@ components:
         more:
           type: boolean
           description: "Whether there are more than these 1,000."
+    AllSchedules:
+      type: object
+      properties:
+        more:
+          type: boolean
+          description: "Whether topics were left out, because the list had 1,000 schedules\
+            \ or had taken 10 s."
+        topics:
+          type: array
+          description: Only topics that have schedules.
+          items:
+            $ref: "#/components/schemas/TopicSchedules"
     AnyJobState:
       oneOf:
       - $ref: "#/components/schemas/JobState"
@@ -10763,6 +10811,15 @@ components:
           group_id:
             type: integer
             format: int32
+          held_by:
+            type: integer
+            format: int64
+            description: "The offset of the dead or retrying job, in the same partition,\
+              \ that a held job waits for."
+          lease_expired:
+            type: boolean
+            description: "Only if true: the job last failed because its lease ran\
+              \ out."
           message_id:
             type: string
             description: "The id in the form of a UUID, which is the MessageId of\
@@ -10786,6 +10843,10 @@ components:
             type: boolean
             description: "Only if true: the job's result may have expired or been\
               \ dropped. Not in lists and searches."
+          source_lease_expired:
+            type: boolean
+            description: "Only if true: the headers of this dead letter say that its\
+              \ lease ran out in its source."
           source_queue:
             type: string
             description: The queue that a letter in a dead letter queue comes from.
@@ -10931,7 +10992,7 @@ components:
         complete:
           type: boolean
           description: "Whether this is the last page, and all partitions were searched.\
-            \ Only then do pages without jobs mean that no job has this id."
+            \ Only then do pages without jobs mean that no job has this id or key."
         cursor:
           type: string
           description: Absent on the last page.
@@ -12929,6 +12990,23 @@ components:
           type: string
           description: As stored.
           example: 1.2 MB
+    TopicSchedules:
+      type: object
+      properties:
+        schedules:
+          type: array
+          items:
+            $ref: "#/components/schemas/ScheduleInfo"
+        stream_id:
+          type: integer
+          format: int32
+        stream_name:
+          type: string
+        topic_id:
+          type: integer
+          format: int32
+        topic_name:
+          type: string
     UndeclaredResource:
       type: object
       properties:

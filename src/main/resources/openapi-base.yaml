@@ -219,13 +219,14 @@ paths:
     get:
       operationId: findJobs
       tags: [Claims]
-      summary: Find the jobs that have an id
+      summary: Find the jobs that have an id or a key
       description: >-
         Needs any permission on the stream, and searches the topics that you may poll. The reply has one job for each group that was given the message,
-        including dead letters and the copies of SNS. An id that the server has made is usually found at once. For any other id, the server reads the messages
+        including dead letters and the copies of SNS. An id that the server has made is usually found at once. For a key or any other id, the server reads the messages
         in pages of about two seconds, beginning with the most recent ones.
       parameters:
-        - {name: id, in: query, required: true, example: 01a3f2c4-9b10-4003-8d5e-2f6a7c1e90b4, description: "The id of a message, of a task of Celery or Laravel, or the one that Publish has returned. If a longer text has one UUID inside it, the search looks for both.", schema: {type: string, minLength: 1}}
+        - {name: id, in: query, example: 01a3f2c4-9b10-4003-8d5e-2f6a7c1e90b4, description: "Give this or key. The id of a message, of a task of Celery or Laravel, or the one that Publish has returned. If a longer text has one UUID inside it, the search looks for both.", schema: {type: string, minLength: 1}}
+        - {name: key, in: query, description: "The whole key of the messages, exactly as it was sent. In SQS, that is the MessageGroupId.", schema: {type: string, minLength: 1}}
         - {name: scan, in: query, description: "With false, the server only follows the time in an id that it has made. The reply then has no copies and no cursor, and is never complete.", schema: {type: boolean, default: true}}
         - {name: cursor, in: query, description: That of the previous page., schema: {type: string}}
         - {name: payload, in: query, description: base64 gives the exact bytes of every payload., schema: {type: string, enum: [base64]}}
@@ -857,7 +858,7 @@ components:
       required: [jobs, complete]
       properties:
         jobs: {type: array, items: {$ref: "#/components/schemas/Job"}}
-        complete: {type: boolean, description: "Whether this is the last page, and all partitions were searched. Only then do pages without jobs mean that no job has this id."}
+        complete: {type: boolean, description: "Whether this is the last page, and all partitions were searched. Only then do pages without jobs mean that no job has this id or key."}
         cursor: {type: string, description: Absent on the last page.}
         searched_back_to: {type: string, format: date-time, description: "While there is a cursor: all messages since this time have been searched. Absent until the newest messages of all partitions have been searched."}
         unsearched:
@@ -892,6 +893,9 @@ components:
             source_queue: {type: string, description: "The queue that a letter in a dead letter queue comes from."}
             due: {type: string, format: date-time, description: When a scheduled or retrying job comes.}
             reason: {type: string, description: Why it last failed.}
+            lease_expired: {type: boolean, description: "Only if true: the job last failed because its lease ran out."}
+            source_lease_expired: {type: boolean, description: "Only if true: the headers of this dead letter say that its lease ran out in its source."}
+            held_by: {type: integer, format: int64, description: "The offset of the dead or retrying job, in the same partition, that a held job waits for."}
             started: {type: string, format: date-time, description: "When a running job was handed out. Absent if that was before a restart or a failover."}
             progress: {description: "The JSON that the worker of a running job has last reported."}
             cancelled: {type: boolean, description: "Only if true: the running job is cancelled."}

@@ -254,6 +254,10 @@ public class AccessControl {
         return user(caller()).effectivePermissions().on(streamId, topicId).pollMessages();
     }
 
+    public boolean mayManageTopic(int streamId, int topicId) {
+        return user(caller()).effectivePermissions().on(streamId, topicId).manageTopic();
+    }
+
     public boolean mayReadTopic(int streamId, int topicId) {
         return user(caller()).effectivePermissions().on(streamId, topicId).readTopic();
     }

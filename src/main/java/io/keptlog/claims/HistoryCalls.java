@@ -102,9 +102,8 @@ final class HistoryCalls {
         long dueMillis = machine.intake.dueMillis(
                 TimeUnit.MICROSECONDS.toMillis(message.appendMicros()), message.deliverAtMillis());
         boolean later = dueMillis > machine.now().wallMillis();
-        JobState state = later
-                ? JobState.SCHEDULED
-                : machine.state().window.wouldHold(JobFetcher.hash(message.key())) ? JobState.HELD : JobState.READY;
+        Long heldBy = later ? null : machine.state().window.holderOf(JobFetcher.hash(message.key()));
+        JobState state = later ? JobState.SCHEDULED : heldBy != null ? JobState.HELD : JobState.READY;
         return new JobPage.Listed(
                 offset,
                 state,
@@ -115,7 +114,8 @@ final class HistoryCalls {
                 null,
                 false,
                 null,
-                null);
+                null,
+                heldBy);
     }
 
     boolean awaitEnd(ClaimCall.AwaitEnd call, Deadline deadline) {

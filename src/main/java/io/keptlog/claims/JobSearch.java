@@ -139,6 +139,7 @@ final class JobSearch {
                 userOf(job),
                 job.phase == Phase.MOVED,
                 job.copy,
-                running);
+                running,
+                jobState == JobState.HELD ? Long.valueOf(state.window.first(job).offset) : null);
     }
 }

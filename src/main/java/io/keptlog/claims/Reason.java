@@ -2,6 +2,7 @@
 package io.keptlog.claims;
 
 import com.google.common.collect.Maps;
+import io.keptlog.domain.claims.ExpiredLease;
 import java.util.List;
 import java.util.Map;
 
@@ -19,7 +20,7 @@ record Reason(Cause cause, String text) {
     }
 
     static final Reason NONE = new Reason(Cause.NONE, "");
-    static final Reason LEASE_EXPIRED = new Reason(Cause.LEASE_EXPIRED, "the lease ran out");
+    static final Reason LEASE_EXPIRED = new Reason(Cause.LEASE_EXPIRED, ExpiredLease.REASON);
     static final Reason DAMAGED = new Reason(Cause.DAMAGED, "its message is damaged");
     static final Reason UNSENT = new Reason(Cause.UNSENT, "the server could not send it");
 

@@ -108,12 +108,13 @@ final class Window {
     }
 
     /**
-     * Returns whether a new job with this key would be held, because the first job of its chain is dead or retrying.
+     * Returns the offset of the dead or retrying job that would hold a new job with this key, or null if there is none.
      */
-    boolean wouldHold(long key) {
+    @Nullable
+    Long holderOf(long key) {
         long chain = chainOfKey(key);
         long first = chain == Job.NO_KEY ? Job.NONE : firstOf(chain);
-        return first != Job.NONE && require(first).blocksItsKey();
+        return first != Job.NONE && require(first).blocksItsKey() ? Long.valueOf(first) : null;
     }
 
     /** Returns the Unix time at which the next timer of a job ends, or {@link Long#MAX_VALUE} if no job has a timer. */

@@ -224,6 +224,54 @@ class FinishedJobsTest {
         root.get(search + "&cursor=j0-1").expect(400);
     }
 
+    @Test
+    void aKeyFindsItsJobsInEveryStateNewestFirstAndOverSeveralPages() {
+        WorkGroup group =
+                WorkGroup.create(root, root.newTopic(1), "").fill("zo%C3%AB%20%26%20co", "zo", "zo%C3%AB%20%26%20co");
+        group.rejectNext();
+        String search = streamOf(group) + "/jobs?key=";
+
+        Reply found = root.get(search + "zo%C3%AB%20%26%20co").has("/complete", true);
+        assertThat(found.at("/jobs").findValuesAsString("state")).containsExactly("held", "dead");
+        found.has("/jobs/0/held_by", 0).has("/jobs/1/reason", "no such customer");
+        assertThat(root.get(search + "ZO").has("/complete", true).at("/jobs")).isEmpty();
+
+        root.send("POST", group.topic() + "/events?key=zo&split=lines", "x\n".repeat(120), "Content-Type", "text/plain")
+                .expect(201);
+        var offsets = new ArrayList<String>();
+        String cursor = "";
+        do {
+            Reply page = root.get(search + "zo&cursor=" + cursor).expect(200);
+            offsets.addAll(page.at("/jobs").findValuesAsString("offset"));
+            cursor = page.at("/cursor").asString("");
+        } while (!cursor.isEmpty());
+        assertThat(offsets)
+                .hasSize(121)
+                .doesNotHaveDuplicates()
+                .startsWith("122")
+                .endsWith("1");
+
+        root.get(search + "zo&id=a").expect(400).has("/field", "key");
+        root.get(search + "zo&scan=false").expect(400).has("/field", "scan");
+        root.get(search).expect(400);
+    }
+
+    @Test
+    void aHeldJobNamesItsHolderAndOnlyTheServerCanSayThatALeaseRanOut() {
+        WorkGroup group =
+                WorkGroup.create(root, root.newTopic(1), "'max_deliveries': 1").fill("a", "b");
+        group.say(group.claim(""), "release", "{'outcome': 'reject', 'reason': 'the lease ran out'}")
+                .expect(200);
+        group.claim("lease=1s").expect(200);
+        job(group, "0/1?wait=30s").has("/state", "dead").has("/lease_expired", true);
+        assertThat(job(group, "0/0").has("/state", "dead").json().has("lease_expired"))
+                .isFalse();
+
+        group.fill("b");
+        job(group, "0/2").has("/state", "held").has("/held_by", 1);
+        root.get(group.path() + "/jobs?state=held").has("/jobs/0/held_by", 1);
+    }
+
     private void sendTask(WorkGroup group, String id) {
         root.send("POST", group.topic() + "/events", "{\"headers\": {\"task\": \"mail\", \"id\": \"" + id + "\"}}")
                 .expect(201);

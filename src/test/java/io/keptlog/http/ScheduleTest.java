@@ -67,6 +67,30 @@ class ScheduleTest {
     }
 
     @Test
+    void theListOfAllSchedulesHasOnlyTheTopicsThatTheCallerManages() {
+        String own = root.newTopic(1);
+        for (String topic : List.of(own, root.newTopic(1))) {
+            root.put(topic + "/schedules/yearly", "{'cron': '@yearly', 'payload': 'go'}")
+                    .expect(200);
+        }
+        Reply stream = root.get(Client.streamOf(own));
+        Reply topic = root.get(own);
+        String manager = root.newUser(
+                "{'global': {'read_streams': true}, 'streams': {'%s': {'topics': {'%s': {'manage_topic': true}}}}}"
+                        .formatted(stream.at("/id"), topic.at("/id")));
+
+        Reply all = root.as(manager, "a word").get("/schedules").expect(200).has("/more", false);
+
+        assertThat(all.at("/topics")).hasSize(1);
+        all.has("/topics/0/stream_name", stream.text("/name")).has("/topics/0/topic_name", topic.text("/name"));
+        assertThat(all.at("/topics/0/schedules"))
+                .isEqualTo(root.get(own + "/schedules").json());
+        root.as(root.newUser("{'global': {'read_streams': true}}"), "a word")
+                .get("/schedules")
+                .has("/topics", List.of());
+    }
+
+    @Test
     void aScheduleWhoseUserIsGoneNeedsAttentionUntilItIsTakenOver() {
         String topic = root.newTopic(1);
         String name = Client.freshName("nightly");

@@ -4,6 +4,7 @@ package io.keptlog.model;
 import com.google.common.collect.Comparators;
 import com.google.common.collect.HashMultiset;
 import com.google.common.collect.Multiset;
+import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -212,12 +213,13 @@ final class States {
                 listed.get(place(event)));
         if (dice.oneIn(2)) {
             search(event, job);
+        } else if (event.path("key").isString() && !event.path("key").asString().isEmpty() && dice.oneIn(2)) {
+            requireFoundOnce("key", event, job);
         }
     }
 
     /** The search for a message's id finds this job, and only jobs of the same message. */
     private void search(JsonNode event, Job job) {
-        int crashes = model.crashes;
         JsonNode hinted = model.api.get(
                 model.stream + "/jobs?scan=false&id=" + event.path("id").asString());
         Rule.STATE_IS_NO_GUESS.require(
@@ -228,11 +230,18 @@ final class States {
                                         one -> !one.has("id") || one.path("id").equals(event.path("id"))),
                 "the search for %s without a scan finds other messages, or claims to be complete",
                 job);
-        Found found = find(model, event.path("id").asString());
+        requireFoundOnce("id", event, job);
+    }
+
+    /** The search for this member of a message finds its job once, and only jobs whose messages have the same value. */
+    private void requireFoundOnce(String member, JsonNode event, Job job) {
+        int crashes = model.crashes;
+        Found found = find(model, member, event.path(member).asString());
         Rule.STATE_IS_NO_GUESS.require(
                 found.jobs.stream()
-                        .allMatch(one -> !one.has("id") || one.path("id").equals(event.path("id"))),
-                "the search for %s finds other messages",
+                        .allMatch(one -> !one.has("id") || one.path(member).equals(event.path(member))),
+                "the search for the %s of %s finds other messages",
+                member,
                 job);
         long times = found.jobs.stream()
                 .filter(one -> isOf(group, one) && place(one).equals(place(event)))
@@ -250,7 +259,7 @@ final class States {
     /** The id that Publish has returned finds the copy of each queue that is owed one, and no other message. */
     static void requirePublished(Model model, String id, String message, List<Job> jobs) {
         int crashes = model.crashes;
-        Found found = find(model, id);
+        Found found = find(model, "id", id);
         Rule.STATE_IS_NO_GUESS.require(
                 found.jobs.stream()
                         .allMatch(one -> !one.has("time")
@@ -268,11 +277,11 @@ final class States {
 
     private record Found(List<JsonNode> jobs, boolean complete) {}
 
-    private static Found find(Model model, String id) {
+    private static Found find(Model model, String parameter, String value) {
         var jobs = new ArrayList<JsonNode>();
         JsonNode page = null;
         while (page == null || page.has("cursor")) {
-            page = model.api.get(model.stream + "/jobs?id=" + id + "&cursor="
+            page = model.api.get(model.stream + "/jobs?" + parameter + "=" + Client.encoded(value) + "&cursor="
                     + (page == null ? "" : page.path("cursor").asString()));
             page.path("jobs").forEach(jobs::add);
         }

@@ -76,7 +76,8 @@ final class GroupText {
     }
 
     static boolean hasOutlivedLease(JsonNode job) {
-        return reason(job).asString("").equals("the lease ran out");
+        return job.path(job.hasNonNull("reason") ? "lease_expired" : "source_lease_expired")
+                .asBoolean(false);
     }
 
     /** A detail is indented, so that its lines cannot pass for those of another job. */

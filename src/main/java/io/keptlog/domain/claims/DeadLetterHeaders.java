@@ -22,9 +22,9 @@ public final class DeadLetterHeaders {
     private static final String GROUP = "keptlog-origin-group";
     private static final String PARTITION = "keptlog-origin-partition";
     private static final String OFFSET = "keptlog-origin-offset";
+    private static final String REASON = "keptlog-reason";
 
-    public static final List<String> NAMES =
-            List.of(TOPIC, GROUP, PARTITION, OFFSET, "keptlog-delivery-count", "keptlog-reason");
+    public static final List<String> NAMES = List.of(TOPIC, GROUP, PARTITION, OFFSET, "keptlog-delivery-count", REASON);
 
     /** More than all of them take together. */
     private static final int ROOM_BYTES = 4 << 10;
@@ -114,6 +114,11 @@ public final class DeadLetterHeaders {
         return topic == null || group == null
                 ? null
                 : new Origin(topic, group, number(attributes, PARTITION), number(attributes, OFFSET));
+    }
+
+    /** Returns whether these are the attributes of a dead letter whose last lease in its source has run out. */
+    public static boolean nameExpiredLease(EventAttributes attributes) {
+        return ExpiredLease.REASON.equals(value(attributes, REASON));
     }
 
     private static long number(EventAttributes attributes, String name) {

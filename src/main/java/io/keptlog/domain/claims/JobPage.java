@@ -16,6 +16,7 @@ public record JobPage(List<Listed> jobs, @Nullable Long nextOffset) {
      * @param moved whether it is a dead letter that went to the dead letter topic
      * @param copy null unless it was ever moved
      * @param running null unless it is running, and from a broker before 0.8.0
+     * @param heldBy the offset of the job that a held job waits for; null in other states, and from a broker before 0.8.0
      */
     public record Listed(
             long offset,
@@ -27,7 +28,8 @@ public record JobPage(List<Listed> jobs, @Nullable Long nextOffset) {
             @Nullable Integer userId,
             boolean moved,
             @Nullable DeadLetterCopy copy,
-            @Nullable Running running) {}
+            @Nullable Running running,
+            @Nullable Long heldBy) {}
 
     /**
      * What is known about a running job beyond its state.

@@ -2,12 +2,15 @@
 package io.keptlog.http.codec;
 
 import com.google.common.base.Strings;
+import io.keptlog.domain.claims.DeadLetterHeaders;
+import io.keptlog.domain.claims.ExpiredLease;
 import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobPage.Listed;
 import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.domain.claims.Worker;
 import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.service.groups.FoundJob;
@@ -68,7 +71,7 @@ public final class JobWriter {
         List<Gap> unused = part.messages().forEach((index, message, attributes) -> {
             goneJobs(part, next[0], index, json, buffer);
             json.open(part.partitionId(), part.jobs().get(index).offset(), message, attributes);
-            describeMessage(message, part.sourceQueue().apply(attributes), json);
+            describeMessage(message, attributes, part.sourceQueue().apply(attributes), json, buffer);
             endJob(part, index, json, buffer);
             next[0] = index + 1;
         });
@@ -121,7 +124,7 @@ public final class JobWriter {
         FoundJob job = report.job();
         List<Gap> gone = job.messages().forEach((index, message, attributes) -> {
             json.open(job.partitionId(), job.offset(), message, attributes);
-            describeMessage(message, job.sourceQueue().apply(attributes), json);
+            describeMessage(message, attributes, job.sourceQueue().apply(attributes), json, buffer);
         });
         if (!gone.isEmpty()) {
             json.position(job.partitionId(), job.offset());
@@ -147,10 +150,16 @@ public final class JobWriter {
         buffer.put('}');
     }
 
-    private static void describeMessage(RecordReader message, @Nullable String sourceQueue, EventJson json)
+    private static void describeMessage(
+            RecordReader message,
+            EventAttributes attributes,
+            @Nullable String sourceQueue,
+            EventJson json,
+            ReplyBuffer buffer)
             throws IOException {
         json.text("message_id", new UUID(message.idHigh(), message.idLow()).toString());
         optional("source_queue", sourceQueue, json);
+        buffer.put(DeadLetterHeaders.nameExpiredLease(attributes) ? ",\"source_lease_expired\":true" : "");
         FrameworkTask task = FrameworkTask.of(message);
         if (task != null) {
             json.text("task", task.name());
@@ -168,6 +177,8 @@ public final class JobWriter {
             json.time("due", job.dueMillis());
         }
         optional("reason", job.reason(), json);
+        buffer.put(ExpiredLease.REASON.equals(job.reason()) ? ",\"lease_expired\":true" : "");
+        buffer.put(job.heldBy() == null ? "" : ",\"held_by\":" + job.heldBy());
         optional("user", user, json);
         buffer.put(job.moved() ? ",\"moved\":true" : "");
         JobPage.Running running = job.running();

@@ -63,7 +63,7 @@ class JobQueryController {
     private static final Extras.Known OF_A_LIST =
             new Extras.Known(Set.of(STATE, KEY, REASON, ID, TASK, "limit", CURSOR, PAYLOAD), List.of());
     private static final Extras.Known OF_ONE_JOB = new Extras.Known(Set.of(WAIT, PAYLOAD, ID), List.of());
-    private static final Extras.Known OF_A_SEARCH = new Extras.Known(Set.of(ID, SCAN, CURSOR, PAYLOAD), List.of());
+    private static final Extras.Known OF_A_SEARCH = new Extras.Known(Set.of(ID, KEY, SCAN, CURSOR, PAYLOAD), List.of());
     private static final Pattern UNFINISHED_CURSOR = Pattern.compile("j(\\d{1,9})-(\\d{1,18})");
     private static final Pattern FINISHED_CURSOR = Pattern.compile("e([0-7]?\\p{XDigit}{1,15})-(\\d{1,9})-(\\d{1,18})");
     private static final int DEFAULT_LIMIT = 100;
@@ -172,20 +172,20 @@ class JobQueryController {
         Identifier stream = resources.stream(streamId, AccessControl::useStream);
         Extras.refuseAll(request, OF_A_SEARCH);
         boolean exactBytes = exactBytes(request);
-        var id = PastedId.of(Objects.requireNonNullElse(parameter(request, ID), ""));
-        if (id.asWritten().isEmpty() || (id.bare().length() > ID_MAX_CHARS && id.uuid() == null)) {
-            throw invalid(
-                    ID,
-                    "'id' must be the id of a message, of a task or of a Publish, and can have at most " + ID_MAX_CHARS
-                            + " characters.");
+        String key = parameter(request, KEY);
+        if (key != null && parameter(request, ID) != null) {
+            throw invalid(KEY, "'key' cannot be combined with 'id'. Search for one of them.");
         }
+        MessageSearch wanted = key == null ? idSearch(request) : MessageSearch.forKey(key);
         String cursor = parameter(request, CURSOR);
         String scanText = parameter(request, SCAN);
         boolean scan = scanText == null || WireValues.flag(scanText, SCAN);
         if (!scan && cursor != null) {
             throw invalid(CURSOR, "'cursor' cannot be combined with scan=false, whose reply has only one page.");
         }
-        var wanted = new MessageSearch(messageIdIn(id), id, null);
+        if (!scan && key != null) {
+            throw invalid(SCAN, "scan=false cannot be combined with 'key', because only a scan finds a key.");
+        }
         Predicate<TopicEntry> mayPoll = topic -> access.mayPoll(topic.streamId(), topic.id());
         replies.found(
                 scan
@@ -193,6 +193,17 @@ class JobQueryController {
                         : search.findByHint(stream, wanted, mayPoll),
                 exactBytes,
                 response);
+    }
+
+    private static MessageSearch idSearch(HttpServletRequest request) {
+        var id = PastedId.of(Objects.requireNonNullElse(parameter(request, ID), ""));
+        if (id.asWritten().isEmpty() || (id.bare().length() > ID_MAX_CHARS && id.uuid() == null)) {
+            throw invalid(
+                    ID,
+                    "'id' must be the id of a message, of a task or of a Publish, and can have at most " + ID_MAX_CHARS
+                            + " characters. To find the jobs of a key, use 'key'.");
+        }
+        return new MessageSearch(messageIdIn(id), id, null);
     }
 
     private GroupName name(HttpServletRequest request, String group) {

@@ -42,9 +42,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the jobs of all messages in a stream that have an id. An id that the server has made says when its message was
+ * Finds the jobs of all messages in a stream that have an id or a key. An id that the server has made says when its message was
  * sent, so a few reads find the original. Only its dead letter topics are then scanned for copies, unless a copy may
- * have gone elsewhere. Messages have no index, so any other id needs a scan. A scan begins with the most recent period
+ * have gone elsewhere. Messages have no index, so a key or any other id needs a scan. A scan begins with the most recent period
  * in all partitions, goes on with ever older ones, and returns a page whenever its time is over. In each partition, it
  * takes the newest messages of a period first. Thread-safe.
  */
@@ -106,8 +106,8 @@ public final class JobIdSearch {
      * @param cursor null for the first page
      */
     public Page find(
-            Identifier stream, MessageSearch id, Predicate<TopicEntry> mayPoll, @Nullable SearchCursor cursor) {
-        Search search = prepare(stream, id, mayPoll);
+            Identifier stream, MessageSearch wanted, Predicate<TopicEntry> mayPoll, @Nullable SearchCursor cursor) {
+        Search search = prepare(stream, wanted, mayPoll);
         return LongComputation.run(() -> cursor != null ? search.scan(cursor) : search.begin());
     }
 
@@ -121,7 +121,7 @@ public final class JobIdSearch {
         return LongComputation.run(prepare(stream, id, mayPoll)::hintOnly);
     }
 
-    private Search prepare(Identifier stream, MessageSearch id, Predicate<TopicEntry> mayPoll) {
+    private Search prepare(Identifier stream, MessageSearch wanted, Predicate<TopicEntry> mayPoll) {
         StreamEntry searched = CatalogLookup.stream(catalog.state(), stream, CatalogLookup.Missing.SPECIFIC);
         List<Place> places = searched.topics().values().stream()
                 .filter(topic -> !topic.groups().isEmpty() && mayPoll.test(topic))
@@ -129,7 +129,7 @@ public final class JobIdSearch {
                 .flatMap(topic -> topic.specs().stream().map(partition -> new Place(topic, partition)))
                 .toList();
         lookup.requireUpgraded();
-        return new Search(searched, id, places);
+        return new Search(searched, wanted, places);
     }
 
     private record Place(TopicEntry topic, PartitionSpec partition) {
@@ -147,7 +147,7 @@ public final class JobIdSearch {
     /** The work for one page. */
     private final class Search {
         private final StreamEntry stream;
-        private final MessageSearch id;
+        private final MessageSearch wanted;
         private final List<Place> places;
         private final List<FoundJob> jobs = new ArrayList<>();
         private final Map<PartitionSpec, Unsearched> unsearched = new LinkedHashMap<>();
@@ -158,9 +158,9 @@ public final class JobIdSearch {
         /** The partition in which the time for the hint has run out; null if it has not. */
         private @Nullable Place hintEndedIn;
 
-        Search(StreamEntry stream, MessageSearch id, List<Place> places) {
+        Search(StreamEntry stream, MessageSearch wanted, List<Place> places) {
             this.stream = stream;
-            this.id = id;
+            this.wanted = wanted;
             this.places = places;
         }
 
@@ -177,7 +177,8 @@ public final class JobIdSearch {
                     hit.place.topic.id(),
                     hit.place.partitionId(),
                     hit.offset,
-                    jobs.isEmpty() || (id.idText() != null && id.idText().hasMoreThanUuid())));
+                    jobs.isEmpty()
+                            || (wanted.idText() != null && wanted.idText().hasMoreThanUuid())));
         }
 
         Page hintOnly() {
@@ -200,13 +201,13 @@ public final class JobIdSearch {
 
         /** Looks for the original message around the time in the id, and first in the topic to which the id points. */
         private @Nullable Hit byHint(long nowMicros) {
-            UUID wanted = id.id();
-            long madeMicros = wanted == null ? Long.MAX_VALUE : TimeUnit.MILLISECONDS.toMicros(TimedIds.millis(wanted));
-            if (wanted == null || !TimedIds.hasTheForm(wanted) || madeMicros > nowMicros + micros(SKEW_MAX)) {
+            UUID id = wanted.id();
+            long madeMicros = id == null ? Long.MAX_VALUE : TimeUnit.MILLISECONDS.toMicros(TimedIds.millis(id));
+            if (id == null || !TimedIds.hasTheForm(id) || madeMicros > nowMicros + micros(SKEW_MAX)) {
                 return null;
             }
             List<Place> likeliestFirst = places.stream()
-                    .sorted(Comparator.comparing(place -> !TimedIds.pointsToTopic(wanted, place.topic.id())))
+                    .sorted(Comparator.comparing(place -> !TimedIds.pointsToTopic(id, place.topic.id())))
                     .toList();
             // Waits for a place do not count, because other searches must not make the hint miss its message.
             long endNanos = Deadline.inMillis(PAGE_MAX_MILLIS).atNanos();
@@ -242,7 +243,7 @@ public final class JobIdSearch {
                 for (long at = scan.offsetAt(fromMicros, orCarried);
                         at < end && hits.isEmpty() && !isOver.getAsBoolean(); ) {
                     at = scan.visitSome(at, end, message -> {
-                        if (id.isIdOf(message) && !isCopy(message, place.topic)) {
+                        if (wanted.isIdOf(message) && !isCopy(message, place.topic)) {
                             hits.add(new Hit(place, message.offset(), message.timestampMicros()));
                         }
                     });
@@ -318,7 +319,7 @@ public final class JobIdSearch {
                     scan,
                     scan.offsetAt(Math.max(periodStart(cursor), cursor.sinceMicros()), isLastPeriod(cursor)),
                     end,
-                    id::matches,
+                    wanted::matches,
                     damage -> unsearched.put(place.partition, place.unsearched(damage)));
             while (backwards.hasMore()) {
                 for (long offset : backwards.next()) {

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.keptlog.domain.message.PastedId;
 import io.keptlog.domain.message.PublishedId;
 import io.keptlog.domain.message.RecordReader;
+import java.util.Arrays;
 import java.util.Locale;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -14,11 +17,24 @@ import org.jspecify.annotations.Nullable;
  * @param id that of the message, of its task or of its SNS message, because people cannot tell them apart. It is null if {@code idText} has no UUID
  * @param idText the same id as it was written, because a sender can choose a task id of any form
  * @param task a part of the task's name, or its whole id, in any case
+ * @param key the whole key of the message
  */
-public record MessageSearch(@Nullable UUID id, @Nullable PastedId idText, @Nullable String task) {
+public record MessageSearch(
+        @Nullable UUID id, @Nullable PastedId idText, @Nullable String task, byte @Nullable [] key) {
     public static final MessageSearch ANY = new MessageSearch(null, null, null);
 
+    public MessageSearch(@Nullable UUID id, @Nullable PastedId idText, @Nullable String task) {
+        this(id, idText, task, null);
+    }
+
+    public static MessageSearch forKey(String key) {
+        return new MessageSearch(null, null, null, key.getBytes(UTF_8));
+    }
+
     boolean matches(RecordReader message) {
+        if (key != null && !Arrays.equals(key, message.key())) {
+            return false;
+        }
         boolean hasId = idText == null || isIdOf(message) || (id != null && PublishedId.isIn(message, id));
         if (hasId && task == null) {
             return true;

@@ -27,9 +27,11 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -40,6 +42,11 @@ public final class ScheduleService {
     private static final int NEXT_TIMES = 5;
     /** How long a request looks up the states of last jobs. Any remaining jobs are shown without their states. */
     private static final Duration STATES_MAX = Duration.ofSeconds(3);
+
+    /** A list of all schedules takes no further topic once it has this many schedules, or has taken this time. */
+    private static final int LISTED_MAX = 1_000;
+
+    private static final Duration LISTING_MAX = Duration.ofSeconds(10);
 
     private final Catalog catalog;
     private final ScheduleRules rules;
@@ -93,13 +100,46 @@ public final class ScheduleService {
         return found.schedules().isEmpty()
                 ? List.of()
                 : LongComputation.run(
-                        () -> views(state, found, found.schedules().values()));
+                        () -> views(state, found, found.schedules().values(), Deadline.in(STATES_MAX)));
+    }
+
+    /** The schedules of one topic, sorted by name. */
+    public record OfTopic(String streamName, TopicEntry topic, List<View> schedules) {}
+
+    /** @param more whether the list has ended before the last topic that has schedules */
+    public record Listing(List<OfTopic> topics, boolean more) {}
+
+    /** Returns the schedules of the topics that the predicate accepts, sorted by the ids of stream and topic. */
+    public Listing listAll(Predicate<TopicEntry> wanted) {
+        CatalogState state = catalog.state();
+        List<TopicEntry> topics = state.streams().values().stream()
+                .flatMap(stream -> stream.topics().values().stream())
+                .filter(topic -> !topic.schedules().isEmpty() && wanted.test(topic))
+                .toList();
+        return LongComputation.run(() -> {
+            Deadline enough = Deadline.in(LISTING_MAX);
+            Deadline forStates = Deadline.in(STATES_MAX);
+            var listed = new ArrayList<OfTopic>();
+            int count = 0;
+            for (TopicEntry topic : topics) {
+                if (count >= LISTED_MAX || enough.passed()) {
+                    break;
+                }
+                String streamName = Objects.requireNonNull(state.streams().get(topic.streamId()))
+                        .name();
+                listed.add(new OfTopic(
+                        streamName, topic, views(state, topic, topic.schedules().values(), forStates)));
+                count += topic.schedules().size();
+            }
+            return new Listing(listed, listed.size() < topics.size());
+        });
     }
 
     public View get(Identifier stream, Identifier topic, String name) {
         CatalogState state = catalog.state();
         TopicEntry found = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
-        return views(state, found, List.of(require(found, name))).getFirst();
+        return views(state, found, List.of(require(found, name)), Deadline.in(STATES_MAX))
+                .getFirst();
     }
 
     /** A schedule that has just been set, and the warnings about its settings. */
@@ -178,7 +218,8 @@ public final class ScheduleService {
         return schedule;
     }
 
-    private List<View> views(CatalogState state, TopicEntry topic, Collection<ScheduleEntry> schedules) {
+    private List<View> views(
+            CatalogState state, TopicEntry topic, Collection<ScheduleEntry> schedules, Deadline forStates) {
         // Read the clock before the last jobs. Otherwise a time whose job is stored in between could be counted as
         // missed.
         long now = clock.millis();
@@ -190,7 +231,6 @@ public final class ScheduleService {
             unknown = "The last job is not known now. " + e.reason();
         }
         var reasons = new ScheduleAttention.Reasons(scheduler.failures());
-        Deadline forStates = Deadline.in(STATES_MAX);
         var views = new ArrayList<View>();
         for (ScheduleEntry schedule : schedules) {
             LongComputation.awaitTimeSlice();
