@@ -9234,6 +9234,13 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/Confirmation"
+        message_id:
+          type:
+          - string
+          - "null"
+          format: uuid
+          description: "Only for a request with a single event: the same id as in\
+            \ its confirmation."
         stored_lines:
           type:
           - "null"

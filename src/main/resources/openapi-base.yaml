@@ -1109,6 +1109,7 @@ components:
       description: Where the messages were stored, and how durable they are.
       properties:
         confirmations: {type: array, items: {$ref: "#/components/schemas/Confirmation"}}
+        message_id: {type: [string, "null"], format: uuid, description: "Only for a request with a single event: the same id as in its confirmation."}
         stored_lines:
           type: [integer, "null"]
           format: int64

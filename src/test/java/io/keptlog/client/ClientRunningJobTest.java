@@ -140,6 +140,20 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
     }
 
     @Test
+    void theIdOfEveryReceiptLeadsToItsJobWithoutAScan() throws Exception {
+        try (Producer producer = direct.newProducer().build()) {
+            var sent =
+                    IntStream.range(0, 20).mapToObj(i -> send(producer, "job")).toList();
+            for (CompletableFuture<Receipt> one : sent) {
+                String search = "/streams/" + stream + "/jobs?scan=false&id="
+                        + one.join().messageId();
+                assertThat(call("GET", search, "").at("/jobs/0/offset").asLong(-1))
+                        .isEqualTo(one.join().offset());
+            }
+        }
+    }
+
+    @Test
     void aReportNeverLeadsToTheMessageThatHasTakenItsOffset() throws Exception {
         store("first");
         JobReport first = job(0);

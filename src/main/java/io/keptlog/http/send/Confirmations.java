@@ -120,6 +120,9 @@ public final class Confirmations {
         awaitArchive(receipts, options, storedLines);
         var json = new StringBuilder(REPLY_CHARS).append("{\"confirmations\":");
         appendAll(json, receipts, options.archived());
+        if (receipts.size() == 1) {
+            appendMessageId(json, receipts.getFirst());
+        }
         if (storedLines != null) {
             json.append(",\"stored_lines\":").append(storedLines.longValue());
         }
@@ -189,12 +192,16 @@ public final class Confirmations {
             json.append(",\"ledger_id\":").append(evidence.ledgerId().longValue());
             json.append(",\"entry_id\":").append(evidence.entryId().longValue());
         }
-        if (receipt.messageId() != null) {
-            json.append(",\"message_id\":\"").append(receipt.messageId()).append('"');
-        }
+        appendMessageId(json, receipt);
         if (receipt.content() == Content.DIFFERS) {
             json.append(",\"content_differs\":true");
         }
         json.append('}');
+    }
+
+    private static void appendMessageId(StringBuilder json, Receipt receipt) {
+        if (receipt.messageId() != null) {
+            json.append(",\"message_id\":\"").append(receipt.messageId()).append('"');
+        }
     }
 }

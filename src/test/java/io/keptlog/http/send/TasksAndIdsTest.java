@@ -100,6 +100,8 @@ class TasksAndIdsTest {
         root.get(group + "/jobs/0/0").refused(404);
         String id = send("").expect(201).text(ID);
         root.get(group + "/jobs/0/0").has("/message_id", id);
+        Reply next = send("");
+        next.has("/message_id", next.text(ID));
         send("", "Keptlog-Message-Id", "7").has(ID, "00000000-0000-0000-0000-000000000007");
         assertThat(root.send("POST", topic + "/events?split=lines", "a\nb")
                         .expect(201)

@@ -240,7 +240,7 @@ public final class Admin {
 
     /**
      * Finds the jobs of a message in all groups of a stream that you may poll, including its dead letters and the copies that SNS has made.
-     * An id that the server has made is usually found at once. For any other id, the server must read the stream's messages.
+     * An id that the server or this client has made is usually found at once. For any other id, the server must read the stream's messages.
      *
      * @param id that of a message, that of a task of Celery or Laravel, or the one that Publish has returned
      * @return an empty list only if the search was complete

@@ -21,6 +21,10 @@ final class PendingMessage {
     final byte @Nullable [] jsonTail;
     /** For a record with an idempotency key: see {@link JsonEvents#fingerprint}. */
     final long fingerprint;
+    /** The two halves of the message's id, which are both zero if the server draws it. */
+    final long idHigh;
+
+    final long idLow;
 
     // A full buffer does not fit the processor's caches, so the queue's bookkeeping must not touch the arrays.
     private final int bodyBytes;
@@ -33,6 +37,8 @@ final class PendingMessage {
         byte[] record = Records.of(message);
         this.isRecord = record != null;
         this.bytes = record != null ? record : JsonEvents.of(message);
+        this.idHigh = record == null ? 0 : Records.littleEndian(record).getLong(Records.ID_HIGH);
+        this.idLow = record == null ? 0 : Records.littleEndian(record).getLong(Records.ID_LOW);
         this.jsonTail = isRecord && idempotencyKey != null ? JsonEvents.tail(message) : null;
         this.fingerprint = jsonTail == null ? 0 : JsonEvents.fingerprint(message.payload(), jsonTail);
         this.bodyBytes = bytes.length;

@@ -8,11 +8,16 @@ import org.jspecify.annotations.Nullable;
 public final class Receipt {
     private final Batch batch;
     private final long offset;
+    private final long idHigh;
+    private final long idLow;
 
-    /** What the messages of one request share. Only a batch of one message has an id. */
+    /** What the messages of one request share. The server tells the id only for a batch of one message. */
     record Batch(int partition, Durability durability, String storedIn, int copies, @Nullable UUID messageId) {}
 
-    Receipt(Batch batch, long offset) {
+    /** Both halves of the id are zero if the server has drawn it. */
+    Receipt(Batch batch, long offset, long idHigh, long idLow) {
+        this.idHigh = idHigh;
+        this.idLow = idLow;
         this.batch = batch;
         this.offset = offset;
     }
@@ -27,11 +32,11 @@ public final class Receipt {
     }
 
     /**
-     * The message's id, by which {@link Admin#findJobs} finds its jobs. The server tells it only for a message that has a batch to itself, as
-     * one with an idempotency key always has. It is null otherwise, for a repeat whose event is gone, and from a server before 0.8.0.
+     * The message's id, by which {@link Admin#findJobs} finds its jobs. It can be null only for a message that has an idempotency key and no id
+     * of its own: if it repeats an event that is gone, or if the server is older than 0.8.0.
      */
     public @Nullable UUID messageId() {
-        return batch.messageId();
+        return (idHigh | idLow) == 0 ? batch.messageId() : new UUID(idHigh, idLow);
     }
 
     /** The level that this write has reached. */

@@ -45,10 +45,12 @@ final class Records {
             Pattern.compile("\\p{XDigit}{32}|\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
     private static final Instant LAST_MILLI = Instant.ofEpochMilli(Long.MAX_VALUE);
 
-    /** Ids step through all 64-bit numbers from a random start, so those of one process never repeat. */
+    /** Ids step through all 62-bit numbers from a random start, so those of one process never repeat. */
     private static final long STEP_LOW = 0x9E37_79B9_7F4A_7C15L;
 
     private static final long STEP_HIGH = 0xD1B5_4A32_D192_ED03L;
+    private static final long UUID_VERSION = 0x4000;
+    private static final long UUID_VARIANT = Long.MIN_VALUE;
     private static final SecureRandom RANDOM = new SecureRandom();
     private static final long FIRST_LOW = RANDOM.nextLong();
     private static final long FIRST_HIGH = RANDOM.nextLong();
@@ -71,7 +73,11 @@ final class Records {
         // With an idempotency key, the server draws the id. It then knows that the id of a repeat may differ.
         if (id.signum() == 0 && message.idempotencyKey() == null) {
             long step = IDS.getAndIncrement();
-            out.putLong(ID_LOW, FIRST_LOW + step * STEP_LOW).putLong(ID_HIGH, FIRST_HIGH + step * STEP_HIGH);
+            // Like the server's ids, this is a version 4 UUID that begins with the time, by which a search finds its
+            // job.
+            long low = UUID_VARIANT | ((FIRST_LOW + step * STEP_LOW) & (-1L >>> 2));
+            long high = System.currentTimeMillis() << 16 | UUID_VERSION | ((FIRST_HIGH + step * STEP_HIGH) & 0xFFF);
+            out.putLong(ID_LOW, low).putLong(ID_HIGH, high);
         } else {
             out.putLong(ID_LOW, id.longValue())
                     .putLong(ID_HIGH, id.shiftRight(Long.SIZE).longValue());

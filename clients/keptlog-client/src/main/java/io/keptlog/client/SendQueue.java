@@ -173,7 +173,9 @@ final class SendQueue {
             done = remove(Math.max(0, inFlight.size() - later));
         }
         for (int i = 0; i < done.size(); i++) {
-            done.get(i).future.complete(new Receipt(receipt, endOffset < 0 ? -1 : endOffset - done.size() + i));
+            PendingMessage message = done.get(i);
+            message.future.complete(new Receipt(
+                    receipt, endOffset < 0 ? -1 : endOffset - done.size() + i, message.idHigh, message.idLow));
         }
         finished(done.size());
     }
