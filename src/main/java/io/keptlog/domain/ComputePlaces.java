@@ -42,7 +42,7 @@ public final class ComputePlaces {
         this.waitMax = waitMax;
     }
 
-    /** One stay of the creating thread in a place, from its wait for the place until it leaves. */
+    /** One turn of a computation: its thread waits for a place, computes, and frees the place again. */
     final class TimeSlice {
         private final Thread thread = Thread.currentThread();
         private final Condition admitted = lock.newCondition();

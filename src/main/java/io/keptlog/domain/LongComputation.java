@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 public final class LongComputation {
     private static final long SLICE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
-    /** Takes the place of a user for the calls that other brokers have forwarded. */
+    /** The user id under which the calls that other brokers have forwarded wait. No real user has this id. */
     private static final int OTHER_BROKERS = Integer.MIN_VALUE;
 
     private static final ScopedValue<Requester> REQUESTER = ScopedValue.newInstance();

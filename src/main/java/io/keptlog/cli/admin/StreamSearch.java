@@ -17,15 +17,19 @@ import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
 
 /**
- * One search for an id in several streams. A scan of a large stream takes long, so the search first asks each stream to
- * follow only the time in the id. It scans all streams only if none has the message.
+ * One search for an id in several streams. An id that the server has made contains the time of the send. So the search
+ * first asks each stream to look only at the messages around that time, which is quick. It scans all streams only if
+ * none has the message, because a scan of a large stream takes long.
  */
 final class StreamSearch {
     private final ServerClient client;
     private final String id;
     private final Listener onFound;
 
-    /** The jobs by their stream, topic, group, partition and offset. A scan finds the jobs of the hint again. */
+    /**
+     * The found jobs, by their stream, topic, group, partition and offset. The key removes duplicates, because a scan
+     * also returns the jobs that the quick search has found.
+     */
     private final Map<List<String>, JsonNode> jobs = new LinkedHashMap<>();
 
     private final List<String> unsearched = new ArrayList<>();

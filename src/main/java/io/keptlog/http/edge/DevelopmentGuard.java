@@ -95,8 +95,10 @@ final class DevelopmentGuard implements Router {
     }
 
     /**
-     * A page can replace its User-Agent, but it cannot remove Accept-Language. Node's fetch sends that header too, together with Sec-Fetch-Mode. A page
-     * cannot set the latter, and a browser sends it only with Sec-Fetch-Site.
+     * Returns whether a browser may have sent this request. A web page can replace the User-Agent, but cannot remove
+     * Accept-Language, so that header also counts as a sign of a browser. Node's fetch sends it too. We recognize Node
+     * because it sends Sec-Fetch-Mode without Sec-Fetch-Site. A browser sends both or neither, and a page cannot set
+     * them.
      */
     private static boolean mayBeBrowser(HttpServletRequest request) {
         return hasBrowserAgent(request)

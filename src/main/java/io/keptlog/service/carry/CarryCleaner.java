@@ -88,7 +88,10 @@ public final class CarryCleaner implements AutoCloseable {
         long countedAtMicros;
         long tookMicros;
 
-        /** The messages that were finished at {@link #notedAtMicros}; null if there is no note whose period still runs. */
+        /**
+         * The messages whose grace period is running. Their jobs had all ended by {@link #notedAtMicros}, when that
+         * period began. Null if no period is running.
+         */
         @Nullable
         FinishedCopies inGrace;
 
@@ -219,7 +222,11 @@ public final class CarryCleaner implements AutoCloseable {
         }
     }
 
-    /** A pass may have been slow only because the machine stalled, so the pause never delays the start or the end of a grace period. */
+    /**
+     * Returns whether the carry log may be examined again. After a slow pass, the cleaner pauses to save processor
+     * time. The pause is at most one grace period, and ends early when a running period is over, so that finished jobs
+     * are still deleted in time.
+     */
     private boolean hasRested(Progress state, PartitionSpec partition) {
         if (state.tookMicros < QUICK_MICROS) {
             return true;

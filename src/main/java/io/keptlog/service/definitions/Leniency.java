@@ -12,7 +12,7 @@ import java.util.Set;
  * refuses the file. One object collects the warnings of one file. Not thread-safe.
  */
 final class Leniency {
-    /** That of an ordinary server, which tolerates nothing. It never changes, so all threads can share it. */
+    /** The instance for an ordinary server, which tolerates nothing. It never changes, so all threads can share it. */
     static final Leniency NONE = new Leniency(false);
 
     /** Replaces a password, or the secret of an access key, whose variable is not set. */

@@ -31,7 +31,10 @@ public final class JobGrace {
 
         long notedAtMicros;
 
-        /** The end of the messages that were due while the backlog still held some. */
+        /**
+         * The offset up to which retention wanted to delete when it last found waiting jobs there. Later messages were
+         * never held back, so they get no grace period.
+         */
         long heldEnd;
 
         Backlog(long start) {

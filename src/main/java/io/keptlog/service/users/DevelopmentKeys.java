@@ -82,7 +82,10 @@ public final class DevelopmentKeys {
         return named != null && named.id() == stream.id();
     }
 
-    /** Several streams can have one account id, and this key tells them apart. */
+    /**
+     * Returns the id of an AWS key that reaches exactly this stream. A stream's account id cannot always serve as its
+     * key, because several streams may share one.
+     */
     private static String spareKey(StreamEntry stream) {
         return "keptlog-stream-" + stream.id();
     }
@@ -97,7 +100,10 @@ public final class DevelopmentKeys {
                 .orElseGet(() -> keys.findAccount(keyId));
     }
 
-    /** The command gives the stream {@code dev} its account id, and any other stream that has this option got it from a file. */
+    /**
+     * Returns whether a definitions file has set the stream's account id. The stream {@code dev} does not count,
+     * because {@code keptlog dev} sets its account id itself.
+     */
     private static boolean hasAccountFromFile(StreamEntry stream) {
         return stream.options().containsKey(StreamEntry.ACCOUNT_ID)
                 && !stream.name().equals(DevelopmentMode.STREAM);
