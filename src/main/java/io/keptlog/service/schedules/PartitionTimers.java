@@ -34,6 +34,13 @@ import org.slf4j.LoggerFactory;
 final class PartitionTimers {
     private static final Logger LOG = LoggerFactory.getLogger(PartitionTimers.class);
     private static final long RETRY_MILLIS = 1_000;
+
+    /**
+     * A pass lets other threads use its carrier whenever it has examined this many schedules, which takes at most a few
+     * milliseconds. After a start, all partitions examine all their schedules at once, and would otherwise hold up sends.
+     * A pass is no {@link io.keptlog.domain.LongComputation}, because due jobs must not wait behind searches.
+     */
+    private static final int SCHEDULES_PER_YIELD = 20;
     /**
      * A time in the future in a schedule's entry is corrected only once it is at most this far away. If it is further
      * away, the present clock may be the wrong one, as on a machine that has just started with the year 1970.
@@ -172,12 +179,15 @@ final class PartitionTimers {
 
     private record Sent(ScheduleEntry schedule, Timer timer, Pending pending) {}
 
+    // A virtual thread that yields really gives up its carrier, so the call is more than a hint to the system.
+    @SuppressWarnings("ThreadPriorityCheck")
     private void sendDueJobs(Plan present, Map<String, String> failed) {
         // Read the clock before the log. If this server stalls in between and another one takes over the partition, the
         // job made here cannot be for a later time than the other server's jobs.
         long now = clock.millis();
         Deadline deadline = produce.writeDeadline();
         var sent = new ArrayList<Sent>();
+        int examined = 0;
         for (ScheduleEntry schedule : present.schedules) {
             Timer timer = Objects.requireNonNull(timers.get(schedule.newestId()));
             String former = failures.get(schedule.name());
@@ -197,6 +207,9 @@ final class PartitionTimers {
             } catch (KeptlogException e) {
                 failed.put(schedule.name(), e.reason());
                 timer.dueAt = now + RETRY_MILLIS;
+            }
+            if (++examined % SCHEDULES_PER_YIELD == 0) {
+                Thread.yield();
             }
         }
         for (int i = 0; i < sent.size(); i++) {

@@ -24,6 +24,7 @@ import io.keptlog.service.users.UserService;
 import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.StoreNode;
+import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
@@ -35,7 +36,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
+import jdk.management.VirtualThreadSchedulerMXBean;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -361,6 +365,46 @@ class SchedulerTest {
                 .asString()
                 .contains("orders/events/tick", "fsync");
         assertThat(missed()).isEqualTo(2);
+    }
+
+    @Test
+    void aPassOverManySchedulesLetsOtherThreadsUseItsCarrier() {
+        int schedules = 50;
+        var leapDay = new ScheduleRules.Written("0 0 29 2 *", null, null, null, "x", null, Map.of(), null, false);
+        for (int i = 0; i < schedules; i++) {
+            service().set(id(0), id(0), "leap" + i, leapDay, UserEntry.ROOT_ID);
+        }
+        var seen = new AtomicInteger();
+        var otherHasRun = new AtomicBoolean();
+        var otherRanDuringThePass = new AtomicBoolean();
+        JobStore watched = Mockito.spy(store);
+        Mockito.doAnswer(call -> {
+                    if (seen.incrementAndGet() == 1) {
+                        Thread.startVirtualThread(() -> otherHasRun.set(true));
+                    } else if (seen.get() == schedules) {
+                        // This wait must spin, because a thread that parks gives up its carrier.
+                        var patience = Deadline.in(ServiceFixture.TIMEOUT.dividedBy(2));
+                        while (!otherHasRun.get() && !patience.passed()) {
+                            Thread.onSpinWait();
+                        }
+                        otherRanDuringThePass.set(otherHasRun.get());
+                    }
+                    return null;
+                })
+                .when(watched)
+                .lastBeforeAppend(Mockito.any(), Mockito.any(), Mockito.any(), Mockito.any());
+        scheduler = new Scheduler(
+                server.catalogStore, server.openLogs, server.produce, watched, server.clock, Optional.empty());
+        var carriers = ManagementFactory.getPlatformMXBean(VirtualThreadSchedulerMXBean.class);
+        int carriersBefore = carriers.getParallelism();
+        try {
+            carriers.setParallelism(1);
+            runAfter("PT1S");
+        } finally {
+            carriers.setParallelism(carriersBefore);
+        }
+
+        assertThat(otherRanDuringThePass).isTrue();
     }
 
     @Test
