@@ -20,6 +20,7 @@ import argparse
 import contextlib
 import os
 import shlex
+import shutil
 import signal
 import socket
 import statistics
@@ -61,8 +62,19 @@ def install_python() -> list[str]:
     return [str(python), str(TOP / "bench/tasks_python.py")]
 
 
+def install_typescript() -> list[str]:
+    home, library = TOP / "target/bench-typescript", TOP / "clients/typescript"
+    home.mkdir(exist_ok=True)
+    subprocess.run([TOP / "checks/typescript.sh", "install"], check=True)
+    subprocess.run(["node", library / "build.js"], check=True)
+    subprocess.run(["npm", "install", "--prefix", home, "--ignore-scripts", "--no-audit", "--no-fund", "--silent", library, "bullmq@6.9.0", "ioredis@6.2.0"], check=True)
+    # The program finds these packages only if it lies beside them.
+    return ["node", str(shutil.copy(TOP / "bench/tasks_typescript.mjs", home))]
+
+
 LANGUAGES = {
     "python": Language(install_python, ("Celery", "Dramatiq"), 16, ("1.0", "1.5", "10", "at most 0.4")),
+    "typescript": Language(install_typescript, ("BullMQ",), 64, ("1.0", "1.2", "5", "at most 1.5")),
 }
 
 

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+import { randomBytes } from "node:crypto";
+import { hostname } from "node:os";
+import { type Duration, millis } from "./duration.js";
+import type { Login, Secret } from "./http/credentials.js";
+import { Log, type Logger } from "./http/log.js";
+import { Transport } from "./http/transport.js";
+import { checkOptions } from "./options.js";
+
+/** The build sets this to the package's version. */
+declare const VERSION: string;
+
+/** Each option that is left out comes from the variable that its description names. */
+export interface ClientOptions {
+  /** The server, or the nodes of a cluster. Default: `KEPTLOG_CLIENT_URL`, or else `http://127.0.0.1:3000`. */
+  url?: string | readonly string[] | undefined;
+  /** A personal access token, or the token of an issuer. Default: `KEPTLOG_CLIENT_TOKEN`. */
+  token?: Secret | undefined;
+  /** A file with a token, which is read again when it changes. Default: `KEPTLOG_CLIENT_TOKEN_FILE`. */
+  tokenFile?: string | undefined;
+  /** Default: `KEPTLOG_CLIENT_USERNAME`. */
+  username?: string | undefined;
+  /** Default: `KEPTLOG_CLIENT_PASSWORD`. */
+  password?: Secret | undefined;
+  /** The user, if an issuer's token matches several. Default: `KEPTLOG_CLIENT_ACT_AS`. */
+  actAs?: string | undefined;
+  /** A PEM file with the authorities to trust instead of Node's. Default: `KEPTLOG_CLIENT_CA_FILE`. */
+  caFile?: string | undefined;
+  /** How long `send`, `status` and `cancel` keep trying while the server is away. Default: two minutes. */
+  retryTimeout?: Duration | undefined;
+  /** Default: `console`. */
+  logger?: Logger | undefined;
+}
+
+const OPTIONS: (keyof ClientOptions)[] = [
+  "url",
+  "token",
+  "tokenFile",
+  "username",
+  "password",
+  "actAs",
+  "caFile",
+  "retryTimeout",
+  "logger",
+];
+
+/**
+ * The address of a server and the credentials for it, which queues can share. A queue without a client uses the
+ * `KEPTLOG_CLIENT_*` variables. A client reads them at its first request, and never needs to be closed.
+ */
+export class Client {
+  /** @internal In milliseconds. */
+  readonly retryTimeout: number;
+  readonly #options: ClientOptions;
+  #transport: Transport | undefined;
+
+  constructor(options: ClientOptions = {}) {
+    checkOptions(options, OPTIONS, "A client");
+    if ([options.token, options.tokenFile, options.password].filter((given) => given !== undefined).length > 1) {
+      throw new TypeError("Give a client only one of token, tokenFile and password.");
+    }
+    this.retryTimeout = millis(options.retryTimeout ?? "2m", "retryTimeout");
+    this.#options = options;
+  }
+
+  /** @internal */
+  get transport(): Transport {
+    const { url, actAs, caFile, logger = console } = this.#options;
+    return (this.#transport ??= new Transport(
+      {
+        urls: urlsOf(url ?? variable("URL") ?? "http://127.0.0.1:3000"),
+        login: loginOf(this.#options),
+        actAs: actAs ?? variable("ACT_AS"),
+        caFile: caFile ?? variable("CA_FILE"),
+        userAgent: userAgent(),
+      },
+      new Log((message) => logger.warn(`Keptlog: ${message}`)),
+    ));
+  }
+}
+
+let shared: Client | undefined;
+
+/** The client of the queues that have none of their own. */
+export function defaultClient(): Client {
+  return (shared ??= new Client());
+}
+
+/** Makes the queues without a client read the variables again at their next request. */
+export function resetDefaultClient(): void {
+  shared = undefined;
+}
+
+/** The value of `KEPTLOG_CLIENT_<name>`, unless it is empty. A file of variables from Windows leaves a CR in each. */
+export function variable(name: string): string | undefined {
+  const value = process.env[`KEPTLOG_CLIENT_${name}`]?.replace(/[\r\n]+$/, "");
+  return value === "" ? undefined : value;
+}
+
+function urlsOf(given: string | readonly string[]): string[] {
+  return [given]
+    .flat()
+    .join(",")
+    .split(",")
+    .map((untrimmed) => {
+      const url = untrimmed.trim();
+      // This error leaves the URL out, because it probably contains a password.
+      if (url.includes("@")) throw new TypeError("A server's URL must not contain a username or a password.");
+      if (/^https?:\/\//i.test(url) && URL.canParse(url)) return url;
+      throw new TypeError(`url or KEPTLOG_CLIENT_URL must be a URL such as http://127.0.0.1:3000, but is "${url}".`);
+    });
+}
+
+/** Options win over variables. Among the variables, a token wins over a password, as it does for Keptlog's commands. */
+function loginOf(options: ClientOptions): Login {
+  if (options.token !== undefined) return { secret: options.token };
+  if (options.tokenFile !== undefined) return { tokenFile: options.tokenFile };
+  if (options.username === undefined && options.password === undefined) {
+    if (variable("TOKEN") !== undefined) return { secret: variable("TOKEN") };
+    if (variable("TOKEN_FILE") !== undefined) return { tokenFile: variable("TOKEN_FILE") };
+  }
+  const username = options.username ?? variable("USERNAME");
+  const secret = options.password ?? variable("PASSWORD");
+  if ((username === undefined) !== (secret === undefined)) {
+    throw new TypeError("Give both a username and a password, or set KEPTLOG_CLIENT_USERNAME and _PASSWORD.");
+  }
+  return { username, secret };
+}
+
+/** The job board tells workers apart by this header. Containers often share a host name and a process id. */
+function userAgent(): string {
+  const host = hostname().replace(/[^\w.-]/g, "_");
+  return `keptlog-typescript/${VERSION} (${host}; pid ${process.pid}; ${randomBytes(3).toString("hex")})`;
+}

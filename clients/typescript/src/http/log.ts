@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/** Gets the library's warnings. `console` fits, and so do the loggers of pino and winston. */
+export interface Logger {
+  warn(message: string): void;
+}
+
+const REPEAT_AFTER = 60_000;
+const SUBJECTS_MAX = 100;
+
+/** Passes warnings to the application's logger, and keeps a lasting problem from flooding it. */
+export class Log {
+  readonly #write: (message: string) => void;
+  /** When each subject was last logged, oldest first. */
+  readonly #logged = new Map<string, number>();
+
+  constructor(write: (message: string) => void) {
+    this.#write = write;
+  }
+
+  warn(message: string): void {
+    try {
+      this.#write(message);
+    } catch (error) {
+      // A broken logger must not stop a worker halfway through a job.
+      console.warn(message, error);
+    }
+  }
+
+  /** Logs at most one message a minute about each subject. */
+  atTimes(subject: string, message: string): void {
+    const now = performance.now();
+    if (now - (this.#logged.get(subject) ?? -Infinity) < REPEAT_AFTER) return;
+    this.#logged.delete(subject);
+    this.#logged.set(subject, now);
+    const [oldest = subject] = this.#logged.keys();
+    if (this.#logged.size > SUBJECTS_MAX) this.#logged.delete(oldest);
+    this.warn(message);
+  }
+}

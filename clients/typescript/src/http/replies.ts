@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+import { RequestFailed } from "../errors.js";
+import { isObject, tryParse } from "../json.js";
+import type { Reply } from "./response-reader.js";
+
+/** The code of a reply that does not come from Keptlog. */
+const FOREIGN = "http_error";
+/** A slow request, too many requests, a proxy without its server, an unavailable server, a timeout, a full disk. */
+const TRANSIENT_STATUSES = [408, 429, 502, 503, 504, 507];
+
+/**
+ * The parsed body of a successful reply, or undefined for a 204.
+ *
+ * @throws RequestFailed for any other reply
+ */
+export function bodyOf(reply: Reply): unknown {
+  if (reply.status === 204) return undefined;
+  const body = reply.status < 300 ? tryParse(reply.body.toString()) : undefined;
+  if (body === undefined) throw failureOf(reply);
+  return body;
+}
+
+/** The error for a reply that its caller cannot use. */
+export function failureOf({ status, headers, body }: Reply): RequestFailed {
+  const retryAfter = retryAfterOf(headers.get("retry-after"));
+  const error = tryParse(body.toString());
+  if (isObject(error) && typeof error.code === "string" && typeof error.reason === "string") {
+    const field = typeof error.field === "string" ? error.field : undefined;
+    const advice =
+      error.code === "access_token_missing" ? " Set KEPTLOG_CLIENT_TOKEN, or give the client a token." : "";
+    const message = `${error.code} (${status}): ${error.reason}${advice}`;
+    return new RequestFailed(message, { status, code: error.code, field, retryAfter });
+  }
+  // The web server itself refuses plain HTTP on a port for TLS, with these words.
+  const why = body.includes("requires TLS") ? "The server uses https, not http." : "It does not come from Keptlog.";
+  return new RequestFailed(`The reply has the status ${status}. ${why}`, { status, code: FOREIGN, retryAfter });
+}
+
+function retryAfterOf(header: string | undefined): number | undefined {
+  if (header === undefined) return undefined;
+  const wait = /^\d{1,6}$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - Date.now();
+  return wait > 0 ? wait : undefined;
+}
+
+/** Whether the server was busy or away, so that the same request may succeed later. */
+export function isTransient(failure: RequestFailed): boolean {
+  return failure.code === "no_reply" || TRANSIENT_STATUSES.includes(failure.status);
+}
+
+/**
+ * Whether somebody who waits without a deadline should keep trying. That includes the server's own errors, a
+ * certificate that is being replaced, and anything from a proxy, which may answer 404 while it has no server.
+ */
+export function isOutage(failure: RequestFailed): boolean {
+  return isTransient(failure) || failure.status === 0 || failure.status >= 500 || failure.code === FOREIGN;
+}
+
+/** Whether a reply rules out that its request has changed anything. */
+export function changedNothing({ status, code, retryAfter }: RequestFailed): boolean {
+  const turnedAway = code !== FOREIGN && (status === 507 || (status === 503 && retryAfter !== undefined));
+  return turnedAway || (status >= 400 && status < 500 && status !== 408);
+}
+
+/** Whether Keptlog itself has answered with this status. */
+export function isRefusal(error: unknown, ...statuses: number[]): error is RequestFailed {
+  return error instanceof RequestFailed && error.code !== FOREIGN && statuses.includes(error.status);
+}

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+import { RequestFailed } from "../errors.js";
+import { failureOf, isTransient } from "./replies.js";
+import { parseHeaders, type Reply } from "./response-reader.js";
+import { headerLines, NotSent, REQUEST_TIMEOUT } from "./server.js";
+import type { Transport } from "./transport.js";
+
+/** A POST with a JSON body. */
+export interface Call {
+  readonly path: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
+  /** The call fails if it has no reply by this time, by `performance.now()`. */
+  readonly deadline: number;
+}
+
+interface Waiting {
+  readonly call: Call;
+  resolve(reply: Reply): void;
+  reject(error: unknown): void;
+  next?: Waiting;
+}
+
+const CALLS_TYPE = "application/vnd.keptlog.calls";
+const CALLS_PER_REQUEST = 64;
+/** A character takes up to three bytes, so this is less than the 2 MB that the server accepts. */
+const CHARACTERS_PER_REQUEST = 512 << 10;
+/** The server limits the head of a call to 8 KiB. A call with a longer path than this gets a request of its own. */
+const PATH_MAX = 4 << 10;
+/** Further calls wait, and then fill their requests better. The server allows each user 1,024 sends at a time. */
+const REQUESTS_MAX = 8;
+/** After a proxy has refused a shared request, calls go alone for this long. */
+const REFUSED_TIME = 60_000;
+
+/** Sends the calls that are made at about the same time in one `POST /calls`. A lone call waits for nothing. */
+export class SharedRequests {
+  readonly #transport: Transport;
+  /** The waiting calls form a linked list, because taking the first of a long array costs as much as its length. */
+  #first: Waiting | undefined;
+  #last: Waiting | undefined;
+  #requests = 0;
+  #isScheduled = false;
+  #refusedUntil = 0;
+
+  constructor(transport: Transport) {
+    this.#transport = transport;
+  }
+
+  /** Tries a call once, and returns its reply whatever the status. */
+  post(call: Call): Promise<Reply> {
+    return new Promise((resolve, reject) => {
+      const waiting = { call, resolve, reject };
+      if (this.#last === undefined) this.#first = waiting;
+      else this.#last.next = waiting;
+      this.#last = waiting;
+      this.#schedule();
+    });
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#first === undefined) return;
+    this.#isScheduled = true;
+    // An idle client only collects the calls of the present callback. A busy one collects those of a whole turn of the
+    // event loop, such as the sends of several requests to a web server.
+    if (this.#requests === 0) process.nextTick(this.#flush);
+    else setImmediate(this.#flush);
+  }
+
+  readonly #flush = (): void => {
+    this.#isScheduled = false;
+    while (this.#first !== undefined && this.#requests < REQUESTS_MAX) void this.#send(this.#takeBatch());
+  };
+
+  #takeBatch(): Waiting[] {
+    const batch: Waiting[] = [];
+    const now = performance.now();
+    let characters = 0;
+    for (let waiting = this.#first; waiting !== undefined; waiting = this.#first) {
+      const { path, body, deadline } = waiting.call;
+      characters += path.length > PATH_MAX ? Infinity : path.length + body.length;
+      if (batch.length === CALLS_PER_REQUEST || (batch.length > 0 && characters > CHARACTERS_PER_REQUEST)) break;
+      this.#first = waiting.next;
+      if (deadline > now) batch.push(waiting);
+      else waiting.reject(new NotSent("The server is too slow for so many sends.", { status: 0, code: "no_reply" }));
+    }
+    if (this.#first === undefined) this.#last = undefined;
+    return batch;
+  }
+
+  async #send(batch: Waiting[]): Promise<void> {
+    this.#requests++;
+    try {
+      const calls = batch.map((waiting) => waiting.call);
+      const shared = calls.length > 1 && performance.now() >= this.#refusedUntil && (await this.#sendShared(calls));
+      if (shared) batch.forEach((waiting, index) => waiting.resolve(shared[index] as Reply));
+      else await Promise.all(batch.map((waiting) => this.#sendAlone(waiting)));
+    } catch (error) {
+      for (const waiting of batch) waiting.reject(error);
+    }
+    this.#requests--;
+    this.#schedule();
+  }
+
+  async #sendAlone(waiting: Waiting): Promise<void> {
+    const { path, headers, body, deadline } = waiting.call;
+    try {
+      waiting.resolve(
+        await this.#transport.exchange({ method: "POST", path, headers, body, timeout: until(deadline) }),
+      );
+    } catch (error) {
+      waiting.reject(error);
+    }
+  }
+
+  /** Returns the replies in the order of the calls, or false if the request was refused and the calls must go alone. */
+  async #sendShared(calls: Call[]): Promise<Reply[] | false> {
+    const server = this.#transport.server;
+    const timeout = until(Math.min(...calls.map((call) => call.deadline)));
+    const body = calls.map(encodeCall).join("");
+    const reply = await this.#transport.exchange({ method: "POST", path: "/calls", type: CALLS_TYPE, body, timeout });
+    if (reply.status !== 200) {
+      const failure = failureOf(reply);
+      if (isTransient(failure) || reply.status >= 500) throw failure;
+      this.#refusedUntil = performance.now() + REFUSED_TIME;
+      return false;
+    }
+    const replies = decodeAnswers(reply.body, calls.length);
+    for (const answer of replies) this.#transport.noteReply(server, answer);
+    return replies;
+  }
+}
+
+/** The timeout of a request that must end by this time. */
+function until(deadline: number): number {
+  return Math.ceil(Math.min(REQUEST_TIMEOUT, deadline - performance.now()));
+}
+
+function encodeCall({ path, headers, body }: Call): string {
+  return `${path} ${Buffer.byteLength(body)}\r\nContent-Type: application/json\r\n${headerLines(headers)}\r\n${body}`;
+}
+
+/** Each answer has a line with its call's index, its status and its length, then headers, an empty line and a body. */
+function decodeAnswers(bytes: Buffer, count: number): Reply[] {
+  const text = bytes.toString("latin1");
+  const replies = new Array<Reply | undefined>(count).fill(undefined);
+  for (let at = 0, end = text.indexOf("\n\n"); end >= 0; end = text.indexOf("\n\n", at)) {
+    const [first = "", ...lines] = text.slice(at, end).split("\n");
+    const [index = NaN, status = NaN, length = NaN] = first.split(" ", 3).map(Number);
+    at = end + 2 + length;
+    if (!(index < count && length >= 0 && at <= bytes.length)) break;
+    replies[index] = { status, headers: parseHeaders(lines), body: bytes.subarray(end + 2, at) };
+  }
+  if (replies.every((reply) => reply !== undefined)) return replies;
+  throw new RequestFailed("The reply does not answer all calls.", { status: 0, code: "no_reply" });
+}

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+import { RequestFailed } from "../errors.js";
+import { type Credentials, credentialsOf, type Login } from "./credentials.js";
+import type { Log } from "./log.js";
+import { reloadedFile } from "./reloaded-file.js";
+import { bodyOf } from "./replies.js";
+import type { Reply } from "./response-reader.js";
+import { abortable } from "./retry.js";
+import { type Request, Server } from "./server.js";
+
+export interface TransportSettings {
+  readonly urls: readonly string[];
+  readonly login: Login;
+  readonly actAs: string | undefined;
+  readonly caFile: string | undefined;
+  readonly userAgent: string;
+}
+
+/** A server that answers with one of these statuses loses its turn to the next one. */
+const UNAVAILABLE = [502, 503, 504];
+/** This warning is about Celery, which deletes failed tasks. Here they stay in the queue as dead letters. */
+const IRRELEVANT_WARNING = "no_dead_letter_queue";
+
+/** Sends authenticated requests to one of a cluster's servers, and moves on to the next when that one fails. */
+export class Transport {
+  readonly #servers: Server[];
+  readonly #credentials: Credentials;
+  #current = 0;
+
+  constructor(
+    readonly settings: TransportSettings,
+    readonly log: Log,
+  ) {
+    const { urls, login, actAs, caFile, userAgent } = settings;
+    const headers: Record<string, string> = { "User-Agent": userAgent };
+    if (actAs !== undefined) headers["Keptlog-User"] = encodeURIComponent(actAs);
+    const certificates = caFile === undefined ? undefined : reloadedFile(caFile, checkedPem, log);
+    this.#servers = urls.map((url) => new Server(url, headers, certificates));
+    this.#credentials = credentialsOf(login, log);
+  }
+
+  /**
+   * Tries a request once, and returns the parsed body of its reply.
+   *
+   * @throws RequestFailed unless it succeeds
+   */
+  async call(request: Request): Promise<unknown> {
+    return bodyOf(await this.exchange(request));
+  }
+
+  /** Tries a request once, and returns the reply whatever its status. After a 401, it tries newer credentials. */
+  async exchange(request: Request): Promise<Reply> {
+    const server = this.server;
+    try {
+      const pending = this.#credentials.authorization(server);
+      const used = typeof pending === "object" ? await abortable(pending, request.signal) : pending;
+      let reply = await server.exchange(request, used);
+      if (reply.status === 401 && used !== undefined) {
+        this.#credentials.refused(used);
+        const latest = await this.#credentials.authorization(server);
+        if (latest !== used) reply = await server.exchange(request, latest);
+      }
+      this.noteReply(server, reply);
+      return reply;
+    } catch (error) {
+      if (error instanceof RequestFailed && (error.status === 0 || UNAVAILABLE.includes(error.status))) {
+        this.#passOver(server);
+      }
+      throw error;
+    }
+  }
+
+  /** Logs in now, so that the first request does not have to. If that fails, the request tries again and reports it. */
+  async logInEarly(): Promise<void> {
+    await Promise.allSettled([(async () => this.#credentials.authorization(this.server))()]);
+  }
+
+  /** The server that gets the next request. */
+  get server(): Server {
+    return this.#servers[this.#current] as Server;
+  }
+
+  /** Logs a reply's warnings, and passes its server over if that is unavailable. */
+  noteReply(server: Server, { status, headers }: Reply): void {
+    if (UNAVAILABLE.includes(status)) this.#passOver(server);
+    for (const warning of headers.get("keptlog-warning")?.split("\n") ?? []) {
+      const [code = ""] = warning.split(";", 1);
+      if (code !== IRRELEVANT_WARNING) this.log.atTimes(code, `The server warns: ${warning}`);
+    }
+  }
+
+  #passOver(server: Server): void {
+    if (server === this.server) this.#current = (this.#current + 1) % this.#servers.length;
+  }
+}
+
+function checkedPem(text: string): string {
+  if (!/-----END [A-Z ]*CERTIFICATE-----/.test(text)) throw new Error("It has no certificate in the PEM format.");
+  return text;
+}

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+import type { Client } from "./client.js";
+import { RequestFailed } from "./errors.js";
+import { isRefusal } from "./http/replies.js";
+import { abortable } from "./http/retry.js";
+import { SharedRequests } from "./http/shared-requests.js";
+import type { Transport } from "./http/transport.js";
+import { asMembers, type WireOption } from "./queue-options.js";
+import type { WireQueue } from "./wire.js";
+
+/** Where a queue is on the server. A queue is a consumer group of a topic, and its jobs are that topic's events. */
+export interface Place {
+  readonly topicPath: string;
+  readonly groupPath: string;
+  readonly topicId: number;
+  readonly groupId: number;
+  /** The queue's options at the time of the lookup, by their names on the wire. */
+  readonly options: Readonly<Record<string, string>>;
+}
+
+/** The server's own defaults for a queue are those of SQS, which retries at once and for ever. */
+const NEW_QUEUE = { backoff: "1s", max_deliveries: 10 };
+
+/** A queue as one client sees it on the server. It finds the queue at the first use, or creates it. */
+export class RemoteQueue {
+  readonly transport: Transport;
+  readonly streamPath: string;
+  readonly sends: SharedRequests;
+  #place: Place | undefined;
+  #lookup: Promise<Place> | undefined;
+
+  /** @param options those that the code names */
+  constructor(
+    readonly client: Client,
+    readonly stream: string,
+    readonly name: string,
+    readonly options: readonly WireOption[],
+  ) {
+    this.transport = client.transport;
+    this.streamPath = `/streams/${encodeURIComponent(stream)}`;
+    this.sends = new SharedRequests(this.transport);
+  }
+
+  /** The queue's place if it is known, so that a caller can do without a promise. */
+  get knownPlace(): Place | undefined {
+    return this.#place;
+  }
+
+  /** Returns the known place, or else tries once to find it. Concurrent callers share that try. */
+  async place(signal?: AbortSignal): Promise<Place> {
+    if (this.#place !== undefined) return this.#place;
+    this.#lookup ??= this.#findOrCreate().finally(() => (this.#lookup = undefined));
+    return abortable(this.#lookup, signal);
+  }
+
+  /** Makes the next use look the queue up again, because it may have been changed or deleted. */
+  forget(): void {
+    this.#place = undefined;
+  }
+
+  async #findOrCreate(): Promise<Place> {
+    let queue: WireQueue;
+    try {
+      queue = await this.#find();
+    } catch (error) {
+      if (!isRefusal(error, 404)) throw error;
+      if (error.code === "stream_id_not_found") await this.#create("/streams", { name: this.stream });
+      const options = { ...NEW_QUEUE, ...asMembers(this.options) };
+      queue = await this.#createQueue({ name: this.name, options });
+    }
+    const topicPath = `${this.streamPath}/topics/${identifier(queue.topic_name, queue.topic_id)}`;
+    const options = Object.entries(queue.group.options).map(([name, { value }]) => [name, value] as const);
+    return (this.#place = {
+      topicPath,
+      groupPath: `${topicPath}/consumer-groups/${identifier(queue.group.name, queue.group.id)}`,
+      topicId: queue.topic_id,
+      groupId: queue.group.id,
+      options: { ...Object.fromEntries(options), dead_letter_queue: queue.dead_letter_queue ?? "" },
+    });
+  }
+
+  async #find(): Promise<WireQueue> {
+    const path = `${this.streamPath}/queues/${encodeURIComponent(this.name)}`;
+    return (await this.transport.call({ method: "GET", path })) as WireQueue;
+  }
+
+  async #createQueue(queue: object): Promise<WireQueue> {
+    try {
+      await this.#create(`${this.streamPath}/queues`, queue);
+    } catch (refusal) {
+      // Another process may have been faster. If the queue is still missing, the refusal says why.
+      return this.#find().catch((error: unknown) => Promise.reject((isRefusal(error, 404) ? refusal : error) as Error));
+    }
+    return this.#find();
+  }
+
+  async #create(path: string, body: object): Promise<void> {
+    try {
+      await this.transport.call({ method: "POST", path, body: JSON.stringify(body) });
+    } catch (error) {
+      if (!(error instanceof RequestFailed)) throw error;
+      if (error.code === "stream_name_already_exists") return;
+      const message = `The stream "${this.stream}" has no queue "${this.name}", and creating it has failed. `;
+      throw new RequestFailed(message + error.message, error, { cause: error });
+    }
+  }
+}
+
+/** Prefers the name, which stays right when a queue is created again. A path would read a name of digits as an id. */
+function identifier(name: string, id: number): string {
+  return /^\d+$/.test(name) ? String(id) : encodeURIComponent(name);
+}

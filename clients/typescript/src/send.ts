@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+import { randomUUID } from "node:crypto";
+import { type Duration, millis } from "./duration.js";
+import { InvalidInput, JobNotFound, messageOf, RequestFailed, SendUnconfirmed } from "./errors.js";
+import { bodyOf, changedNothing, isRefusal, isTransient } from "./http/replies.js";
+import { retrying } from "./http/retry.js";
+import { NotSent } from "./http/server.js";
+import { Job } from "./job.js";
+import { toJson } from "./json.js";
+import { checkName, checkOptions } from "./options.js";
+import type { RemoteQueue } from "./remote-queue.js";
+import { type Schema, validate } from "./schema.js";
+import { injectTrace } from "./tracing.js";
+import type { WireReceipt } from "./wire.js";
+
+export interface SendOptions {
+  /**
+   * Whom or what the job is for, such as a customer. Keys take turns, so that one backlog does not delay the others.
+   * In a queue whose name ends in `.fifo`, the jobs of a key also run one at a time, in their order.
+   */
+  key?: string | undefined;
+  /** The job runs no sooner than this long after the send. */
+  delay?: Duration | undefined;
+  /** The job runs no sooner than this time. */
+  at?: Date | undefined;
+  /** Within the queue's `idempotency_window`, another send of this task with this key returns the first job. */
+  idempotencyKey?: string | undefined;
+}
+
+/** A job as `send` returns it, which also knows where it is stored. */
+export interface SentJob<Result = unknown> extends Job<Result> {
+  readonly partition: number;
+  readonly offset: number;
+}
+
+const OPTIONS: (keyof SendOptions)[] = ["key", "delay", "at", "idempotencyKey"];
+const INPUT_MAX_BYTES = 1 << 20;
+
+/** Stores one job. Every try has the same idempotency key, so a lost reply stores no second job. */
+export async function send(
+  queue: RemoteQueue,
+  task: { name: string; schema?: Schema | undefined },
+  input: unknown,
+  options: SendOptions,
+): Promise<SentJob> {
+  const query = queryOf(task.name, options);
+  const body = encodeInput(input, task.name);
+  const headers = { "Idempotency-Key": idempotencyKeyOf(task.name, options.idempotencyKey) };
+  injectTrace(headers);
+  // The schema checks the parsed JSON, because that is what a worker will check.
+  if (task.schema !== undefined) await validate(task.schema, JSON.parse(body), task.name);
+  const receipt = await store(queue, query, headers, body);
+  const [{ partition_id: partition, base_offset: offset, message_id: id }] = receipt.confirmations;
+  if (id === undefined) {
+    throw new JobNotFound("An earlier send has stored a job with this idempotency key, but that job no longer exists.");
+  }
+  return new Job(queue, id, { partition, offset }) as SentJob;
+}
+
+/**
+ * The payload of a job with this input.
+ *
+ * @throws InvalidInput
+ */
+export function encodeInput(input: unknown, task: string): string {
+  let json: string;
+  try {
+    json = toJson(input, INPUT_MAX_BYTES);
+  } catch (cause) {
+    throw new InvalidInput(`The input of ${task} ${messageOf(cause)}`, { cause });
+  }
+  if (!json.startsWith("{")) throw new InvalidInput(`The input of ${task} must be an object, such as { id: 7 }.`);
+  return json;
+}
+
+function queryOf(task: string, options: SendOptions): string {
+  checkOptions(options, OPTIONS, "send");
+  const { key, delay, at } = options;
+  let query = `task=${encodeURIComponent(task)}`;
+  if (key !== undefined) {
+    checkName(key, "key");
+    query += `&key=${encodeURIComponent(key)}`;
+  }
+  if (delay !== undefined) query += `&deliver_after=${millis(delay, "delay")}ms`;
+  if (at !== undefined) {
+    if (delay !== undefined) throw new TypeError("Give a job either delay or at, but not both.");
+    if (typeof at !== "object" || Number.isNaN(Number(at))) throw new TypeError("at must be a valid Date.");
+    query += `&deliver_at=${at.toISOString()}`;
+  }
+  return query;
+}
+
+function idempotencyKeyOf(task: string, given: string | undefined): string {
+  if (given === undefined) return randomUUID();
+  checkName(given, "idempotencyKey");
+  // A header can only hold printable ASCII. The percent sign is encoded too, so that different keys stay different.
+  return `${task}:${given}`.replace(/[^!-$&-~]/gu, encodeURIComponent);
+}
+
+async function store(
+  queue: RemoteQueue,
+  query: string,
+  headers: Record<string, string>,
+  body: string,
+): Promise<WireReceipt> {
+  const deadline = performance.now() + queue.client.retryTimeout;
+  let mayBeStored = false as boolean;
+  const post = async (): Promise<WireReceipt> => {
+    const { topicPath } = queue.knownPlace ?? (await queue.place(AbortSignal.timeout(timeLeft(deadline))));
+    try {
+      const path = `${topicPath}/events?${query}`;
+      return bodyOf(await queue.sends.post({ path, headers, body, deadline })) as WireReceipt;
+    } catch (error) {
+      mayBeStored ||= error instanceof RequestFailed && !(error instanceof NotSent) && !changedNothing(error);
+      throw error;
+    }
+  };
+  try {
+    return await retrying(queue.transport.log, { deadline }, post).catch((error: unknown) => {
+      if (!isRefusal(error, 404)) throw error;
+      // Somebody has deleted the queue, so this send is a first use again.
+      queue.forget();
+      return retrying(queue.transport.log, { deadline }, post);
+    });
+  } catch (cause) {
+    const gaveUp = cause instanceof RequestFailed ? isTransient(cause) : performance.now() >= deadline;
+    if (!gaveUp && !mayBeStored) throw cause;
+    throw new SendUnconfirmed(`The send has given up, and the job may be stored. ${messageOf(cause)}`, { cause });
+  }
+}
+
+function timeLeft(deadline: number): number {
+  return Math.max(0, Math.ceil(deadline - performance.now())) + 1;
+}

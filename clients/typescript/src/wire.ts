@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+// The parts of the server's JSON that the library reads. openapi.yaml in Keptlog's repository describes them in full.
+import type { JobState } from "./job.js";
+import { tryParse } from "./json.js";
+
+export const TASK_HEADER = "keptlog-task";
+
+/** The server shows a key or a header that is not UTF-8 in base64. */
+export type WireText = string | { base64: string };
+
+export interface WireEvent {
+  /** The message's id as a decimal number. */
+  id: string;
+  partition_id: number;
+  offset: number;
+  time: string;
+  deliver_at?: string;
+  delivery_count?: number;
+  key?: WireText;
+  headers?: Record<string, WireText | undefined>;
+  /** The payload, if its sender has declared it as JSON. */
+  data?: unknown;
+  text?: string;
+}
+
+export interface WireClaim {
+  claim_id: string;
+  lease_ms: number;
+  events: WireEvent[];
+  gaps: { partition_id: number; from_offset: number; to_offset: number; reason: string }[];
+  lease_expired?: boolean;
+  last_delivery?: boolean;
+}
+
+export interface WireJob extends WireEvent {
+  state: JobState;
+  task?: string;
+  topic_id?: number;
+  group_id?: number;
+  reason?: string;
+  failures?: { time: string; reason?: string | null; detail?: string }[];
+  due?: string;
+  started?: string;
+  ended?: string;
+  progress?: unknown;
+  cancelled?: boolean;
+  result?: unknown;
+  result_gone?: boolean;
+}
+
+export interface WireQueue {
+  topic_id: number;
+  topic_name: string;
+  group: { id: number; name: string; options: Record<string, { value: string }> };
+  dead_letter_queue?: string | null;
+}
+
+export interface WireReceipt {
+  confirmations: [{ partition_id: number; base_offset: number; message_id?: string }];
+}
+
+/** A key or a header as text. Bytes that are not UTF-8 stay in base64. */
+export function textOf(value: WireText | undefined): string | undefined {
+  return typeof value === "object" ? value.base64 : value;
+}
+
+/** An event's payload, or undefined if that is not JSON. A sender such as an SQS client does not declare its JSON. */
+export function payloadOf({ data, text }: WireEvent): unknown {
+  return text === undefined ? data : tryParse(text);
+}
+
+/** An event's id in the form of a UUID, which is the id of its job. */
+export function uuidOf(event: WireEvent): string {
+  const hex = BigInt(event.id).toString(16).padStart(32, "0");
+  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20)}`;
+}

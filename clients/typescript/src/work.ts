@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+import { type Duration, millis, TIMER_MAX } from "./duration.js";
+import { checkOptions } from "./options.js";
+import type { Queue } from "./queue.js";
+import type { RunningJob } from "./task.js";
+import { stopOnSignals } from "./worker/signals.js";
+import { Worker, type WorkerSettings } from "./worker/worker.js";
+
+export interface WorkOptions {
+  /** How many handlers run at once, from 1 to 1,000. Default: 8. */
+  concurrency?: number | undefined;
+  /** Shuts the worker down, as SIGTERM and SIGINT do. */
+  signal?: AbortSignal | undefined;
+  /** How long a shutdown waits for running handlers, before it aborts them and gives their jobs back. Default: 30 s. */
+  shutdownTimeout?: Duration | undefined;
+  /** Hears of each failed try, for example to report it to an error tracker. The try is also logged. */
+  onFailure?: ((error: unknown, job: RunningJob) => unknown) | undefined;
+}
+
+const OPTIONS: (keyof WorkOptions)[] = ["concurrency", "signal", "shutdownTimeout", "onFailure"];
+
+/**
+ * Runs the jobs of several queues until the process gets SIGTERM or SIGINT, or `signal` is aborted. It takes a job from
+ * a queue only if the earlier queues have none, so their order serves as priorities.
+ *
+ * The worker outlasts outages. The promise is only rejected if the server refuses the worker for good, for example
+ * because its token is wrong or its queue was deleted.
+ */
+export async function work(queues: readonly Queue[], options: WorkOptions = {}): Promise<void> {
+  const worker = new Worker(queues, settingsOf(queues, options));
+  const { signal } = options;
+  if (signal?.aborted) return;
+  signal?.addEventListener("abort", worker.stop);
+  const ended = stopOnSignals(worker.stop);
+  try {
+    await worker.run();
+  } finally {
+    signal?.removeEventListener("abort", worker.stop);
+    ended();
+  }
+}
+
+/** @internal Checks the arguments of a worker, and fills in the defaults. */
+export function settingsOf(queues: readonly Queue[], options: WorkOptions): WorkerSettings {
+  checkOptions(options, OPTIONS, "A worker");
+  if (!(queues.length > 0)) throw new TypeError("A worker needs a list of queues, such as [urgent, bulk].");
+  for (const { name, tasks } of queues) {
+    if (tasks.size === 0)
+      throw new TypeError(`The queue "${name}" has no tasks. Import the module that declares them.`);
+  }
+  const { concurrency = 8, shutdownTimeout = "30s", onFailure } = options;
+  if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > 1_000) {
+    throw new RangeError(`concurrency must be a whole number from 1 to 1000, but is ${JSON.stringify(concurrency)}.`);
+  }
+  const timeout = Math.min(TIMER_MAX, millis(shutdownTimeout, "shutdownTimeout"));
+  return { concurrency, shutdownTimeout: timeout, onFailure, drains: false };
+}

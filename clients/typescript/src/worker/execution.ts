@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+import { InvalidInput, messageOf, Snooze } from "../errors.js";
+import { isObject, toJson } from "../json.js";
+import { validate } from "../schema.js";
+import type { RunningJob, TaskDefinition } from "../task.js";
+import { traced } from "../tracing.js";
+import { payloadOf, TASK_HEADER, textOf, uuidOf, type WireEvent } from "../wire.js";
+import type { Interruption } from "./messages.js";
+import { failed, type Outcome, putOff, rejected, releaseFor, RETURNED } from "./outcome.js";
+import type { Source } from "./source.js";
+
+const RESULT_MAX_BYTES = 64 << 10;
+const PROGRESS_MAX_BYTES = 1 << 10;
+/** How long a job goes back if the worker does not know its task. Another worker may have newer code. */
+const UNKNOWN_TASK_DELAY = 10_000;
+/** When a job has been due for this long, no deployment explains its unknown task, and its tries begin to count. */
+const UNKNOWN_TASK_PATIENCE = 3_600_000;
+
+/** The reason of a handler's signal. The names are those that `fetch` and Node's own functions use. */
+const INTERRUPTIONS: Record<Interruption | "shutdown", [message: string, name: string]> = {
+  cancelled: ["The job was cancelled.", "AbortError"],
+  timeLimit: ["The handler has passed its time limit.", "TimeoutError"],
+  leaseLost: ["The worker has lost the job's lease, so another worker may be running it.", "AbortError"],
+  shutdown: ["The worker is shutting down, and has given the job back.", "AbortError"],
+};
+
+export interface ExecutionListener {
+  progress(json: string): void;
+  failure(error: unknown, job: RunningJob): void;
+}
+
+/** One try of a job. It calls the handler, and turns whatever happens into an outcome. */
+export class Execution {
+  readonly #event: WireEvent;
+  readonly #source: Source;
+  readonly #listener: ExecutionListener;
+  readonly #job: RunningJob;
+  /** Made when it is first needed, because it costs more than a short job. */
+  #controller: AbortController | undefined;
+
+  constructor(event: WireEvent, source: Source, listener: ExecutionListener) {
+    this.#event = event;
+    this.#source = source;
+    this.#listener = listener;
+    const deliveryCount = event.delivery_count ?? 1;
+    const scheduledFor = textOf(event.headers?.["keptlog-scheduled-for"]);
+    const signal = (): AbortSignal => (this.#controller ??= new AbortController()).signal;
+    this.#job = {
+      id: uuidOf(event),
+      task: textOf(event.headers?.[TASK_HEADER]) ?? "",
+      key: textOf(event.key),
+      deliveryCount,
+      lastDelivery: source.maxDeliveries > 0 && deliveryCount >= source.maxDeliveries,
+      scheduledFor: scheduledFor === undefined ? undefined : new Date(scheduledFor),
+      progress: (value) => this.#progress(value),
+      get signal() {
+        return signal();
+      },
+    };
+  }
+
+  /** Never throws. */
+  async run(): Promise<Outcome> {
+    const task = this.#source.queue.tasks.get(this.#job.task);
+    if (task === undefined) return this.#withoutTask();
+    const input = payloadOf(this.#event);
+    if (!isObject(input)) return this.#reject("The job's payload is not a JSON object.");
+    try {
+      const outcome = await this.#call(task, input);
+      return this.#isInterrupted ? RETURNED : outcome;
+    } catch (thrown) {
+      if (this.#isInterrupted) return RETURNED;
+      if (!(thrown instanceof Snooze)) this.#listener.failure(thrown, this.#job);
+      return releaseFor(thrown, this.#source.minDelay);
+    }
+  }
+
+  /** Aborts the handler's signal. Only the first reason counts. */
+  interrupt(why: keyof typeof INTERRUPTIONS): void {
+    if (this.#isInterrupted) return;
+    const reason = new DOMException(...INTERRUPTIONS[why]);
+    (this.#controller ??= new AbortController()).abort(reason);
+    if (why === "timeLimit" || why === "leaseLost") this.#listener.failure(reason, this.#job);
+  }
+
+  get #isInterrupted(): boolean {
+    return this.#controller?.signal.aborted ?? false;
+  }
+
+  async #call({ name, schema, handler }: TaskDefinition, payload: object): Promise<Outcome> {
+    let input: unknown = payload;
+    try {
+      if (schema !== undefined) input = await validate(schema, payload, name);
+    } catch (error) {
+      // A schema that throws is a failure like any other, because its check may need a database.
+      if (!(error instanceof InvalidInput)) throw error;
+      return this.#reject(error.message);
+    }
+    const span = { id: this.#job.id, task: name, queue: this.#source.queue.name };
+    const result = await traced(this.#event, span, () => handler(input as never, this.#job));
+    try {
+      return { outcome: "done", result: result === undefined ? undefined : toJson(result, RESULT_MAX_BYTES) };
+    } catch (error) {
+      return this.#reject(`The result ${messageOf(error)}`);
+    }
+  }
+
+  #reject(reason: string): Outcome {
+    this.#listener.failure(reason, this.#job);
+    return rejected(reason);
+  }
+
+  #withoutTask(): Outcome {
+    if (this.#job.task === "") return this.#reject(`The job names no task, because it has no header ${TASK_HEADER}.`);
+    const reason = `The worker does not know the task ${JSON.stringify(this.#job.task)}.`;
+    this.#source.log.atTimes("unknown task", `${reason} Its jobs go back to the queue "${this.#source.queue.name}".`);
+    const { time, deliver_at = time } = this.#event;
+    const dueFor = Date.now() - Math.max(Date.parse(time), Date.parse(deliver_at));
+    return dueFor < UNKNOWN_TASK_PATIENCE
+      ? putOff(reason, UNKNOWN_TASK_DELAY)
+      : failed(reason, `${UNKNOWN_TASK_DELAY}ms`);
+  }
+
+  /** Progress is only for display, so a value that cannot be sent does not fail the job. */
+  #progress(value: unknown): void {
+    try {
+      this.#listener.progress(toJson(value, PROGRESS_MAX_BYTES));
+    } catch (error) {
+      this.#source.log.atTimes(
+        "progress",
+        `The progress of ${this.#job.task} is dropped, because it ${messageOf(error)}`,
+      );
+    }
+  }
+}

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Worker as Thread } from "node:worker_threads";
+import { KeptlogError, messageOf, RequestFailed } from "../errors.js";
+import { reveal } from "../http/credentials.js";
+import type { Transport, TransportSettings } from "../http/transport.js";
+import type { ClaimRequest, Claimed } from "./claims.js";
+import type { FromKeeper, Held, Interruption, ToKeeper } from "./messages.js";
+
+/** The build sets this to the bundled keeper-thread.ts. A file of its own would get lost in an application's bundle. */
+declare const KEEPER_PROGRAM: string;
+
+const SECRET_INTERVAL = 1_000;
+
+export interface KeeperListener {
+  interrupt(id: string, job: number, why: Interruption): void;
+  /** The server has been told the outcome of all jobs of this claim. */
+  closed(id: string): void;
+  /** The keeper's thread has ended, so no lease is extended any more. */
+  died(error: Error): void;
+}
+
+/**
+ * A thread that looks after a worker's claims, so that they survive a handler that blocks the event loop.
+ *
+ * The keeper hears of every claim and every outcome. It extends leases, enforces time limits, reports outcomes to the
+ * server, and gives back jobs that have not started in time. It also makes the claim requests while handlers run,
+ * because a reply that a blocked main thread does not read would be a claim that nobody extends.
+ *
+ * While no handler runs, the main thread claims by itself, and acknowledges a quick claim in the same request. So a
+ * lone job never waits for another thread.
+ */
+export class Keeper {
+  readonly #transports: readonly Transport[];
+  readonly #listener: KeeperListener;
+  readonly #thread: Thread;
+  readonly #secretTimer: NodeJS.Timeout;
+  #claiming: { resolve(claimed: Claimed | undefined): void; reject(error: Error): void } | undefined;
+
+  /** @param transports those of the worker's queues, which the keeper copies */
+  static async start(transports: readonly Transport[], listener: KeeperListener): Promise<Keeper> {
+    const copies = transports.map(async ({ settings }): Promise<TransportSettings> => {
+      const { secret } = settings.login;
+      return { ...settings, login: { ...settings.login, secret: secret && (await reveal(secret)) } };
+    });
+    return new Keeper(transports, await Promise.all(copies), listener);
+  }
+
+  private constructor(transports: readonly Transport[], settings: TransportSettings[], listener: KeeperListener) {
+    this.#transports = transports;
+    this.#listener = listener;
+    // Without execArgv and NODE_OPTIONS, the application's loaders and instrumentation stay out of this thread.
+    const env = { ...process.env, NODE_OPTIONS: "" };
+    this.#thread = new Thread(KEEPER_PROGRAM, { eval: true, workerData: settings, execArgv: [], env });
+    this.#thread.on("message", (message: FromKeeper) => this.#receive(message));
+    this.#thread.on("error", (cause) => {
+      listener.died(new KeptlogError(`The thread that extends leases has failed: ${messageOf(cause)}`, { cause }));
+    });
+    this.#secretTimer = setInterval(() => this.#passSecretsOn(), SECRET_INTERVAL);
+  }
+
+  /** Tells the keeper of a claim that the main thread has made. */
+  hold(transport: Transport, held: Held): void {
+    this.post({ type: "hold", client: this.#transports.indexOf(transport), held });
+  }
+
+  /** Lets the keeper make a claim request, and hold what it gets. Only one may be under way. */
+  claim(transport: Transport, request: ClaimRequest): Promise<Claimed | undefined> {
+    this.post({ type: "claim", client: this.#transports.indexOf(transport), request });
+    return new Promise((resolve, reject) => (this.#claiming = { resolve, reject }));
+  }
+
+  post(message: ToKeeper): void {
+    this.#thread.postMessage(message);
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#secretTimer);
+    await this.#thread.terminate();
+  }
+
+  #receive(message: FromKeeper): void {
+    switch (message.type) {
+      case "claimed":
+        return this.#claiming?.resolve(message.claimed);
+      case "claimFailed":
+        return this.#claiming?.reject(new RequestFailed(message.message, message.refusal));
+      case "interrupt":
+        return this.#listener.interrupt(message.id, message.job, message.why);
+      case "closed":
+        return this.#listener.closed(message.id);
+      case "warning":
+        return this.#transports[message.client]?.log.warn(message.message);
+    }
+  }
+
+  /** Another thread cannot call the application's functions, so it gets their values. */
+  #passSecretsOn(): void {
+    this.#transports.forEach(({ settings: { login }, log }, client) => {
+      if (typeof login.secret !== "function") return;
+      reveal(login.secret).then(
+        (secret) => this.post({ type: "secret", client, secret }),
+        (error: unknown) => log.atTimes("secret", messageOf(error)),
+      );
+    });
+  }
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+// What a worker's main thread and its keeper tell each other. keeper.ts explains how they share the work.
+import type { Refusal } from "../errors.js";
+import type { TransportSettings } from "../http/transport.js";
+import type { ClaimRequest, Claimed } from "./claims.js";
+import type { Outcome } from "./outcome.js";
+
+/** What the keeper needs to know about a claim. Messages name a claim by its id, and a job by its index. */
+export interface Held {
+  readonly id: string;
+  readonly groupPath: string;
+  /** The length of the lease in milliseconds. */
+  readonly lease: number;
+  readonly offsets: readonly number[];
+  /** That of the claim's `Cells`. */
+  readonly memory: SharedArrayBuffer;
+  /** The least pause before a failed job comes again, if the queue has no back-off. */
+  readonly minDelay: string | undefined;
+}
+
+/** The `workerData` of the keeper: the settings of each client. Messages name a client by its index. */
+export type KeeperSettings = readonly TransportSettings[];
+
+export type ToKeeper =
+  | { type: "hold"; client: number; held: Held }
+  | { type: "claim"; client: number; request: ClaimRequest }
+  | { type: "started"; id: string }
+  | { type: "progress"; id: string; job: number; json: string }
+  | { type: "ended"; id: string; job: number; outcome: Outcome }
+  | { type: "secret"; client: number; secret: string }
+  | { type: "stop" };
+
+/** Why the keeper wants a handler to stop. */
+export type Interruption = "cancelled" | "timeLimit" | "leaseLost";
+
+export type FromKeeper =
+  | { type: "claimed"; claimed: Claimed | undefined }
+  | { type: "claimFailed"; message: string; refusal: Refusal }
+  | { type: "interrupt"; id: string; job: number; why: Interruption }
+  | { type: "closed"; id: string }
+  | { type: "warning"; client: number; message: string };

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+import { inspect } from "node:util";
+import { Reject, Retry, Snooze } from "../errors.js";
+
+/** The body of a release, without its offsets. */
+export interface Release {
+  readonly outcome: "retry" | "return" | "reject";
+  readonly reason?: string;
+  readonly detail?: string | undefined;
+  readonly delay?: string;
+  readonly min_delay?: string | undefined;
+}
+
+/** How a try has ended. A job that is done has the JSON of its result, unless its handler has returned nothing. */
+export type Outcome = { readonly outcome: "done"; readonly result: string | undefined } | Release;
+
+/** Gives a job back at once, without counting its try. */
+export const RETURNED: Release = { outcome: "return" };
+
+const REASON_MAX_BYTES = 255;
+const DETAIL_MAX_BYTES = 8 << 10;
+/** The server refuses a longer delay. */
+const DELAY_MAX = 30 * 86_400_000;
+/** Causes can form a cycle. */
+const CAUSES_MAX = 8;
+
+export function rejected(reason: string): Release {
+  return { outcome: "reject", reason: beginning(reason, REASON_MAX_BYTES) };
+}
+
+/** Gives a job back for so many milliseconds, without counting its try. */
+export function putOff(reason: string, delay: number): Release {
+  return { outcome: "return", reason: beginning(reason, REASON_MAX_BYTES), delay: delayText(delay) };
+}
+
+/** @param minDelay the least pause before the next try */
+export function failed(reason: string, minDelay: string | undefined): Release {
+  return { outcome: "retry", reason: beginning(reason, REASON_MAX_BYTES), min_delay: minDelay };
+}
+
+/** The release for whatever a handler has thrown. */
+export function releaseFor(thrown: unknown, minDelay: string | undefined): Release {
+  if (thrown instanceof Snooze) return putOff(thrown.message, thrown.delay);
+  const chain = causesOf(thrown);
+  const detail = beginning(traceOf(thrown), DETAIL_MAX_BYTES);
+  if (thrown instanceof Reject) return { ...rejected(thrown.message), detail };
+  if (thrown instanceof Retry) {
+    const pause = thrown.delay === undefined ? {} : { delay: delayText(thrown.delay), min_delay: undefined };
+    return { ...failed(thrown.message, minDelay), ...pause, detail };
+  }
+  // The root cause often has the only useful words, as in "fetch failed (connect ECONNREFUSED)".
+  const root = chain.length > 1 ? ` (${summaryOf(chain.at(-1))})` : "";
+  return { ...failed(summaryOf(thrown) + root, minDelay), detail };
+}
+
+/**
+ * The stacks of an error and of its causes. Other members are left out, because everybody who may poll the queue can
+ * read this text, and the errors of HTTP clients often have the request's credentials among their members.
+ */
+export function traceOf(thrown: unknown): string {
+  return causesOf(thrown)
+    .map((error) => (isError(error) && typeof error.stack === "string" ? error.stack : summaryOf(error)))
+    .join("\nCaused by: ");
+}
+
+function causesOf(thrown: unknown): unknown[] {
+  const chain = [thrown];
+  for (let last = thrown; isError(last) && last.cause !== undefined && chain.length < CAUSES_MAX; last = last.cause) {
+    chain.push(last.cause);
+  }
+  return chain;
+}
+
+function summaryOf(thrown: unknown): string {
+  if (isError(thrown)) return typeof thrown.name === "string" ? `${thrown.name}: ${thrown.message}` : thrown.message;
+  return typeof thrown === "string" ? thrown : inspect(thrown, { depth: 0 });
+}
+
+/** `instanceof` would miss the errors of another realm, such as Node's own under Jest. */
+function isError(value: unknown): value is Error {
+  return typeof value === "object" && value !== null && "message" in value && typeof value.message === "string";
+}
+
+function delayText(delay: number): string {
+  return `${Math.min(Math.round(delay), DELAY_MAX)}ms`;
+}
+
+/** Cuts a text between two characters. Half a surrogate pair, which the server refuses, becomes U+FFFD. */
+function beginning(text: string, maxBytes: number): string {
+  const bytes = Buffer.allocUnsafe(maxBytes);
+  return bytes.toString("utf8", 0, bytes.write(text));
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+const SIGNALS = ["SIGTERM", "SIGINT"] as const;
+/** How long an application may clean up after its workers have ended, before the signal ends the process after all. */
+const CLEANUP_TIME = 5_000;
+
+/** The functions that stop the running workers. */
+const stoppers = new Set<() => void>();
+/** A signal that would have ended the process, if the workers had not listened for it. */
+let intercepted: NodeJS.Signals | undefined;
+
+/**
+ * Calls `stop` when the process gets SIGTERM or SIGINT. A second signal has its usual effect.
+ *
+ * @returns a function to call when the worker has ended
+ */
+export function stopOnSignals(stop: () => void): () => void {
+  if (stoppers.size === 0) SIGNALS.forEach((signal) => process.on(signal, onSignal));
+  stoppers.add(stop);
+  return () => {
+    stoppers.delete(stop);
+    if (stoppers.size > 0) return;
+    stopListening();
+    // Something else may keep the process alive, such as a web server or a handler that ignores its signal.
+    const signal = intercepted;
+    intercepted = undefined;
+    if (signal !== undefined) setTimeout(() => process.kill(process.pid, signal), CLEANUP_TIME).unref();
+  };
+}
+
+function onSignal(signal: NodeJS.Signals): void {
+  // An application that listens too has taken charge of ending the process.
+  if (process.listenerCount(signal) === 1) intercepted = signal;
+  // Libraries such as signal-exit end the process if theirs is the only listener, so ours stays until they have run.
+  setImmediate(stopListening);
+  stoppers.forEach((stop) => stop());
+}
+
+function stopListening(): void {
+  SIGNALS.forEach((signal) => process.off(signal, onSignal));
+}

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { drain } from "keptlog/testing";
+import { api, eventually, Fixture, gate, PATIENCE, SERVER, temporaryDirectory } from "./support/fixture.js";
+import { inPackage, Program } from "./support/program.js";
+import { onlyOnce, startProxy } from "./support/proxy.js";
+
+async function userWithQueue(f: Fixture) {
+  await f.createPlainQueue({ max_deliveries: 3, lease: "2s" });
+  const login = await f.user("send_messages", "poll_messages");
+  const tokens = `/users/${login.username}/personal-access-tokens`;
+  const newToken = async (name: string) => (await api<{ token: string }>("POST", tokens, { name })).token;
+  return { login, newToken, revoke: (name: string) => api("DELETE", `${tokens}/${name}`) };
+}
+
+test("senders, workers and waiting results move to the next URL when theirs fails", async (t) => {
+  const f = new Fixture(t);
+  const [first, second] = [await startProxy(t), await startProxy(t)];
+  const queue = f.queue({ client: f.client({ url: [first.url, second.url] }) });
+  const [started, end] = [gate(), gate<string>()];
+  const task = queue.task("wait", () => {
+    started.open();
+    return end.opened;
+  });
+  f.work(queue);
+  const result = (await task.send()).result(PATIENCE);
+  await started.opened;
+  assert.deepEqual(second.seen, []);
+
+  first.fault = () => 502;
+  end.open("done");
+  assert.equal(await result, "done");
+  assert.equal(await (await task.send()).result(PATIENCE), "done");
+  [first.fault, second.fault] = [() => undefined, () => "lose reply"];
+  assert.equal((await task.send({}, { delay: "1h" })).offset, 2);
+});
+
+test("a job whose acknowledgement fails or gets no reply is done once, with its result", async (t) => {
+  for (const fault of [503, "lose reply"] as const) {
+    const f = new Fixture(t);
+    const proxy = await startProxy(t);
+    proxy.fault = onlyOnce(/ack/, fault);
+    const queue = f.queue({ client: f.client({ url: proxy.url }) });
+    let runs = 0;
+    const job = await queue.task("count", () => ++runs).send();
+    await drain(queue);
+    assert.deepEqual([await job.result(), runs], [1, 1]);
+  }
+});
+
+test("a worker waits for a server that is away at its start, and can be stopped meanwhile", async (t) => {
+  const f = new Fixture(t);
+  const proxy = await startProxy(t);
+  proxy.fault = () => 404;
+  const queue = f.queue({ client: f.client({ url: proxy.url }) });
+  queue.task("quick", () => 1);
+  const [stopFirst] = [f.work(queue), f.work(queue)];
+  await eventually(() => f.warningsWith("Trying again").length > 0);
+  await stopFirst();
+  proxy.fault = () => undefined;
+  assert.equal(await (await f.queue().send("quick")).result(PATIENCE), 1);
+});
+
+for (const kind of ["file", "function"]) {
+  test(`a running job survives the replacement of a token that comes from a ${kind}`, async (t) => {
+    const f = new Fixture(t);
+    const { newToken, revoke } = await userWithQueue(f);
+    const tokenFile = join(temporaryDirectory(t), "token");
+    let token = await newToken("first");
+    writeFileSync(tokenFile, `${token}\n`);
+    const queue = f.queue({
+      client: f.client(kind === "file" ? { tokenFile } : { token: () => Promise.resolve(token) }),
+    });
+    const end = gate();
+    const task = queue.task("replace", async (_, job) => {
+      token = await newToken("second");
+      // This is how PowerShell writes a file.
+      writeFileSync(tokenFile, `\ufeff${token}\r\n`, "utf16le");
+      await revoke("first");
+      job.progress("replaced");
+      await end.opened;
+      return job.deliveryCount;
+    });
+    f.work(queue);
+    const job = await task.send();
+    await eventually(async () => (await job.status()).progress === "replaced");
+    end.open();
+    assert.equal(await job.result(PATIENCE), 1);
+  });
+}
+
+test("a client logs in once for concurrent requests, and again when its session has ended", async (t) => {
+  const f = new Fixture(t);
+  const { login } = await userWithQueue(f);
+  const proxy = await startProxy(t);
+  const queue = f.queue({ client: f.client({ url: proxy.url, ...login, password: () => login.password }) });
+  const logins = () => proxy.seen.filter(({ url }) => url === "/users/login").length;
+  await Promise.all([1, 2, 3].map(() => queue.send("quick")));
+  assert.equal(logins(), 1);
+
+  const change = { current_password: login.password, new_password: (login.password = "second-password") };
+  await api("PUT", `/users/${login.username}/password`, change);
+  await Promise.all([1, 2, 3].map(() => queue.send("quick")));
+  assert.equal(logins(), 2);
+});
+
+test("wrong credentials fail at once, are not quoted, and do not lock their user out", async (t) => {
+  const f = new Fixture(t);
+  const { login } = await userWithQueue(f);
+  const proxy = await startProxy(t);
+  const wrong = f.queue({ client: f.client({ url: proxy.url, ...login, password: "wrong" }) });
+  for (let tries = 0; tries < 6; tries++) await assert.rejects(wrong.send("quick"), { code: "invalid_credentials" });
+  assert.equal(proxy.seen.length, 3);
+
+  const worker = f.queue({ client: f.client({ token: "kpt_wrong" }) });
+  worker.task("quick", () => 1);
+  await assert.rejects(worker.work(), { status: 401 });
+  for (const options of [{ token: "a-secret\r\nHost: x" }, { url: SERVER.replace("//", "//me:a-secret@") }]) {
+    const sending = f.queue({ client: f.client(options) }).send("quick");
+    await assert.rejects(sending, (error) => /token|password/.test(String(error)) && !/a-secret/.test(String(error)));
+  }
+});
+
+test("the variables name the servers, the token's file and the authority for TLS", async (t) => {
+  const f = new Fixture(t);
+  const { newToken } = await userWithQueue(f);
+  const [key, cert, token] = ["key", "cert", "token"].map((name) => join(temporaryDirectory(t), name)) as [
+    string,
+    string,
+    string,
+  ];
+  const subject = ["-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1"];
+  const ecKey = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", key];
+  execFileSync("openssl", ["req", "-x509", ...ecKey, ...subject, "-out", cert], { stdio: "ignore" });
+  writeFileSync(token, await newToken("main"));
+  const [broken, secure] = [
+    await startProxy(t),
+    await startProxy(t, { key: readFileSync(key), cert: readFileSync(cert) }),
+  ];
+  broken.fault = () => 503;
+
+  await assert.rejects(f.queue({ client: f.client({ url: secure.url }) }).send("quick"), { code: "tls_failed" });
+  new Program(f, [process.execPath, inPackage("build/programs/worker.js")], {
+    KEPTLOG_CLIENT_URL: `${broken.url}, ${secure.url}/\r`,
+    KEPTLOG_CLIENT_CA_FILE: cert,
+    KEPTLOG_CLIENT_TOKEN_FILE: token,
+    KEPTLOG_CLIENT_PASSWORD: "yields to the token",
+  });
+  assert.equal(await (await f.queue().send("slow", { n: 1 })).result(PATIENCE), 1);
+  assert.match(JSON.stringify(await api("GET", `${f.groupPath()}/workers`)), /keptlog-typescript\/\d.*; pid \d+/);
+});

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+// Installs the file that npm pack makes into a copy of examples/typescript, and uses it there as docs/typescript.md does.
+import assert from "node:assert/strict";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { eventually, Fixture, temporaryDirectory } from "./support/fixture.js";
+import { inPackage, Program } from "./support/program.js";
+
+const EXAMPLE = inPackage("../../examples/typescript");
+const read = (path: string) => readFileSync(path, "utf8");
+
+/** The TypeScript of the guide and the reference, without the blocks that quote the example. */
+function ownSnippets() {
+  const example = readdirSync(EXAMPLE).flatMap((file) => (file.endsWith(".ts") ? read(join(EXAMPLE, file)) : []));
+  const docs = ["typescript.md", "reference/typescript.md"].map((page) => read(inPackage(`../../docs/${page}`)));
+  const blocks = [...docs.join("").matchAll(/^```ts\n(.*?)^```/gms)].map(([, block = ""]) => block);
+  return blocks.filter((block) => !example.some((file) => file.includes(block)));
+}
+
+test("the package has the server's version, and its lock file names no registry", () => {
+  const { version } = JSON.parse(read(inPackage("package.json"))) as { version: string };
+  assert.ok(read(inPackage("../../pom.xml")).includes(`\n  <version>${version}</version>`));
+  assert.doesNotMatch(read(inPackage("package-lock.json")), /"resolved"/);
+});
+
+test("the installed package", async (t) => {
+  const f = new Fixture(t);
+  const project = temporaryDirectory(t);
+  const start = (...command: string[]) => new Program(f, command, { PORT: "0" }, project);
+  const run = (...command: string[]) => start(...command).succeeded();
+  cpSync(EXAMPLE, project, { recursive: true, filter: (path) => !path.endsWith("node_modules") });
+  cpSync(inPackage("test/consumer"), project, { recursive: true });
+  // The other tests are using dist, so npm must not build it again.
+  const file = (await run("npm", "pack", "--silent", "--ignore-scripts", inPackage(""))).trim();
+  await run("npm", "install", "--prefer-offline", "--no-audit", "--no-fund", `./${file}`);
+
+  await t.test("has the types that the example and the docs need, and refuses mistakes", async () => {
+    ownSnippets().forEach((snippet, index) => writeFileSync(join(project, `snippet-${index}.ts`), snippet));
+    const typeRoots = [inPackage("node_modules/@types")];
+    const compilerOptions = { strict: true, module: "nodenext", target: "es2022", types: ["node"], typeRoots };
+    const tsconfig = { compilerOptions: { ...compilerOptions, skipLibCheck: true, outDir: "out" } };
+    writeFileSync(join(project, "tsconfig.json"), JSON.stringify(tsconfig));
+    await run(process.execPath, inPackage("node_modules/typescript/bin/tsc"));
+  });
+
+  await t.test("works through import", async () => {
+    assert.match(await run(process.execPath, "out/contract.js"), /^[\da-f-]{36} { url: 'cat.png\?w=200' } done\n$/);
+  });
+
+  await t.test("works through require, also where that cannot load an ES module", async () => {
+    const flag = "--no-experimental-require-module";
+    const flags = process.allowedNodeEnvironmentFlags.has(flag) ? [flag] : [];
+    assert.equal(await run(process.execPath, ...flags, "out/required.cjs"), "42\n");
+  });
+
+  await t.test("passes the example's test", async () => {
+    assert.match(await run("npm", "test"), /pass 2/);
+  });
+
+  await t.test("runs the example", async () => {
+    const [worker, web] = [start(process.execPath, "out/worker.js"), start(process.execPath, "out/server.js")];
+    const [url] = await web.printed(/http:\S+/);
+    const order = (query: string) => fetch(`${url}/reports?${query}`, { method: "POST" });
+    const shows = (page: Response, text: RegExp) =>
+      eventually(async () => text.test(await (await fetch(page.url)).text()));
+    const [short, long] = [await order("customer=<b>&pages=1"), await order("customer=acme&pages=900")];
+    await shows(short, /done.*&lt;b&gt;/s);
+    await shows(long, /running.*page.*900/s);
+    await fetch(`${long.url}/cancel`, { method: "POST" });
+    await shows(long, /skipped/);
+    await worker.printed(/Told <b> that the report is ready/);
+    assert.deepEqual([(await order("customer=acme")).status, (await fetch(`${url}/jobs/7`)).status], [400, 404]);
+  });
+});

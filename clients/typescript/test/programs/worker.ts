@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+// A worker for the tests that block it, signal it or kill it. Its argument is the JSON of its options.
+import { once } from "node:events";
+import { existsSync, writeSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Queue, type WorkOptions } from "keptlog";
+
+const queue = new Queue("jobs");
+
+/** Prints at once, even if the event loop is about to be blocked. */
+const print = (line: string) => writeSync(1, `${line}\n`);
+
+queue.task("quick", ({ n }: { n: number }) => n);
+
+queue.task("slow", async ({ n }: { n: number }) => sleep(200, n));
+
+function block({ until }: { until: string }) {
+  print("blocking");
+  while (!existsSync(until)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+  return "unblocked";
+}
+
+queue.task("block", (input: { until: string }, job) => {
+  job.progress("blocked");
+  return block(input);
+});
+
+queue.task("block briefly", { timeLimit: "300ms" }, block);
+
+queue.task("block later", async (input: { until: string }) => {
+  await sleep(200);
+  return block(input);
+});
+
+queue.task("finish after SIGTERM", async () => {
+  const signalled = once(process, "SIGTERM");
+  print("waiting for SIGTERM");
+  await signalled;
+  return sleep(50, "finished");
+});
+
+queue.task("endless", async (_, { signal }) => {
+  print("endless");
+  await once(signal, "abort");
+  print(`aborted: ${(signal.reason as Error).message}`);
+});
+
+queue.task("kill", async () => {
+  await sleep(50);
+  process.kill(process.pid, "SIGKILL");
+});
+
+queue.task("leak a timer", () => void setInterval(() => undefined, 1_000));
+
+void queue.work(JSON.parse(process.argv[2] ?? "{}") as WorkOptions).then(() => print("stopped"));

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// Runs the tests against one server: npm test [-- NAME…], where a name is the beginning of a test's file.
+//
+// KEPTLOG_TEST_COMMAND names the server's command, which is the checkout's bin/keptlog by default.
+// KEPTLOG_TEST_PYTHON names a Python that has Keptlog's library. Without it, the test of both languages is skipped.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readdirSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+
+const inPackage = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
+await import("../build.js");
+await import("./compile.js");
+const { startServer } = await import("keptlog/testing");
+
+const names = process.argv.slice(2);
+const files = readdirSync(inPackage("build"))
+  .filter((file) => file.endsWith(".test.js") && (names.length === 0 || names.some((name) => file.startsWith(name))))
+  .map((file) => inPackage(`build/${file}`));
+if (files.length === 0) throw new Error(`No test's file begins with ${names.join(" or ")}.`);
+
+process.env.KEPTLOG_TEST_COMMAND ||= inPackage("../../bin/keptlog");
+const server = await startServer();
+// The tests mostly wait, so more of them run at once than there are cores.
+const options = [
+  "--enable-source-maps",
+  "--test",
+  "--test-concurrency=4",
+  "--test-reporter=spec",
+  "--test-timeout=300000",
+];
+const env = { ...process.env, KEPTLOG_TEST_URL: server.url };
+const [code] = await once(spawn(process.execPath, [...options, ...files], { env, stdio: "inherit" }), "exit");
+await server.stop();
+process.exitCode = code ?? 1;

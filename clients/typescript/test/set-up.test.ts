@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { z } from "zod";
+import { api, eventually, Fixture, gate, PATIENCE } from "./support/fixture.js";
+import { startProxy } from "./support/proxy.js";
+
+test("a worker's start sets the options and schedules that differ, and keeps the rest", async (t) => {
+  const f = new Fixture(t);
+  await f.createPlainQueue({ paused: true, lease: "45s", max_deliveries: 3 });
+  await api("POST", `/streams/${f.stream}/queues`, { name: "dead" });
+  const schedules = `${f.topicPath()}/schedules`;
+  await api("PUT", `${schedules}/nightly`, { cron: "0 1 * * *", payload: "{}", task: "report", paused: true });
+  await api("PUT", `${schedules}/dropped`, { cron: "0 1 1 1 *", payload: "{}", task: "report" });
+  const proxy = await startProxy(t);
+  const start = async () => {
+    const options = { maxDeliveries: 5, backoff: 90_000, rateLimit: "600/60s", deadLetterQueue: "dead" };
+    const queue = f.queue({ ...options, client: f.client({ url: proxy.url }) });
+    queue
+      .task("report", ({ kind }: { kind: string }) => kind)
+      .schedule("nightly", { cron: "0 3 * * *", zone: "Europe/Berlin", input: { kind: "night" } })
+      .schedule("rare", { every: "70 days", input: { kind: "rare" } });
+    const stop = f.work(queue);
+    await eventually(() => proxy.seen.some(({ url }) => url.includes("/claims")));
+    await stop();
+    return proxy.seen.splice(0).filter(({ body }) => body !== "");
+  };
+
+  assert.equal((await start()).length, 3);
+  assert.deepEqual(await f.options("max_deliveries", "lease", "paused"), ["5", "45s", "true"]);
+  const { cron, zone, payload, paused } = await api("GET", `${schedules}/nightly`);
+  assert.deepEqual([cron, zone, payload, paused], ["0 3 * * *", "Europe/Berlin", '{"kind":"night"}', true]);
+  await api("GET", `${schedules}/dropped`);
+  assert.deepEqual(f.warnings, f.warningsWith('schedule "dropped" that the code does not declare'));
+  assert.equal(f.warnings.length, 1);
+  assert.deepEqual(await start(), []);
+});
+
+test("a schedule's job has its input and its time", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue();
+  const ran = gate<[string, Date | undefined]>();
+  queue
+    .task("tick", ({ clock }: { clock: string }, job) => ran.open([clock, job.scheduledFor]))
+    .schedule("often", { every: "1s", input: { clock: "wall" } });
+  f.work(queue);
+  const [clock, time] = await ran.opened;
+  await api("DELETE", `${f.topicPath()}/schedules/often`);
+  assert.deepEqual([clock, time?.getMilliseconds()], ["wall", 0]);
+});
+
+test("a worker does not start with an invalid schedule", async (t) => {
+  const f = new Fixture(t);
+  const [badCron, badInput] = [f.queue(), f.queue()];
+  badCron.task("a", () => 1).schedule("s", { cron: "every day" });
+  badInput.task("a", { schema: z.object({ n: z.int() }) }, () => 1).schedule("s", { every: "1h", input: { n: 0.5 } });
+  await assert.rejects(badCron.work(), { name: "RequestFailed", field: "cron" });
+  await assert.rejects(badInput.work(), { name: "InvalidInput" });
+});
+
+test("a sender needs only send_messages, and a worker with only poll_messages warns of differences", async (t) => {
+  const f = new Fixture(t);
+  await f.createPlainQueue({ max_deliveries: 3 });
+  const [sending, polling] = [f.client(await f.user("send_messages")), f.client(await f.user("poll_messages"))];
+  const sender = f.queue({ client: sending });
+  const worker = f.queue({ client: polling, maxDeliveries: 5 });
+  worker.task("quick", () => 1).schedule("nightly", { cron: "@daily" });
+  f.work(worker);
+
+  const job = await sender.send("quick");
+  assert.equal(await worker.job(job.id).result(PATIENCE), 1);
+  await assert.rejects(job.status(), { name: "RequestFailed", status: 403 });
+  assert.equal(f.warningsWith("max_deliveries is 3 instead of 5").length, 1);
+  assert.equal(f.warningsWith("may not set: nightly").length, 1);
+  await assert.rejects(f.queue({ client: sending }, "missing").send("quick"), { status: 403, message: /missing/ });
+  sender.task("quick", () => 1);
+  await assert.rejects(sender.work(), { status: 403, message: /poll_messages/ });
+});

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { drain } from "keptlog/testing";
+import { eventually, Fixture, PATIENCE } from "./support/fixture.js";
+import { Program } from "./support/program.js";
+
+test("at SIGTERM a worker takes no more jobs, finishes its own for a while, and returns the rest uncounted", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue({ maxDeliveries: 1 });
+  const [finishing, endless] = [await queue.send("finish after SIGTERM"), await queue.send("endless")];
+  const worker = Program.start(f, "worker", '{"concurrency": 2, "shutdownTimeout": "1s"}');
+  await Promise.all([worker.printed(/waiting for SIGTERM/), worker.printed(/endless/)]);
+  const waiting = await queue.send("quick", { n: 1 });
+  worker.child.kill("SIGTERM");
+
+  assert.match(await worker.succeeded(), /aborted: The worker is shutting down[^]*stopped/);
+  assert.equal(await finishing.result(), "finished");
+  for (const name of ["endless", "quick"]) queue.task(name, (_, job) => `here, try ${job.deliveryCount}`);
+  await drain(queue);
+  assert.deepEqual([await endless.result(), await waiting.result()], ["here, try 1", "here, try 1"]);
+});
+
+test("SIGTERM still ends a process that something else keeps alive", async (t) => {
+  const f = new Fixture(t);
+  const worker = Program.start(f, "worker");
+  await (await f.queue().send("leak a timer")).result(PATIENCE);
+  worker.child.kill("SIGTERM");
+  assert.equal(await worker.exited, "SIGTERM");
+  assert.match(worker.output, /stopped/);
+});
+
+test("a job that kills its workers becomes a dead letter, and its neighbours do not", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue({ lease: "1s", maxDeliveries: 2, backoff: 10 });
+  const neighbours = [await queue.send("slow", { n: 0 }), await queue.send("slow", { n: 1 })];
+  const killer = await queue.send("kill");
+  neighbours.push(await queue.send("slow", { n: 2 }), await queue.send("slow", { n: 3 }));
+
+  let worker = Program.start(f, "worker");
+  const states = await eventually(async () => {
+    if (worker.child.signalCode !== null) worker = Program.start(f, "worker");
+    const all = await Promise.all([killer, ...neighbours].map(async (job) => (await job.status()).state));
+    return all.every((state) => state === "done" || state === "dead") && all;
+  });
+  assert.deepEqual(states, ["dead", "done", "done", "done", "done"]);
+});

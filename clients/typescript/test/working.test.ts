@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Retry, type RunningJob, Snooze } from "keptlog";
+import { drain } from "keptlog/testing";
+import { api, eventually, Fixture, gate, inState, PATIENCE, SERVER } from "./support/fixture.js";
+import { startProxy } from "./support/proxy.js";
+
+test("a failure is retried, and its reason and stack reach the server without the error's other members", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue({ backoff: 10, maxDeliveries: 3 });
+  const task = queue.task("fail", function flaky() {
+    throw Object.assign(new TypeError("fetch failed", { cause: new Error("refused") }), { token: "a-secret" });
+  });
+  const heard: string[] = [];
+  const onFailure = (_: unknown, { deliveryCount, lastDelivery }: RunningJob) => {
+    heard.push(`${deliveryCount} ${lastDelivery}`);
+    return Promise.reject(new Error("the error tracker is broken"));
+  };
+  f.work(queue, { onFailure });
+  const job = await task.send();
+
+  await assert.rejects(job.result(PATIENCE), { state: "dead", reason: "TypeError: fetch failed (Error: refused)" });
+  assert.deepEqual(heard, ["1 false", "2 false", "3 true"]);
+  const failures = JSON.stringify((await job.status()).failures);
+  assert.match(failures, /flaky.*Caused by: Error: refused/);
+  assert.doesNotMatch(failures + f.warnings.join(), /a-secret/);
+  assert.equal(f.warningsWith(`id=${job.id}`).length, 3);
+});
+
+test("a handler may throw anything", async (t) => {
+  const queue = new Fixture(t).queue({ maxDeliveries: 1 });
+  const thrown: unknown[] = [undefined, "a text", Object.create(null), new Error(`\ud83d${"é".repeat(9_000)}`)];
+  const task = queue.task("throw", ({ index }: { index: number }) => {
+    throw thrown[index];
+  });
+  const jobs = await Promise.all(thrown.map((_, index) => task.send({ index })));
+  await drain(queue);
+  const reasons = await Promise.all(jobs.map(async (job) => (await job.status()).reason));
+  assert.deepEqual(reasons, ["undefined", "a text", "[Object: null prototype] {}", `Error: \ufffd${"é".repeat(122)}`]);
+});
+
+test("Retry and Snooze choose when a job comes again, and a snooze is not counted", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue({ backoff: "1h", maxDeliveries: 2 });
+  const tries: number[] = [];
+  const task = queue.task("wait", (_, job) => {
+    if (tries.push(job.deliveryCount) <= 3) throw new Snooze(10);
+    if (job.deliveryCount === 1) throw new Retry("rate limited", { delay: "10ms" });
+    return tries;
+  });
+  const later = queue.task("later", () => Promise.reject(new Snooze("2d")));
+  f.work(queue);
+
+  assert.deepEqual(await (await task.send()).result(PATIENCE), [1, 1, 1, 1, 2]);
+  const { dueAt } = await inState(await later.send(), "retrying");
+  assert.equal(Math.round((Number(dueAt) - Date.now()) / 86_400_000), 2);
+});
+
+test("on a queue without a back-off or a limit, a failure waits a second and the worker warns once", async (t) => {
+  const f = new Fixture(t);
+  await f.createPlainQueue();
+  const queue = f.queue();
+  const times: number[] = [];
+  const task = queue.task("flaky", () => {
+    if (times.push(performance.now()) === 1) throw new Error("not yet");
+  });
+  f.work(queue);
+  await (await task.send()).result(PATIENCE);
+  assert.ok(Number(times[1]) - Number(times[0]) >= 990);
+  assert.equal(f.warningsWith("no limit of deliveries").length, 1);
+});
+
+test("a job with an unknown task goes back uncounted, until it has been due for an hour", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue({ maxDeliveries: 1 });
+  queue.task("known", () => 1);
+  const fresh = await queue.send("new");
+  await drain(queue);
+  const { state, reason, dueAt } = await fresh.status();
+  assert.deepEqual([state, reason], ["retrying", 'The worker does not know the task "new".']);
+  assert.ok(Number(dueAt) - Date.now() <= 10_000);
+  await fresh.cancel();
+
+  const old = await queue.send("new");
+  const now = Date.now();
+  t.mock.method(Date, "now", () => now + 3_700_000);
+  await drain(queue);
+  await assert.rejects(old.result(), { state: "dead", reason: /does not know the task/ });
+});
+
+test("a job from curl runs, unless it names no task or has no JSON object", async (t) => {
+  const f = new Fixture(t);
+  await f.createPlainQueue({ max_deliveries: 5 });
+  const queue = f.queue();
+  queue.task("double", ({ n }: { n: number }) => 2 * n);
+  const post = async (query: string, body: string) => {
+    const reply = await fetch(`${SERVER}${f.topicPath()}/events${query}`, { method: "POST", body });
+    const { confirmations } = (await reply.json()) as { confirmations: [{ message_id: string }] };
+    return queue.job(confirmations[0].message_id);
+  };
+  const [good, list, unnamed] = [
+    await post("?task=double", '{"n":4}'),
+    await post("?task=double", "[4]"),
+    await post("", "{}"),
+  ];
+  await drain(queue);
+  assert.equal(await good.result(), 8);
+  await assert.rejects(list.result(), { state: "dead", reason: /not a JSON object/ });
+  await assert.rejects(unnamed.result(), { state: "dead", reason: /names no task/ });
+});
+
+test("at its time limit a handler is aborted and its try fails, even if it never returns", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue({ maxDeliveries: 2, backoff: 10 });
+  const signals: AbortSignal[] = [];
+  const task = queue.task("hang", { timeLimit: 50 }, (_, job) => {
+    signals.push(job.signal);
+    return gate().opened;
+  });
+  f.work(queue, { concurrency: 1 });
+  await assert.rejects((await task.send()).result(PATIENCE), { state: "dead", reason: /time limit of 50 ms/ });
+  assert.deepEqual(
+    signals.map((signal) => (signal.reason as Error).name),
+    ["TimeoutError", "TimeoutError"],
+  );
+});
+
+test("a handler is aborted when its lease is lost", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue({ lease: "1s" });
+  const reason = gate<unknown>();
+  const task = queue.task("long", (_, { signal }) => once(signal, "abort").then(() => reason.open(signal.reason)));
+  f.work(queue);
+  await inState(await task.send(), "running");
+  await api("DELETE", `${f.topicPath()}/purge`);
+  assert.match(String(await reason.opened), /lost the job's lease/);
+});
+
+test("as many handlers run at once as the concurrency allows", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue();
+  const full = gate();
+  let running = 0;
+  let most = 0;
+  const task = queue.task("count", async () => {
+    most = Math.max(most, ++running);
+    if (running === 5) full.open();
+    await full.opened.then(() => sleep(1));
+    running--;
+  });
+  const jobs = await Promise.all(Array.from({ length: 60 }, () => task.send()));
+  f.work(queue, { concurrency: 5 });
+  for (const job of jobs) await job.result(PATIENCE);
+  assert.equal(most, 5);
+});
+
+test("short jobs are claimed and acknowledged together", async (t) => {
+  const f = new Fixture(t);
+  const proxy = await startProxy(t);
+  const queue = f.queue({ client: f.client({ url: proxy.url }) });
+  const task = queue.task("quick", () => 1);
+  await Promise.all(Array.from({ length: 500 }, () => task.send()));
+  proxy.seen.length = 0;
+  await drain(queue);
+  assert.equal((await api("GET", f.groupPath())).done, 500);
+  assert.ok(proxy.seen.length < 150, `${proxy.seen.length} requests`);
+});
+
+test("in a FIFO queue, the jobs of a key run one at a time and in order, also when some fail", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue({ backoff: 10 }, "jobs.fifo");
+  const log: Record<string, string[]> = { a: [], b: [], c: [] };
+  const task = queue.task("step", async ({ n }: { n: number }, { key = "", deliveryCount }) => {
+    if (n % 7 === 5 && deliveryCount === 1) throw new Error("once");
+    log[key]?.push(`start ${n}`);
+    await sleep(1);
+    log[key]?.push(`end ${n}`);
+  });
+  const numbers = [...Array(20).keys()];
+  let last;
+  for (const n of numbers) last = await Promise.all(Object.keys(log).map((key) => task.send({ n }, { key })));
+  f.work(queue);
+  for (const job of last ?? []) await job.result(PATIENCE);
+  const expected = numbers.flatMap((n) => [`start ${n}`, `end ${n}`]);
+  assert.deepEqual(log, { a: expected, b: expected, c: expected });
+});
+
+test("a worker claims from its queues in their order, and waits on each when it is idle", async (t) => {
+  const f = new Fixture(t);
+  const proxy = await startProxy(t);
+  const client = f.client({ url: proxy.url });
+  const [urgent, bulk] = [f.queue({ client }, "urgent"), f.queue({ client }, "bulk")];
+  const order: string[] = [];
+  const hurry = urgent.task("hurry", () => order.push("urgent"));
+  const plod = bulk.task("plod", () => order.push("bulk"));
+  const jobs = [await plod.send(), await hurry.send(), await plod.send(), await hurry.send()];
+  f.work([urgent, bulk], { concurrency: 1 });
+  for (const job of jobs) await job.result(PATIENCE);
+  assert.deepEqual(order, ["urgent", "urgent", "bulk", "bulk"]);
+
+  const waitsOn = (name: string) => proxy.seen.some(({ url }) => url.includes(name) && url.includes("wait_only=true"));
+  await eventually(() => waitsOn("urgent") && waitsOn("bulk"));
+  assert.equal(await (await plod.send()).result(PATIENCE), 5);
+});
+
+test("a worker ends with an error when its queue is deleted", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue();
+  const task = queue.task("quick", () => 1);
+  const ended = assert.rejects(queue.work({ signal: t.signal }), { name: "RequestFailed", status: 404 });
+  await (await task.send()).result(PATIENCE);
+  await api("DELETE", `/streams/${f.stream}`);
+  await ended;
+});

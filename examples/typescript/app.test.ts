@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { drain, startServer } from "keptlog/testing";
+import { app } from "./app.js";
+import { render, reports } from "./tasks.js";
+
+const server = await startServer();
+after(() => server.stop());
+
+test("a report is rendered", async () => {
+  const job = await render.send({ customer: "acme", pages: 2 });
+  await drain(reports);
+  assert.deepEqual(await job.result(), { customer: "acme", pages: 2 });
+});
+
+test("a report can be cancelled", async () => {
+  const job = await render.send({ customer: "acme", pages: 100 });
+  await app.request(`/jobs/${job.id}/cancel`, { method: "POST" });
+  assert.match(await (await app.request(`/jobs/${job.id}`)).text(), /skipped/);
+});

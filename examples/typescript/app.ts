@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Hono } from "hono";
+import { html } from "hono/html";
+import { InvalidInput, JobNotFound } from "keptlog";
+import { render } from "./tasks.js";
+
+export const app = new Hono();
+
+const button = (text: string, url: string) => html`<form method="post" action="${url}"><button>${text}</button></form>`;
+
+app.get("/", (c) => c.html(button("Render a report", "/reports?customer=acme&pages=100")));
+
+app.post("/reports", async (c) => {
+  const { customer = "", pages } = c.req.query();
+  const job = await render.send({ customer, pages }, { key: customer });
+  return c.redirect(`/jobs/${job.id}`, 303);
+});
+
+app.get("/jobs/:id", async (c) => {
+  const { id, state, ended, result, progress, reason } = await render.job(c.req.param("id")).status();
+  if (!ended) c.header("Refresh", "1");
+  const cancel = ended ? "" : button("Cancel", `/jobs/${id}/cancel`);
+  return c.html(html`<h1>${state}</h1>${JSON.stringify(result ?? progress ?? reason)}${cancel}`);
+});
+
+app.post("/jobs/:id/cancel", async (c) => {
+  const { id } = await render.job(c.req.param("id")).cancel();
+  return c.redirect(`/jobs/${id}`, 303);
+});
+
+app.onError((error, c) => {
+  if (error instanceof JobNotFound) return c.text("There is no such job.", 404);
+  if (error instanceof InvalidInput) return c.text(error.message, 400);
+  throw error;
+});

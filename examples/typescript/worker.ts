@@ -1,0 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
+import { reports } from "./tasks.js";
+
+await reports.work({ concurrency: 8 });
