@@ -4,7 +4,7 @@
 #
 #   install    installs its tools in clients/typescript/node_modules, as the others do when they need to
 #   lint       runs Prettier, the compiler and ESLint
-#   test       runs its tests. KEPTLOG_TEST_PYTHON names a Python with Keptlog's library, for the test of both languages
+#   test       runs its tests. TEST_PYTHON names a Python with Keptlog's library, for the test of both languages
 #   kills      runs task_kills.py with its sender and worker, and passes the options on
 #
 # Needs Node.js 20.19 or later with npm, and openssl. The last two need target/keptlog.jar, or a launcher in KEPTLOG_TEST_COMMAND.

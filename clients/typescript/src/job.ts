@@ -7,7 +7,7 @@ import { REQUEST_TIMEOUT } from "./http/server.js";
 import { checkOptions } from "./options.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import { Semaphore } from "./semaphore.js";
-import { payloadOf, textOf, type WireJob } from "./wire.js";
+import { payloadOf, textOf, type WireJob, type WireSearch } from "./wire.js";
 
 const OPEN_STATES = ["scheduled", "ready", "held", "running", "retrying"] as const;
 
@@ -56,12 +56,6 @@ export interface ResultOptions {
 interface Position {
   readonly partition: number;
   readonly offset: number;
-}
-
-interface Search {
-  jobs: WireJob[];
-  cursor?: string;
-  unsearched?: { reason: string }[];
 }
 
 /** The longest wait of one request. Some proxies end a request after 15 s. */
@@ -193,19 +187,13 @@ export class Job<Result = unknown> {
     const { topicId, groupId } = await this.#queue.place(signal);
     const notFound = new JobNotFound(`The queue "${this.#queue.name}" has no job ${JSON.stringify(this.id)}.`);
     if (!UUID.test(this.id)) throw notFound;
-    const pages: Search[] = [];
-    for (let cursor: string | undefined = ""; cursor !== undefined; cursor = pages.at(-1)?.cursor) {
-      const query = `id=${this.id}&scan=false${cursor && `&cursor=${encodeURIComponent(cursor)}`}`;
-      const path = `${this.#queue.streamPath}/jobs?${query}`;
-      pages.push((await this.#queue.transport.call({ method: "GET", path, signal })) as Search);
-    }
-    const own = pages
-      .flatMap((page) => page.jobs)
-      .filter((job) => job.topic_id === topicId && job.group_id === groupId);
+    const path = `${this.#queue.streamPath}/jobs?id=${this.id}&scan=false`;
+    const search = (await this.#queue.transport.call({ method: "GET", path, signal })) as WireSearch;
+    const own = search.jobs.filter((job) => job.topic_id === topicId && job.group_id === groupId);
     // A job that was moved out of its queue and back has two entries, and the later one is the one that counts.
     const [job] = own.sort((one, other) => Date.parse(other.time) - Date.parse(one.time));
     if (job !== undefined) return { partition: job.partition_id, offset: job.offset };
-    const [unsearched] = pages.flatMap((page) => page.unsearched ?? []);
+    const [unsearched] = search.unsearched ?? [];
     if (unsearched === undefined) throw notFound;
     const refusal = { status: 503, code: "transient_not_accepted" };
     throw new RequestFailed(`The server could not search every partition: ${unsearched.reason}`, refusal);

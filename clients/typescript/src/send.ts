@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { randomUUID } from "node:crypto";
 import { type Duration, millis } from "./duration.js";
-import { InvalidInput, JobNotFound, messageOf, RequestFailed, SendUnconfirmed } from "./errors.js";
+import { InvalidInput, messageOf, RequestFailed, SendUnconfirmed } from "./errors.js";
 import { bodyOf, changedNothing, isRefusal, isTransient } from "./http/replies.js";
 import { retrying } from "./http/retry.js";
 import { NotSent } from "./http/server.js";
@@ -35,6 +35,8 @@ export interface SentJob<Result = unknown> extends Job<Result> {
 
 const OPTIONS: (keyof SendOptions)[] = ["key", "delay", "at", "idempotencyKey"];
 const INPUT_MAX_BYTES = 1 << 20;
+/** The id for a repeated send whose first job no longer exists. The send has succeeded, but nothing finds that job. */
+const NIL_UUID = "00000000-0000-0000-0000-000000000000";
 
 /** Stores one job. Every try has the same idempotency key, so a lost reply stores no second job. */
 export async function send(
@@ -50,10 +52,7 @@ export async function send(
   // The schema checks the parsed JSON, because that is what a worker will check.
   if (task.schema !== undefined) await validate(task.schema, JSON.parse(body), task.name);
   const receipt = await store(queue, query, headers, body);
-  const [{ partition_id: partition, base_offset: offset, message_id: id }] = receipt.confirmations;
-  if (id === undefined) {
-    throw new JobNotFound("An earlier send has stored a job with this idempotency key, but that job no longer exists.");
-  }
+  const [{ partition_id: partition, base_offset: offset, message_id: id = NIL_UUID }] = receipt.confirmations;
   return new Job(queue, id, { partition, offset }) as SentJob;
 }
 

@@ -48,6 +48,11 @@ export interface WireJob extends WireEvent {
   result_gone?: boolean;
 }
 
+export interface WireSearch {
+  jobs: WireJob[];
+  unsearched?: { reason: string }[];
+}
+
 export interface WireQueue {
   topic_id: number;
   topic_name: string;

@@ -5,11 +5,11 @@ import { Reject } from "keptlog";
 import { Fixture, PATIENCE } from "./support/fixture.js";
 import { inPackage, Program } from "./support/program.js";
 
-const python = process.env.KEPTLOG_TEST_PYTHON;
-const skip = !python && !process.env.FAIL_ON_SKIP && "KEPTLOG_TEST_PYTHON does not name a Python with the library.";
+const python = process.env.TEST_PYTHON;
+const skip = !python && !process.env.FAIL_ON_SKIP && "TEST_PYTHON does not name a Python with the library.";
 
 test("each language runs the jobs that the other has sent, and reads their results", { skip }, async (t) => {
-  assert.ok(python, "Set KEPTLOG_TEST_PYTHON.");
+  assert.ok(python, "Set TEST_PYTHON.");
   const f = new Fixture(t);
   const [ours, theirs] = [f.queue({}, "typescript"), f.queue({}, "python")];
   ours.task("shout", ({ text }: { text: string }, job) => {
@@ -18,11 +18,12 @@ test("each language runs the jobs that the other has sent, and reads their resul
   });
   f.work(ours);
   const program = new Program(f, [python, inPackage("test/programs/other_language.py")]);
+  await program.printed(/TypeScript has run Python's jobs/);
 
   const job = await theirs.send("resize", { url: "猫.png" }, { key: "acme" });
   assert.deepEqual(await job.result(PATIENCE), { url: "猫.png?w=200", id: job.id, key: "acme" });
   const refused = await theirs.send("resize", { url: "cat.txt" });
   await assert.rejects(refused.result(PATIENCE), { name: "JobFailed", state: "dead", reason: "not a photo" });
   program.child.stdin.end();
-  assert.match(await program.succeeded(), /TypeScript has run Python's jobs/);
+  await program.succeeded();
 });

@@ -2,7 +2,7 @@
 // Runs the tests against one server: npm test [-- NAME…], where a name is the beginning of a test's file.
 //
 // KEPTLOG_TEST_COMMAND names the server's command, which is the checkout's bin/keptlog by default.
-// KEPTLOG_TEST_PYTHON names a Python that has Keptlog's library. Without it, the test of both languages is skipped.
+// TEST_PYTHON names a Python that has Keptlog's library. Without it, the test of both languages is skipped.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync } from "node:fs";

@@ -26,7 +26,7 @@ export function credentialsOf({ tokenFile, username, secret }: Login, log: Log):
   if (tokenFile !== undefined) return new TokenFile(tokenFile, log);
   if (secret !== undefined && username !== undefined) return new Session(username, secret);
   const refused = (): void => undefined;
-  if (typeof secret === "function") return { authorization: async () => bearer(await reveal(secret)), refused };
+  if (typeof secret === "function") return { authorization: () => reveal(async () => bearer(await secret())), refused };
   const fixed = secret === undefined ? undefined : bearer(secret);
   return { authorization: () => fixed, refused };
 }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-import { readFileSync, statSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { KeptlogError, messageOf } from "../errors.js";
 import type { Log } from "./log.js";
 
 /**
  * Returns a function that gives the present value of a small file with a token or certificates. While the file is
- * missing or invalid, as it may be while somebody replaces it, the last good value counts. A pipe is read only once.
+ * missing or invalid, as it may be while somebody replaces it, the last good value counts.
  *
  * @param parse throws if the text is invalid, and must not quote it
  */
@@ -13,7 +13,7 @@ export function reloadedFile(path: string, parse: (text: string) => string, log:
   let value: string | undefined;
   return () => {
     try {
-      if (value === undefined || statSync(path).isFile()) value = parse(decode(readFileSync(path)));
+      value = parse(decode(readFileSync(path)));
     } catch (error) {
       if (value === undefined) throw new KeptlogError(`Cannot read ${path}: ${messageOf(error)}`, { cause: error });
       log.atTimes(path, `Cannot read ${path} again, so its earlier content stays in use: ${messageOf(error)}`);

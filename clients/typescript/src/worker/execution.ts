@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { InvalidInput, messageOf, Snooze } from "../errors.js";
+import { InvalidInput, messageOf, Reject, Snooze } from "../errors.js";
 import { isObject, toJson } from "../json.js";
 import { validate } from "../schema.js";
 import type { RunningJob, TaskDefinition } from "../task.js";
@@ -106,7 +106,8 @@ export class Execution {
   }
 
   #reject(reason: string): Outcome {
-    this.#listener.failure(reason, this.#job);
+    // The stack would only show the library.
+    this.#listener.failure(Object.assign(new Reject(reason), { stack: reason }), this.#job);
     return rejected(reason);
   }
 

@@ -3,11 +3,14 @@
 const SIGNALS = ["SIGTERM", "SIGINT"] as const;
 /** How long an application may clean up after its workers have ended, before the signal ends the process after all. */
 const CLEANUP_TIME = 5_000;
+/** Under npm, one Ctrl-C reaches a program twice, so only a later signal counts as a second one. */
+const ECHO_TIME = 500;
 
 /** The functions that stop the running workers. */
 const stoppers = new Set<() => void>();
 /** A signal that would have ended the process, if the workers had not listened for it. */
 let intercepted: NodeJS.Signals | undefined;
+let echoTimer: NodeJS.Timeout | undefined;
 
 /**
  * Calls `stop` when the process gets SIGTERM or SIGINT. A second signal has its usual effect.
@@ -31,11 +34,12 @@ export function stopOnSignals(stop: () => void): () => void {
 function onSignal(signal: NodeJS.Signals): void {
   // An application that listens too has taken charge of ending the process.
   if (process.listenerCount(signal) === 1) intercepted = signal;
-  // Libraries such as signal-exit end the process if theirs is the only listener, so ours stays until they have run.
-  setImmediate(stopListening);
+  echoTimer ??= setTimeout(stopListening, ECHO_TIME);
   stoppers.forEach((stop) => stop());
 }
 
 function stopListening(): void {
+  clearTimeout(echoTimer);
+  echoTimer = undefined;
   SIGNALS.forEach((signal) => process.off(signal, onSignal));
 }

@@ -6,7 +6,7 @@ import type { Queue } from "../queue.js";
 import type { RunningJob } from "../task.js";
 import { Claim } from "./claim.js";
 import { type Claimed, Claims, type Finished } from "./claims.js";
-import { Keeper } from "./keeper.js";
+import { Keeper, type KeeperListener } from "./keeper.js";
 import { traceOf } from "./outcome.js";
 import { setUp } from "./set-up.js";
 import { Slots } from "./slots.js";
@@ -107,7 +107,8 @@ export class Worker {
       const place = await retrying(transport.log, policy, () => setUp(queue, !drains, signal));
       sources.push(new Source(queue, new Claims(transport, this.#ended.signal), place));
     }
-    this.#keeper = await Keeper.start([...new Set(sources.map((source) => source.claims.transport))], {
+    const transports = [...new Set(sources.map((source) => source.claims.transport))];
+    const listener: KeeperListener = {
       interrupt: (id, job, why) => this.#slots.interrupt(id, job, why),
       closed: (id) => this.#slots.close(id),
       died: (error) => {
@@ -116,7 +117,8 @@ export class Worker {
         this.#slots.abandon();
         this.#ended.abort();
       },
-    });
+    };
+    this.#keeper = await retrying((sources[0] as Source).log, policy, () => Keeper.start(transports, listener));
     return sources;
   }
 

@@ -26,7 +26,7 @@ try:
     theirs.send("shout", {"text": ""}).result(timeout=60)
 except keptlog.JobFailed as failure:
     assert (failure.state, failure.reason) == ("dead", "nothing to shout")
-    print("TypeScript has run Python's jobs.")
+    print("TypeScript has run Python's jobs.", flush=True)
 
 sys.stdin.read()
 stop.set()
