@@ -214,7 +214,7 @@ class ClaimController {
         return new GroupName(at.stream(), at.topic(), Identifier.parse(variable(request, "group_id"), "group_id"));
     }
 
-    private static String variable(HttpServletRequest request, String name) {
+    static String variable(HttpServletRequest request, String name) {
         if (request.getAttribute(HandlerMapping.URI_TEMPLATE_VARIABLES_ATTRIBUTE) instanceof Map<?, ?> all
                 && all.get(name) instanceof String value) {
             return value;

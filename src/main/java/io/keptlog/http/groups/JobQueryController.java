@@ -17,6 +17,7 @@ import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.codec.MessageIds;
 import io.keptlog.http.edge.ApiPaths;
+import io.keptlog.http.edge.FastRoute;
 import io.keptlog.http.edge.RequestBudget;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.Extras;
@@ -142,15 +143,12 @@ class JobQueryController {
     }
 
     @Operation(hidden = true)
+    @FastRoute
     @GetMapping(ApiPaths.GROUP + "/jobs/{partition_id}/{offset}")
-    void getJob(
-            HttpServletRequest request,
-            HttpServletResponse response,
-            @PathVariable("group_id") String group,
-            @PathVariable("partition_id") String partitionId,
-            @PathVariable("offset") String offset)
-            throws IOException {
-        GroupName name = name(request, group);
+    void getJob(HttpServletRequest request, HttpServletResponse response) throws IOException {
+        GroupName name = name(request, ClaimController.variable(request, "group_id"));
+        String partitionId = ClaimController.variable(request, "partition_id");
+        String offset = ClaimController.variable(request, "offset");
         Extras.refuseAll(request, OF_ONE_JOB);
         boolean exactBytes = exactBytes(request);
         int userId = access.caller().userId();

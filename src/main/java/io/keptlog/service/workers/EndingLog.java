@@ -16,11 +16,12 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedSet;
 import java.util.TreeSet;
-import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Collectors;
@@ -48,10 +49,13 @@ public final class EndingLog implements Ending.Listener {
     private static final int ENDINGS_PER_RECORD = 512;
     private static final int WRITING_WAIT_MILLIS = 500;
 
+    /** A lookup tries so many of the newest endings in memory before it writes them all and searches the files. */
+    private static final int RECENT_MAX = 256;
+
     private final Catalog catalog;
     private final DetailFiles files;
     private final InstantSource clock;
-    private final ConcurrentLinkedQueue<Waiting> waiting = new ConcurrentLinkedQueue<>();
+    private final ConcurrentLinkedDeque<Waiting> waiting = new ConcurrentLinkedDeque<>();
     private final AtomicLong waitingBytes = new AtomicLong();
     private final ReentrantLock writing = new ReentrantLock();
     private final PeriodicTask writer = new PeriodicTask("job-endings", WRITE_EVERY, this::write);
@@ -125,8 +129,7 @@ public final class EndingLog implements Ending.Listener {
     }
 
     private void write(Source source, List<Ending> endings) {
-        PartitionRef ref = source.partition.ref();
-        NamedGroup group = NamedGroup.find(catalog.state(), ref.streamId(), ref.topicId(), source.groupId);
+        NamedGroup group = groupOf(source);
         if (group == null) {
             return;
         }
@@ -138,7 +141,11 @@ public final class EndingLog implements Ending.Listener {
                         EndingCodec.encode(source.partition.incarnation(), some));
             }
         } catch (IOException | KeptlogException e) {
-            LOG.debug("The details of finished jobs were not kept: partition={} group={}", ref, source.groupId, e);
+            LOG.debug(
+                    "The details of finished jobs were not kept: partition={} group={}",
+                    source.partition.ref(),
+                    source.groupId,
+                    e);
         }
     }
 
@@ -148,11 +155,14 @@ public final class EndingLog implements Ending.Listener {
      * @param endedMillis the Unix time at which they have ended, which shortens the search; null if it is not known
      */
     List<Detail> find(String groupName, List<Job> jobs, @Nullable Long endedMillis) {
-        write();
         Map<Long, TreeSet<Long>> wanted = jobs.stream()
                 .collect(Collectors.groupingBy(
                         Job::incarnation, Collectors.mapping(Job::offset, Collectors.toCollection(TreeSet::new))));
-        var found = new ArrayList<Detail>();
+        List<Detail> found = takeRecent(groupName, wanted, endedMillis);
+        if (found.size() == jobs.size()) {
+            return found;
+        }
+        write();
         try {
             files.search(groupName, endedMillis, record -> {
                 long incarnation = EndingCodec.incarnation(record);
@@ -170,6 +180,33 @@ public final class EndingLog implements Ending.Listener {
             LOG.debug("The details of finished jobs cannot be read: group={}", groupName, e);
         }
         return found;
+    }
+
+    /**
+     * Finds jobs that have only just ended, and removes them from {@code wanted}. A sender that waits for a result asks
+     * at that moment, and should not have to wait for a write and a read of the files.
+     */
+    private List<Detail> takeRecent(String groupName, Map<Long, TreeSet<Long>> wanted, @Nullable Long endedMillis) {
+        var found = new ArrayList<Detail>();
+        int jobs = wanted.values().stream().mapToInt(TreeSet::size).sum();
+        Iterator<Waiting> newest = waiting.descendingIterator();
+        for (int tried = 0; tried < RECENT_MAX && found.size() < jobs && newest.hasNext(); tried++) {
+            Waiting one = newest.next();
+            long incarnation = one.source.partition.incarnation();
+            TreeSet<Long> offsets = wanted.get(incarnation);
+            if (offsets != null && (endedMillis == null || one.ending.timeMillis() == endedMillis)) {
+                NamedGroup group = groupOf(one.source);
+                if (group != null && group.fileName().equals(groupName)) {
+                    take(incarnation, one.ending, offsets, found);
+                }
+            }
+        }
+        return found;
+    }
+
+    private @Nullable NamedGroup groupOf(Source source) {
+        PartitionRef ref = source.partition.ref();
+        return NamedGroup.find(catalog.state(), ref.streamId(), ref.topicId(), source.groupId);
     }
 
     private static void take(long incarnation, Ending ending, TreeSet<Long> wanted, List<Detail> found) {
