@@ -115,7 +115,7 @@ def latency(seconds: float) -> float:
 
 
 def main() -> None:
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     # The first send connects, and creates Keptlog's queue.
     send(TEXT)
     backlog = 1

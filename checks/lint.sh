@@ -35,7 +35,7 @@ while IFS= read -r -d '' file; do
         py | python)
             python+=("$file")
             case /$file in
-                /checks/* | /src/test/* | */test_*.py | *_test.py) ;;
+                /checks/* | /src/test/* | /clients/python/* | /examples/python/* | */test_*.py | *_test.py) ;;
                 *) typed+=("$file") ;;
             esac
             ;;
@@ -63,6 +63,8 @@ for file in "${typed[@]}"; do
     lint "$tools/venv/bin/mypy" --disallow-untyped-defs --ignore-missing-imports --follow-imports=silent --no-error-summary \
         --cache-dir "$tools/mypy" -- "$file"
 done
+# The library and its example get the strict rules, and need the packages that they import.
+checks/python.sh types || failed=1
 lint "$tools/node_modules/.bin/eslint" --config "$tools/eslint.config.mjs" --max-warnings 0 -- "${javascript[@]}"
 
 echo "Linted ${#shell[@]} shell, ${#python[@]} Python and ${#javascript[@]} JavaScript files."

@@ -112,6 +112,13 @@ part_frameworks() {
     for framework in celery symfony spring; do
         step "$framework" checks/frameworks.py "$framework"
     done
+    # The short form has no time left for the task libraries.
+    $short && return
+    for version in 3.11 3.14; do
+        step "install-python-$version" micromamba create -y -q -p "$PWD/target/python/$version" -c conda-forge "python=$version"
+        step "python-$version" env "PYTHON=$PWD/target/python/$version/bin/python$version" checks/python.sh test
+    done
+    step python-kills checks/python.sh kills --nodes 3
 }
 part_identity() {
     for check in keycloak provider $(size "$(draw 1 server nodes)" 'server nodes'); do

@@ -374,3 +374,20 @@ def test_drain_runs_the_jobs_that_jobs_send_in_the_tests_thread(keptlog_server, 
     keptlog_server.drain(queue, other)
 
     assert threads == [threading.current_thread()]
+
+
+def test_drain_can_run_retries_without_their_pauses(keptlog_server):
+    queue = keptlog.Queue("jobs", backoff="1h", max_deliveries=3)
+    fail = queue.task(name="fail")(lambda: 1 / 0)
+    job, later = fail.send(), fail.with_options(delay="1h").send()
+
+    keptlog_server.drain(queue, retries=True)
+
+    assert (job.status().state, job.status().delivery_count, later.status().state) == ("dead", 3, "scheduled")
+
+
+def test_drain_gives_up_on_a_job_that_never_ends(keptlog_server, queue):
+    queue.send("unknown")
+
+    with pytest.raises(keptlog.KeptlogError, match="does not know the task 'unknown'"):
+        keptlog_server.drain(queue, retries=True)

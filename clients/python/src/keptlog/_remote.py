@@ -103,9 +103,7 @@ class RemoteQueue:
             raise
         stored = receipt["confirmations"][0]
         # The receipt of a repeat has no id if retention has deleted the first job.
-        return Receipt(
-            stored.get("message_id") or str(uuid.UUID(int=0)), stored["partition_id"], stored["base_offset"]
-        )
+        return Receipt(stored.get("message_id") or str(uuid.UUID(int=0)), stored["partition_id"], stored["base_offset"])
 
     def _find_or_create(self, timeout: float) -> Any:
         find = Request("GET", f"{self.stream_path}/queues/{self.name}")

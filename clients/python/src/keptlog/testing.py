@@ -12,6 +12,7 @@ import uuid
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from . import _worker
 from ._client import Client
@@ -23,6 +24,7 @@ __all__ = ["Server", "dev_server", "isolated"]
 
 _START_SECONDS = 120
 _STOP_SECONDS = 30
+_RETRY_ROUNDS = 25
 
 
 @dataclass(frozen=True)
@@ -32,14 +34,29 @@ class Server:
     url: str
     stream: str
 
-    def drain(self, *queues: Queue) -> None:
+    def drain(self, *queues: Queue, retries: bool = False) -> None:
         """Runs the due jobs of these queues in the calling thread until none is left, including those that they send.
 
-        A job that waits for its delay or its back-off is not due. A failure is logged, and shows in the job's status.
+        A job that waits for its delay is not due. One that has failed or snoozed is due at once if `retries` is set.
+        A failure is logged, and shows in the job's status.
         """
         if not queues:
             raise TypeError("Name the queues to drain, as in drain(photos).")
-        _worker.drain(queues)
+        for _ in range(_RETRY_ROUNDS):
+            _worker.drain(queues)
+            if not retries or not (waiting := [job for queue in queues for job in _make_retries_due(queue)]):
+                return
+        raise KeptlogError(f"A job is still retrying after {_RETRY_ROUNDS} tries: {waiting[0].get('reason')}")
+
+
+def _make_retries_due(queue: Queue) -> list[Any]:
+    """Returns some of the jobs that were waiting for a retry."""
+    remote = queue._remote()
+    path = f"{remote.layout().group_path}/jobs"
+    jobs: list[Any] = remote.transport.request(Request("GET", f"{path}?state=retrying")).json()["jobs"]
+    if jobs:
+        remote.transport.request(Request("POST", f"{path}/retry", b'{"state": "retrying"}'))
+    return jobs
 
 
 @contextlib.contextmanager

@@ -43,7 +43,7 @@ class WorkerExamplesTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"python3,worker.py", "node,worker.mjs"})
+    @CsvSource("node,worker.mjs")
     void aWorkerKeepsALongJobFinishesItAtSigtermAndReleasesWhatFails(String language, String file) throws Exception {
         assumeTrue(Shell.has(language), "skipped: " + language + " is not installed");
         Path program = Path.of("examples/workers", file).toAbsolutePath();

@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Checks the Python library in clients/python.
+#
+#   checks/python.sh [test] [ARGUMENT…]   runs its tests, with these arguments for pytest
+#   checks/python.sh types                runs mypy strictly on the library and its example
+#   checks/python.sh kills [OPTION…]      builds the wheel, and runs checks/task_kills.py with it on the machine's own python3
+#   checks/python.sh install              only installs the tools, in target/python
+#
+# Django needs Python 3.12, which micromamba fetches if python3 is older. PYTHON names another interpreter, and one before 3.12 leaves Django out.
+# The server is bin/keptlog, unless KEPTLOG_TEST_COMMAND names another launcher.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+top=$PWD
+library=$top/clients/python
+tools=$top/target/python/tools${PYTHON:+-${PYTHON##*/}}
+pip=(-m pip --quiet --disable-pip-version-check)
+
+install() {
+    local python=${PYTHON:-python3}
+    if [ ! -x "$tools/bin/python" ]; then
+        if [ -z "${PYTHON:-}" ] && ! python3 -c 'import sys; sys.exit(sys.version_info < (3, 12))'; then
+            python=$top/target/python/3.12/bin/python
+            [ -x "$python" ] || micromamba create -y -q -p "$top/target/python/3.12" -c conda-forge python=3.12
+        fi
+        "$python" -m venv "$tools"
+    fi
+    if [ ! "$tools/installed" -nt "$library/requirements.txt" ] || [ ! "$tools/installed" -nt "$library/pyproject.toml" ]; then
+        "$tools/bin/python" "${pip[@]}" install --no-compile -r "$library/requirements.txt" -e "$library"
+        touch "$tools/installed"
+    fi
+}
+
+# The package that the system tests have trained for this jar starts several times as fast.
+trained=$top/target/system-tests/package-1
+if [ -z "${KEPTLOG_TEST_COMMAND:-}" ] && [ "$trained.done" -nt target/keptlog.jar ]; then
+    export KEPTLOG_TEST_COMMAND="'$trained/runtime/bin/java' -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 '@$trained/jvm.options' \
+        '-XX:AOTCache=$trained/server.aot' -Dio.keptlog.test.password-iterations=10 -jar '$trained/app/keptlog.jar'"
+fi
+
+case ${1:-test} in
+    install) install ;;
+    test)
+        install
+        cd "$library"
+        "$tools/bin/python" -m pytest -q "${@:2}"
+        ;;
+    types)
+        install
+        cd "$library"
+        "$tools/bin/python" -m mypy --no-error-summary --cache-dir "$top/target/python/mypy" src "$top"/examples/python/{tasks,app}.py
+        ;;
+    kills)
+        user=$top/target/python/user
+        rm -rf "$user"
+        python3 -m venv "$user"
+        "$user/bin/python" "${pip[@]}" wheel --no-deps --wheel-dir "$user" "$library"
+        "$user/bin/python" "${pip[@]}" install "$user"/keptlog-*.whl
+        cd "$library/tests/apps"
+        "$top/checks/task_kills.py" --sender "'$user/bin/python' kills.py" --worker "'$user/bin/python' -m keptlog kills:queue" "${@:2}"
+        ;;
+    *)
+        echo "The commands are test, types, kills and install." >&2
+        exit 2
+        ;;
+esac
