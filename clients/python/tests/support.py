@@ -113,7 +113,7 @@ def program(*arguments, cwd=APPS, **options):
 
 
 class Proxy(http.server.ThreadingHTTPServer):
-    """Passes requests on. `rule` gets each path, and can return a status, "refuse" or "lose the reply"."""
+    """Passes requests on. `rule` gets each one, and can return a status, "refuse" or "lose the reply"."""
 
     request_queue_size = 128
 
@@ -124,7 +124,7 @@ class Proxy(http.server.ThreadingHTTPServer):
         self.target = target
         self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
         self.requests = []
-        self.rule = lambda path: None
+        self.rule = lambda request: None
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def paths(self, part=""):
@@ -146,8 +146,9 @@ class _Forwarder(http.server.BaseHTTPRequestHandler):
 
     def forward(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))
-        self.server.requests.append(_Seen(self.path, self.headers, body, self.client_address[1]))
-        verdict = self.server.rule(self.path)
+        request = _Seen(self.path, self.headers, body, self.client_address[1])
+        self.server.requests.append(request)
+        verdict = self.server.rule(request)
         self.close_connection = True
         with contextlib.suppress(ConnectionError):
             if isinstance(verdict, int):

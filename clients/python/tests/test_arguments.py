@@ -109,6 +109,17 @@ def test_a_result_that_does_not_fit_its_annotation_is_kept(keptlog_server, queue
     assert "does not fit its annotation" in caplog.text
 
 
+def test_an_annotation_that_only_a_type_checker_can_read_means_plain_json(keptlog_server, queue):
+    @queue.task
+    def echo(value: "Unknown", tags: list[str] = None) -> "uuid.Unknown":  # noqa: F821, RUF013
+        return value
+
+    job = echo.send({"a": [1]}, None)
+    keptlog_server.drain(queue)
+
+    assert job.result() == {"a": [1]}
+
+
 def test_any_sender_can_make_a_job(keptlog_server, api, queue):
     @queue.task
     def double(n: int) -> int:
@@ -148,6 +159,7 @@ def test_declaring_makes_no_request_and_refuses_mistakes_at_once(proxy):
         (lambda: queue.task("name"), "To name one"),
         (lambda: task.with_options(countdown=1), "There is no option 'countdown'"),
         (lambda: task.with_options(at=datetime(2030, 1, 1)).send(), "needs a time zone"),
+        (lambda: keptlog.Retry(30), "Write Retry.delay=30"),
         (lambda: keptlog.Queue("a/b"), "cannot name a queue"),
         (lambda: keptlog.Queue("q", backoff="2"), "is not a duration"),
         (lambda: keptlog.Queue("q", retries=2), "There is no option 'retries'"),

@@ -28,6 +28,22 @@ def test_the_first_use_creates_a_safe_queue(api):
     assert (stored["message_id"], stored["task"], stored["key"], stored["data"]) == (job.id, "t", "ä b&c", {"a": 1})
 
 
+def test_programs_that_start_together_create_one_queue(api):
+    with ThreadPoolExecutor(8) as threads:
+        jobs = list(threads.map(lambda _: keptlog.Queue("jobs").send("t"), range(8)))
+
+    assert sorted((job.partition, job.offset) for job in jobs) == [(0, offset) for offset in range(8)]
+
+
+def test_a_topic_that_is_not_a_queue_is_left_alone(api, queue):
+    queue.send("t")
+    api.call("POST", "topics", {"name": "log"})
+    api.call("POST", "topics/log/events", {})
+
+    with pytest.raises(keptlog.RequestFailed, match="no such queue"):
+        keptlog.Queue("log").send("t")
+
+
 def test_a_deleted_queue_is_created_again(api, queue):
     queue.send("t")
     api.call("DELETE", f"/streams/{api.stream}")
@@ -48,7 +64,7 @@ def test_jobs_for_later(queue):
 
 def test_a_send_without_an_answer_is_repeated_and_stores_one_job(api, proxy):
     losses = iter(["lose the reply", 502])
-    proxy.rule = lambda path: next(losses, None) if "/events" in path else None
+    proxy.rule = lambda request: next(losses, None) if "/events" in request.path else None
 
     job = keptlog.Queue("jobs", client=keptlog.Client(proxy.url)).send("t")
 
@@ -58,7 +74,7 @@ def test_a_send_without_an_answer_is_repeated_and_stores_one_job(api, proxy):
 
 
 def test_a_send_gives_up_and_says_that_the_job_may_be_stored(proxy):
-    proxy.rule = lambda path: "lose the reply" if "/events" in path else None
+    proxy.rule = lambda request: "lose the reply" if "/events" in request.path else None
 
     with pytest.raises(keptlog.SendUnconfirmed, match="may be stored"):
         keptlog.Queue("jobs", client=keptlog.Client(proxy.url, retry_timeout=1)).send("t")
@@ -82,8 +98,8 @@ def test_concurrent_sends_share_requests_if_the_proxy_lets_them(api, proxy, stat
     batcher = queue._remote()._batcher
     all_wait = threading.Event()
 
-    def rule(path):
-        if path == "/calls":
+    def rule(request):
+        if request.path == "/calls":
             return status_of_calls
         # The first two sends stay in flight until the others have queued behind them.
         eventually(lambda: all_wait.is_set() or len(batcher._waiting) == 14)
@@ -104,7 +120,7 @@ def test_coroutines_do_not_block_their_loop(proxy):
     queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
     double = queue.task(name="double")(lambda n: 2 * n)
     loop_has_run = threading.Event()
-    proxy.rule = lambda path: None if loop_has_run.wait(PATIENCE) else 400
+    proxy.rule = lambda request: None if loop_has_run.wait(PATIENCE) else 400
 
     async def main():
         asyncio.get_running_loop().call_later(0.05, loop_has_run.set)
@@ -144,7 +160,7 @@ def test_a_forked_child_has_connections_of_its_own(proxy):
 
 
 def test_the_client_moves_to_the_next_url(proxy, keptlog_server):
-    proxy.rule = lambda path: 503
+    proxy.rule = lambda request: 503
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         urls = f"http://127.0.0.1:{closed.getsockname()[1]}, {proxy.url}, {keptlog_server.url}/"

@@ -240,7 +240,7 @@ def test_workers_and_waiting_results_go_on_after_an_outage(proxy):
 
     def refuse_some_more():
         count = len(proxy.requests)
-        proxy.rule = lambda path: "refuse" if len(proxy.requests) < count + 6 else None
+        proxy.rule = lambda request: "refuse" if len(proxy.requests) < count + 6 else None
 
     @queue.task
     def cause_outage():
@@ -260,13 +260,24 @@ def test_a_lost_reply_to_an_acknowledgement_does_not_repeat_the_job(proxy):
     queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
     runs = []
     job = queue.task(name="t")(lambda: runs.append(1) or "kept").send()
-    proxy.rule = lambda path: "lose the reply" if "ack=" in path else None
+    proxy.rule = lambda request: "lose the reply" if "ack=" in request.path else None
 
     with working(queue):
         assert job.result(PATIENCE) == "kept"
         eventually(lambda: proxy.paths("/ack"))
 
     assert runs == [1]
+
+
+def test_a_result_that_the_server_refuses_costs_only_its_own_job(proxy):
+    queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
+    echo = queue.task(name="echo")(lambda text: text)
+    jobs = [echo.send("refused" if n == 20 else "kept") for n in range(30)]
+    proxy.rule = lambda request: 413 if b'"result":"refused"' in request.body else None
+
+    with working(queue, concurrency=1):
+        assert "The result was refused" in in_state(jobs.pop(20), "dead").reason
+        assert {job.result(PATIENCE) for job in jobs} == {"kept"}
 
 
 def test_a_worker_that_is_refused_at_its_start_fails(api, own_clients):

@@ -53,12 +53,12 @@ def to_json(value: object, what: str, max_bytes: int) -> bytes:
 
 
 def resolve(hint: Any, namespace: dict[str, Any]) -> Any:
-    """Evaluates an annotation that is written as text. It is Any if a name exists only for type checkers."""
+    """Evaluates an annotation that is written as text. It is Any if only a type checker can evaluate it."""
     if hint is inspect.Parameter.empty:
         return Any
     try:
         return typing.get_type_hints(types.SimpleNamespace(__annotations__={"hint": hint}), namespace)["hint"]
-    except NameError:
+    except (NameError, AttributeError, TypeError):
         return Any
 
 

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The errors that the library raises, and the exceptions with which a handler decides its job's outcome."""
 
+from datetime import timedelta
+
 from ._durations import Duration, seconds
 
 _DELAY_MAX_SECONDS = 30 * 86_400
@@ -61,6 +63,8 @@ class Retry(Exception):
     """Raise this in a handler to fail the try, and to run the job again after `delay` instead of the back-off."""
 
     def __init__(self, reason: str = "", *, delay: Duration | None = None) -> None:
+        if isinstance(reason, int | float | timedelta):
+            raise TypeError(f"The first argument of Retry is its reason. Write Retry(delay={reason!r}).")
         super().__init__(reason)
         self.delay = None if delay is None else min(seconds(delay), _DELAY_MAX_SECONDS)
 

@@ -3,7 +3,6 @@
 
 import asyncio
 import base64
-import contextvars
 import json
 import math
 import time
@@ -14,6 +13,7 @@ from datetime import datetime
 from typing import Any, Generic, Literal, TypeVar
 from urllib.parse import quote
 
+from ._async import in_thread
 from ._durations import Duration, seconds, to_wire
 from ._errors import JobFailed, JobNotFound, RequestFailed, ResultGone
 from ._http import Request
@@ -21,7 +21,6 @@ from ._remote import RemoteQueue
 from ._transport import Backoff
 
 R = TypeVar("R", covariant=True)  # noqa: PLC0105
-T = TypeVar("T")
 
 State = Literal[
     "scheduled", "ready", "held", "running", "retrying", "dead", "done", "skipped", "discarded", "handed_over", "lost",
@@ -31,6 +30,8 @@ _OPEN = ("scheduled", "ready", "held", "running", "retrying")
 # Some proxies end a request after 15 s.
 _WAIT_SECONDS = 10
 _REPLY_SECONDS = 10
+# A request that is under way at the timeout may take this much longer.
+_LATE_SECONDS = 2
 
 
 @dataclass(frozen=True)
@@ -89,6 +90,15 @@ class Job(Generic[R]):
     def __repr__(self) -> str:
         return f"<Job {self.id}>"
 
+    @property
+    def partition(self) -> int | None:
+        """The partition of the job's message. For a job that was found by its id, it is known after the first call."""
+        return self._place[0] if self._place else None
+
+    @property
+    def offset(self) -> int | None:
+        return self._place[1] if self._place else None
+
     def status(self) -> JobStatus:
         """Returns the job's present state, or raises JobNotFound."""
         return self._status("GET", "")
@@ -114,33 +124,37 @@ class Job(Generic[R]):
             wait.check()
 
     async def status_async(self) -> JobStatus:
-        return await in_thread(self._remote(), self.status)
+        return await in_thread(self.status)
 
     async def cancel_async(self) -> JobStatus:
-        return await in_thread(self._remote(), self.cancel)
+        return await in_thread(self.cancel)
 
     async def result_async(self, timeout: Duration | None = None) -> R:
         """Like `result`. It needs no thread while it waits, so thousands of coroutines can wait at once."""
         wait = _Wait(self.id, timeout)
-        remote = self._remote()
         while True:
             try:
-                # This call finds the job and renews the credentials, and a job that has ended needs no other.
-                job = await in_thread(remote, lambda: self._call("GET", "", 0, wait.reply_seconds()))
-                if job["state"] in _OPEN:
-                    job = await self._wait_async(remote, job, wait)
+                # The outer limit also covers the wait for a thread, which can be long during an outage.
+                async with asyncio.timeout(wait.overall_seconds()):
+                    job = await self._look_async(wait)
             except RequestFailed as error:
-                await asyncio.sleep(wait.pause_after(error, remote))
+                await asyncio.sleep(wait.pause_after(error, self._remote()))
                 continue
             if job["state"] not in _OPEN:
                 return self._result_of(job)
             wait.check()
 
-    async def _wait_async(self, remote: RemoteQueue, job: Any, wait: "_Wait") -> Any:
-        length = wait.next()
-        request = await in_thread(remote, lambda: self._request(remote, "GET", "", length, wait.reply_seconds()))
+    async def _look_async(self, wait: "_Wait") -> Any:
+        def prepare() -> tuple[Any, Request]:
+            # This call finds the job and renews the credentials, and a job that has ended needs no other.
+            job = self._call("GET", "", 0, wait.reply_seconds())
+            return job, self._request(self._remote(), "GET", "", wait.next(), wait.reply_seconds())
+
+        job, request = await in_thread(prepare)
+        if job["state"] not in _OPEN or not wait.next():
+            return job
         try:
-            return (await remote.transport.request_async(request, length + wait.reply_seconds())).json()
+            return (await self._remote().transport.request_async(request, wait.next() + wait.reply_seconds())).json()
         except RequestFailed as error:
             if error.status in (401, 404):
                 # The next call without a wait renews the credentials, or raises the proper error.
@@ -204,7 +218,10 @@ class _Wait:
         return max(0, min(_WAIT_SECONDS, self._deadline - time.monotonic()))
 
     def reply_seconds(self) -> float:
-        return max(2, min(_REPLY_SECONDS, self._deadline - time.monotonic()))
+        return max(_LATE_SECONDS, min(_REPLY_SECONDS, self._deadline - time.monotonic()))
+
+    def overall_seconds(self) -> float | None:
+        return None if self._deadline == math.inf else max(0, self._deadline - time.monotonic()) + _LATE_SECONDS
 
     def check(self, cause: RequestFailed | None = None) -> None:
         if time.monotonic() >= self._deadline:
@@ -216,11 +233,6 @@ class _Wait:
         self.check(error)
         remote.transport.warn(f"Trying again. {error}")
         return min(self._backoff.after(error), self.next())
-
-
-async def in_thread(remote: RemoteQueue, call: Callable[[], T]) -> T:
-    """Runs a blocking call with the caller's context variables, which include the current trace."""
-    return await asyncio.get_running_loop().run_in_executor(remote.executor, contextvars.copy_context().run, call)
 
 
 def _status_of(id: str, job: Any) -> JobStatus:

@@ -8,10 +8,11 @@ import uuid
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from typing import Any, ClassVar, ParamSpec, Protocol, TypeVar, Unpack, overload
 
+from ._async import in_thread
 from ._client import Client, variable
 from ._codec import to_json
 from ._durations import Duration
-from ._job import Job, in_thread
+from ._job import Job
 from ._latest import Latest
 from ._options import QueueOptions, SendOptions, check_names, option_text
 from ._remote import RemoteQueue
@@ -98,7 +99,7 @@ class Queue:
     async def send_async(
         self, task: str, arguments: Mapping[str, Any] | None = None, **options: Unpack[SendOptions]
     ) -> Job[Any]:
-        return await in_thread(self._remote(), lambda: self.send(task, arguments, **options))
+        return await in_thread(lambda: self.send(task, arguments, **options))
 
     def job(self, id: str | uuid.UUID) -> Job[Any]:
         """Returns the job with this id. That makes no request, so an unknown id shows only when you use the job."""

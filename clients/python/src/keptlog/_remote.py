@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A queue on the server: finding it, creating it, and sending to it."""
 
-import concurrent.futures
 import json
 import os
 import string
@@ -21,7 +20,6 @@ from ._transport import REQUEST_SECONDS, Transport
 
 # The server gives a new queue the defaults of SQS, which retries at once and for ever.
 _NEW_QUEUE = {"backoff": "1s", "max_deliveries": "10", "fair": "true"}
-_ASYNC_THREADS = 64
 _SAFE_IN_HEADERS = string.punctuation.replace("%", "")
 
 
@@ -44,8 +42,6 @@ class RemoteQueue:
         self.transport = transport
         self.name = name
         self.stream_path = f"/streams/{quote(stream, safe='')}"
-        self.executor = concurrent.futures.ThreadPoolExecutor(_ASYNC_THREADS, "keptlog-async")
-        """Runs the calls of coroutines. In an outage, they would otherwise fill the event loop's own executor."""
         self._stream = stream
         self._options = options
         self._batcher = Batcher(transport)
@@ -113,25 +109,30 @@ class RemoteQueue:
             if error.status != 404:
                 raise
             missing = error
+        taken = None
         try:
             if missing.code == "stream_id_not_found":
                 self._create("/streams", {"name": self._stream}, timeout)
             queue = {"name": self.name, "options": {**_NEW_QUEUE, **self._options}}
-            self._create(f"{self.stream_path}/queues", queue, timeout)
+            taken = self._create(f"{self.stream_path}/queues", queue, timeout)
+            return self.transport.request(find, timeout).json()
         except RequestFailed as error:
+            if error.status == 404 and taken:
+                raise taken from None
             if error.status != 403:
                 raise
             message = f"The stream {self._stream} has no queue {self.name}, and this user may not create it. {error}"
             raise RequestFailed(message, error.status, error.code) from None
-        return self.transport.request(find, timeout).json()
 
-    def _create(self, path: str, thing: Mapping[str, object], timeout: float) -> None:
+    def _create(self, path: str, thing: Mapping[str, object], timeout: float) -> RequestFailed | None:
+        """Returns the refusal if the name is taken, which usually means that another process was faster."""
         try:
             self.transport.request(Request("POST", path, json.dumps(thing).encode()), timeout)
         except RequestFailed as error:
-            # Another process may have been faster.
-            if error.code not in ("stream_name_already_exists", "consumer_group_name_already_exists"):
+            if not error.code.endswith("_already_exists"):
                 raise
+            return error
+        return None
 
 
 def _layout_of(stream_path: str, queue: Any) -> Layout:

@@ -2,8 +2,9 @@
 """The arguments and the result of a task's function on the wire."""
 
 import inspect
+import sys
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any
+from typing import Any, Optional
 
 from ._codec import Converter, convert_members, converter, resolve, to_json, unexpected
 from ._transport import log
@@ -14,7 +15,7 @@ RESULT_MAX_BYTES = 64 << 10
 
 class Signature:
     def __init__(self, name: str, function: Callable[..., Any]) -> None:
-        signature = inspect.signature(function)
+        signature = _signature_of(function)
         namespace = getattr(inspect.unwrap(function), "__globals__", {})
         self._name = name
         self._positional: list[str] = []
@@ -29,7 +30,7 @@ class Signature:
             if parameter.kind is parameter.VAR_KEYWORD:
                 self._dump_rest, self._load_rest = converter(hint, dump=True), converter(hint, dump=False)
                 continue
-            hints[parameter.name] = hint | None if parameter.default is None and isinstance(hint, type) else hint
+            hints[parameter.name] = Optional[hint] if parameter.default is None else hint  # noqa: UP045
             if parameter.kind is parameter.POSITIONAL_OR_KEYWORD:
                 self._positional.append(parameter.name)
             if parameter.default is parameter.empty:
@@ -78,3 +79,12 @@ class Signature:
         except (TypeError, ValueError) as error:
             log.warning("The result of %s does not fit its annotation, and is left as it is: %s", self._name, error)
             return result
+
+
+def _signature_of(function: Callable[..., Any]) -> inspect.Signature:
+    if sys.version_info >= (3, 14):
+        import annotationlib
+
+        # By default, this would evaluate the annotations, and fail for a name that is not defined yet.
+        return inspect.signature(function, annotation_format=annotationlib.Format.FORWARDREF)
+    return inspect.signature(function)

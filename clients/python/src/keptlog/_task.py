@@ -7,8 +7,9 @@ import uuid
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, ParamSpec, Self, TypeVar, Unpack
 
+from ._async import in_thread
 from ._durations import Duration, seconds, to_wire
-from ._job import Job, in_thread
+from ._job import Job
 from ._options import SendOptions, check_names
 from ._signature import Signature
 
@@ -65,7 +66,7 @@ class Task(Generic[P, R, C]):
 
     async def send_async(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         arguments = self._signature().encode_arguments(args, kwargs)
-        return await in_thread(self.queue._remote(), lambda: self.queue._send(self.name, arguments, self._options))
+        return await in_thread(lambda: self.queue._send(self.name, arguments, self._options))
 
     def with_options(self, **options: Unpack[SendOptions]) -> Self:
         """Returns a copy of the task that sends with these options."""

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Requests to a server or a cluster, with credentials, failover and retries."""
 
-import asyncio
 import functools
 import importlib.metadata
 import logging
@@ -12,6 +11,7 @@ from collections.abc import Callable, Sequence
 from typing import TypeVar
 from urllib.parse import quote
 
+from ._async import called_at, in_thread
 from ._credentials import Credentials
 from ._errors import RequestFailed
 from ._http import Endpoint, Reply, Request
@@ -51,7 +51,7 @@ class Transport:
     def __init__(
         self, endpoints: Sequence[Endpoint], credentials: Credentials, act_as: str | None, retry_seconds: float
     ) -> None:
-        self.retry_seconds = retry_seconds
+        self._retry_seconds = retry_seconds
         self._endpoints = endpoints
         self._current = endpoints[0]
         self._credentials = credentials
@@ -72,7 +72,7 @@ class Transport:
     async def request_async(self, request: Request, timeout: float) -> Reply:
         """Makes one attempt, and needs no thread while it waits for the reply."""
         log_in = functools.partial(self._exchange, token=None, timeout=timeout)
-        token = await asyncio.to_thread(self._credentials.token, log_in)
+        token = await in_thread(lambda: self._credentials.token(log_in))
         endpoint = self._current
         try:
             reply = await endpoint.exchange_async(request, self._headers_with(token), timeout)
@@ -80,9 +80,9 @@ class Transport:
             raise self._no_answer(endpoint, error) from error
         return self._checked(reply, endpoint)
 
-    def retrying(self, attempt: Callable[[float], T], patience: float | None = None) -> T:
-        """Repeats an attempt through transient failures for `patience` seconds. The attempt gets its timeout."""
-        deadline = time.monotonic() + (self.retry_seconds if patience is None else patience)
+    def retrying(self, attempt: Callable[[float], T]) -> T:
+        """Repeats an attempt through transient failures for a limited time. The attempt gets its timeout."""
+        deadline = called_at() + self._retry_seconds
         backoff = Backoff()
         while True:
             try:

@@ -94,7 +94,7 @@ def dev_server() -> Iterator[str]:
 
 @contextlib.contextmanager
 def isolated(url: str) -> Iterator[Server]:
-    """Makes all queues of this process use a new stream on this `keptlog dev`, whatever their client and stream are.
+    """Makes all queues of this process use a new stream on this server, whatever their client and stream are.
 
     The KEPTLOG_CLIENT_* variables lead there too, for the programs that the test starts. The stream is deleted at the
     end.
@@ -102,13 +102,16 @@ def isolated(url: str) -> Iterator[Server]:
     server = Server(url, f"test-{uuid.uuid4().hex}")
     client = Client(url)
     earlier_redirect, Queue._redirect = Queue._redirect, (client, server.stream)
-    earlier_variables = _replace_variables({"KEPTLOG_CLIENT_URL": url, "KEPTLOG_CLIENT_STREAM": server.stream})
+    # Only a server that the user has named gets the user's credentials.
+    kept = _client_variables() if url == os.environ.get("KEPTLOG_TEST_URL") else {}
+    earlier_variables = _client_variables()
+    _set_client_variables(kept | {"KEPTLOG_CLIENT_URL": url, "KEPTLOG_CLIENT_STREAM": server.stream})
     # The client reads its variables now, before the test can set others.
     transport = client._transport()
     try:
         yield server
     finally:
-        _replace_variables(earlier_variables)
+        _set_client_variables(earlier_variables)
         Queue._redirect = earlier_redirect
         try:
             transport.request(Request("DELETE", f"/streams/{server.stream}"))
@@ -117,7 +120,11 @@ def isolated(url: str) -> Iterator[Server]:
                 raise
 
 
-def _replace_variables(variables: dict[str, str]) -> dict[str, str]:
-    earlier = {name: os.environ.pop(name) for name in list(os.environ) if name.startswith("KEPTLOG_CLIENT_")}
+def _client_variables() -> dict[str, str]:
+    return {name: value for name, value in os.environ.items() if name.startswith("KEPTLOG_CLIENT_")}
+
+
+def _set_client_variables(variables: dict[str, str]) -> None:
+    for name in _client_variables():
+        del os.environ[name]
     os.environ.update(variables)
-    return earlier
