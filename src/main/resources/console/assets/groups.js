@@ -55,12 +55,13 @@ const figure = (text) => (text === '0' || text === '–' ? h('span', {class: 'ze
 /** Columns for a group, or for one of its partitions. The letters of a row with `gets_dead_letters` count as dead, and not as waiting. */
 export const FIGURES = [
   ['Lag', (row) => (row.gets_dead_letters && hasJobs(row) ? '–' : lag(row))],
-  ['Oldest', age],
   ['Ready', (row) => (row.gets_dead_letters ? '–' : format.count(row.ready))],
   ['Running', (row) => format.count(row.claimed)],
   ['Retrying', (row) => format.count(row.retrying)],
-  ['Scheduled', (row) => format.count(row.scheduled)],
+  ['Held', (row) => format.count(row.held)],
   ['Dead', (row) => format.count(row.gets_dead_letters ? Number(row.ready) + Number(row.dead) : row.dead)],
+  ['Scheduled', (row) => format.count(row.scheduled)],
+  ['Oldest', age],
 ].map(([title, text]) => [title, (row) => figure(text(row)), {number: true}]);
 
 /** A queue's topic is named only if it has another name than the queue. */

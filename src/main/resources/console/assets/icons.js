@@ -5,6 +5,7 @@ export const ICONS = {
   overview: 'M4 19V11M10 19V5M16 19v-7M22 19H2',
   streams: 'M4 6h16M4 12h16M4 18h10',
   queues: 'M3 12h6M9 12l5-7h7M9 12h12M9 12l5 7h7',
+  schedules: 'M12 21a9 9 0 100-18 9 9 0 000 18zM12 7v5l3 2',
   recovery: 'M12 3l8 3v6c0 5-3.5 8-8 9-4.500-1-8-4-8-9V6zM9 12l2 2 4-4',
   archive: 'M3 4h18v5H3zM5 9v11h14V9M10 13h4',
   cluster: 'M12 3v6M12 9l-7 5M12 9l7 5M12 3a2 2 0 100 .010M5 14a3 3 0 100 6 3 3 0 000-6zM19 14a3 3 0 100 6 3 3 0 000-6z',

@@ -5,8 +5,8 @@ import {get} from './api.js';
 import {h, refill, update} from './dom.js';
 import {ICONS} from './icons.js';
 import {decideAll, decideSelected, forLetters, verbsFor} from './job-decisions.js';
+import {jobAddress, parseNumber, searchAddress} from './job-names.js';
 import {jobRows} from './job-rows.js';
-import {searchAddress} from './job-search.js';
 import {ENDINGS, hasEnded, OPEN_STATES, STATES} from './job-states.js';
 import {go} from './router.js';
 import {button, card, errorBox, field, form, input} from './ui.js';
@@ -16,6 +16,8 @@ const PAGE_JOBS = 25;
 /** The server may answer a search with a short page. After so many of them, the user decides whether to go on. */
 const CALLS_PER_PAGE_MAX = 10;
 const READY_LETTERS = 'These letters have failed in their source. No worker of the source gets them until you send them back.';
+/** The same width as in console.css. */
+const WIDE = matchMedia('(width > 48rem)');
 const MOST_URGENT_FIRST = ['dead', 'retrying', 'running', 'ready', 'scheduled', 'held'];
 
 /** The state, and a message ID, or the key, the task and the part of a reason, if the address has them. */
@@ -57,7 +59,6 @@ export function jobBoard({frame, at, group, query, signal, hasLetters}, changed)
   const searching = choice.key !== undefined || choice.task !== undefined || choice.reason !== undefined;
   const address = (other) => `${location.hash.split('?')[0]}?${queryOf({...choice, id: undefined, ...other})}`;
   const finished = hasEnded(choice.state);
-  const pageLink = (job) => `${location.hash.split('?')[0]}/jobs/${job.partition_id}/${job.offset}`;
   const verbs = finished ? [] : verbsFor(choice.state, frame.allows('manage_topics'));
   const explained = (verb) => (hasLetters() ? forLetters(verb) : verb);
   const isQueue = Boolean(group.options.queue?.value);
@@ -102,7 +103,7 @@ export function jobBoard({frame, at, group, query, signal, hasLetters}, changed)
   }
 
   function show({jobs, cursor}, forced) {
-    const next = jobs.length === 0 ? null : jobRows(frame, choice.state, jobs, {at, isQueue, pageLink, keyLink: (key) => address({key}), taskLink: (task) => address({task}), selectable: verbs.length > 0});
+    const next = jobs.length === 0 ? null : jobRows(frame, choice.state, jobs, {at, isQueue, keyLink: (key) => address({key}), selectable: verbs.length > 0});
     const kind = choice.state === 'finished' ? 'such' : spaced(choice.state);
     const none = byId ? ['No unfinished job has this ID. ', h('a', {href: searchAddress(choice.id)}, 'Search the finished jobs too')] : `No ${kind} jobs${searching ? ' match' : ''}.`;
     const nothing = cursor !== undefined ? 'Nothing found so far. The next page goes on searching.' : none;
@@ -150,17 +151,27 @@ export function jobBoard({frame, at, group, query, signal, hasLetters}, changed)
     [
       field('Key', input('key', {type: 'search', value: choice.key})),
       STATES[choice.state].hasReason && field('Reason', input('reason', {type: 'search', value: choice.reason})),
-      (isQueue || choice.task !== undefined) && field('Task', input('task', {type: 'search', value: choice.task})),
-      field(isQueue ? 'Message or task ID' : 'Message ID', input('message', {type: 'search', value: choice.id})),
+      field('Task', input('task', {type: 'search', value: choice.task})),
+      field('ID or number', input('message', {type: 'search', placeholder: 'such as 0:224', value: choice.id})),
     ],
     'Search',
     ({key, task, reason, message}) => {
       const id = message.trim();
+      const job = parseNumber(id);
+      if (job) {
+        go(jobAddress(at, job));
+        return;
+      }
       go(finished && id !== '' ? searchAddress(id) : address({key, task: task?.trim(), reason: reason?.trim(), id}));
     },
     {kind: 'small', label: 'Search jobs'},
   );
-  const node = h('div', {class: 'board'}, tabs, card(null, endings, h('div', {class: 'board-head'}, search, decisions), list, pager, hint));
+  // On a phone, the form would push the jobs off the first screen, so it is folded until it is used.
+  const isUnfolded = () => WIDE.matches || searching || byId;
+  const fold = h('details', {class: 'board-search', open: isUnfolded()}, h('summary', {}, 'Search this list'), search);
+  WIDE.addEventListener('change', () => (fold.open = isUnfolded()), {signal});
+  const everywhere = choice.key !== undefined && h('p', {class: 'hint key-everywhere'}, h('a', {href: searchAddress(choice.key, 'key')}, 'Show this key’s jobs in all states and queues'));
+  const node = h('div', {class: 'board'}, tabs, card(null, endings, h('div', {class: 'board-head'}, fold, decisions), everywhere, list, pager, hint));
 
   const tab = (now, [state, {title, count}]) =>
     h('li', {}, h('a', {href: address({state}), 'aria-current': state === choice.state ? 'page' : null}, title, ' ', h('span', {class: `badge ${now[count] > 0 ? state : ''}`}, format.count(now[count]))));

@@ -8,7 +8,7 @@ import {attempt, button, dialog, field, form, input, notice} from './ui.js';
 const VERBS = {
   retry: {text: 'Retry', done: 'will run again', effect: 'They come to this group’s workers now. No other group gets them.'},
   run: {text: 'Run', route: 'retry', done: 'will run now', effect: 'They come to this group’s workers now, before their time. Other groups still wait.'},
-  skip: {text: 'Skip', done: 'will not run', effect: 'This group will never run them, and that cannot be undone. Their messages stay in the topic.', danger: true},
+  skip: {text: 'Skip', done: 'will not run', effect: 'This group will never run them, and that cannot be undone. Their messages stay in the topic.', effectOnOne: 'This group will never run the job, and that cannot be undone. Its message stays in the topic.', danger: true},
 };
 const SKIPPING_LETTERS = 'This also ends the dead jobs of their sources, so you can no longer retry them there or send them back. That cannot be undone.';
 const OF_STATE = {ready: ['skip'], running: [], retrying: ['retry', 'skip'], scheduled: ['run', 'skip'], held: ['skip'], dead: ['retry', 'skip']};
@@ -19,7 +19,7 @@ export function verbsFor(state, manages) {
 }
 
 /** The verb as a dead letter queue explains it. */
-export const forLetters = (verb) => (verb.route === 'skip' ? {...verb, effect: SKIPPING_LETTERS} : verb);
+export const forLetters = (verb) => (verb.route === 'skip' ? {...verb, effect: SKIPPING_LETTERS, effectOnOne: SKIPPING_LETTERS} : verb);
 
 /**
  * Calls until the server has no more, and says how many jobs were changed.
@@ -53,7 +53,7 @@ export async function decideSelected(at, verb, jobs, after) {
     }
   };
   if (verb.danger) {
-    confirm(`${verb.text} ${format.plural(jobs.length, 'job')}`, verb, [], act);
+    confirm(`${verb.text} ${format.plural(jobs.length, 'job')}`, jobs.length === 1 ? {...verb, effect: verb.effectOnOne} : verb, [], act);
   } else {
     await attempt(act);
   }

@@ -14,7 +14,7 @@ export const OPEN_STATES = {
 /** The group's balance counts each of these under the same name, except the last. */
 export const ENDINGS = {
   done: {title: 'Done', tone: 'good', text: 'A worker has acknowledged these jobs.', one: 'A worker has acknowledged the job.'},
-  skipped: {title: 'Skipped', text: 'An operator or the option on_dead_letter has skipped these jobs.', one: 'An operator or the option on_dead_letter has skipped the job.'},
+  skipped: {title: 'Skipped', text: 'Somebody has cancelled or skipped these jobs, or the option on_dead_letter has skipped them.', one: 'Somebody has cancelled or skipped the job, or the option on_dead_letter has skipped it.'},
   discarded: {title: 'Discarded', text: 'These jobs were purged, or deleted in their dead letter queue.', one: 'The job was purged, or deleted in its dead letter queue.'},
   handed_over: {title: 'Handed over', text: 'These jobs were moved to another queue, or left to it.', one: 'The job was moved to another queue, or left to it.'},
   lost: {title: 'Lost', tone: 'bad', text: 'The messages of these jobs were deleted or damaged before they were finished.', one: 'The message was deleted or damaged before the job was finished.'},

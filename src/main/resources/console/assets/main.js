@@ -7,7 +7,7 @@ import {fill, h, icon} from './dom.js';
 import {ICONS} from './icons.js';
 import {searchBox} from './job-search.js';
 import {button} from './ui.js';
-import {currentUser, may} from './permissions.js';
+import {currentUser, may, mayAnywhere} from './permissions.js';
 import {router} from './router.js';
 import {clustered, forget} from './server.js';
 import {forgetHistory} from './history.js';
@@ -24,7 +24,9 @@ import {inboxesPage} from './pages/inboxes.js';
 import {schedulesPage} from './pages/schedules.js';
 import {groupsPage} from './pages/groups.js';
 import {groupPage} from './pages/group.js';
-import {jobPage, jobSearchPage} from './pages/job.js';
+import {jobPage} from './pages/job.js';
+import {jobSearchPage} from './pages/job-finds.js';
+import {allSchedulesPage} from './pages/all-schedules.js';
 import {replicationPage} from './pages/replication.js';
 import {recoveryPage} from './pages/recovery.js';
 import {archivePage} from './pages/archive.js';
@@ -51,6 +53,7 @@ const ROUTES = [
   ['groups/:stream/:topic/:group', groupPage],
   ['groups/:stream/:topic/:group/jobs/:partition/:offset', jobPage],
   ['jobs', jobSearchPage],
+  ['schedules', allSchedulesPage],
   ['recovery', recoveryPage],
   ['archive', archivePage],
   ['cluster', clusterPage],
@@ -104,6 +107,7 @@ function navigation() {
     ['Overview', '', () => may('read_servers')],
     ['Streams', 'streams', seesStreams],
     ['Queues', 'groups', () => seesStreams() || may('read_topics')],
+    ['Schedules', 'schedules', () => mayAnywhere('manage_topics')],
     ['Recovery', 'recovery', () => may('read_servers')],
     ['Archive', 'archive', () => may('read_servers')],
     ['Users', 'users', () => may('read_users')],

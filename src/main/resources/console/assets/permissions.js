@@ -37,6 +37,12 @@ export function may(name, streamId, topicId) {
   return me.id === ROOT_ID || direct || (INCLUDED_IN[name] ?? []).some((wider) => may(wider, streamId, topicId));
 }
 
+/** Whether the current user has a permission on at least one topic. */
+export function mayAnywhere(name) {
+  const inStream = ([streamId, stream]) => may(name, streamId) || Object.keys(stream.topics ?? {}).some((topicId) => may(name, streamId, topicId));
+  return may(name) || Object.entries(me.permissions?.streams ?? {}).some(inStream);
+}
+
 /** Changing a user needs every permission that this user has, and only root can change root. */
 export function mayChange({id, permissions}) {
   const hasAll = (rights, ...place) => Object.entries(rights ?? {}).every(([name, value]) => value !== true || may(name.replace(/s?$/, 's'), ...place));

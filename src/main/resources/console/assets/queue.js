@@ -73,6 +73,7 @@ export function queueCard(streamId, queue, mayDelete) {
     'SQS queue',
     queue.durability !== 'persisted' && problemBox(['This queue’s topic is “replicated”, so a send may be answered before it is on stable storage.']),
     h('p', {class: 'verbatim', data: {name: 'queue-url'}}, url),
+    h('p', {class: 'hint'}, 'The options backoff and backoff_max do not apply to SQS workers. A message that has failed comes again when its visibility timeout ends.'),
     h(
       'div',
       {class: 'actions'},

@@ -3,6 +3,7 @@
 import * as format from './format.js';
 import {get} from './api.js';
 import {h, update} from './dom.js';
+import {jobAddress, numberOf} from './job-names.js';
 import {repeat} from './repeat.js';
 import {card, errorBox, table} from './ui.js';
 
@@ -11,21 +12,21 @@ const WORKERS_SHOWN_MAX = 50;
 
 const since = (iso) => format.span(Math.max(0, Date.now() - Date.parse(iso)) / 1000);
 
-function longestJob(frame, {jobs: [job]}) {
+function longestJob(at, {jobs: [job]}) {
   if (job === undefined) {
     return '–';
   }
-  return h('span', {}, h('a', {href: `#${frame.at}?partition=${job.partition_id}&from=offset&value=${job.offset}`}, `${job.partition_id}:${job.offset}`), job.since && ` for ${since(job.since)}`);
+  return h('span', {}, h('a', {href: jobAddress(at, job)}, numberOf(job)), job.since && ` for ${since(job.since)}`);
 }
 
-function list(frame, {workers, complete}) {
+function list(at, {workers, complete}) {
   const columns = [
     ['Program', (worker) => (worker.user_agent ? h('span', {class: 'verbatim'}, worker.user_agent) : h('span', {class: 'quiet'}, 'not known'))],
     ['User', (worker) => worker.user ?? '–'],
     ['Address', (worker) => worker.address ?? '–'],
     ['Running', (worker) => format.count(worker.running), {number: true}],
     ['Waiting', (worker) => format.count(worker.waiting), {number: true}],
-    ['Longest job', (worker) => longestJob(frame, worker), {number: true}],
+    ['Longest job', (worker) => longestJob(at, worker), {number: true}],
     ['Last seen', (worker) => (worker.waiting > 0 ? 'now' : worker.last_seen ? `${since(worker.last_seen)} ago` : '–'), {number: true}],
   ];
   return [
@@ -36,11 +37,11 @@ function list(frame, {workers, complete}) {
 }
 
 /** A card that keeps itself current. */
-export function workersCard(frame, at, signal) {
+export function workersCard(at, signal) {
   const place = h('div', {class: 'workers'});
   const refresh = async () => {
     try {
-      update(place, list(frame, await get(`${at}/workers`, {signal})));
+      update(place, list(at, await get(`${at}/workers`, {signal})));
     } catch (e) {
       if (!signal.aborted) {
         update(place, errorBox(e));

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-// One consumer group: its figures, its jobs and workers, what holds it up and its options. The page refreshes itself.
+// One consumer group: its jobs, what holds them up, its figures, its workers and its options. The page refreshes itself.
 import * as format from '../format.js';
 import {call, get, path, put} from '../api.js';
 import {deadLetterCard} from '../dead-letters.js';
 import {fill, h, update} from '../dom.js';
-import {valueText} from '../event.js';
 import {optionsCard} from '../group-options.js';
 import {balance, FIGURES, hasJobs, lag, nameOf, nounOf, state} from '../groups.js';
+import {ICONS} from '../icons.js';
 import {jobBoard} from '../job-board.js';
 import {jobFigures} from '../job-figures.js';
+import {sendJob} from '../job-send.js';
+import {keyCards} from '../key-cards.js';
 import {deadLetterLink, queueCard, readQueue} from '../queue.js';
 import {schedulesCard} from '../schedules.js';
 import {feedersCard} from '../sns.js';
@@ -51,16 +53,18 @@ export async function groupPage({params, query, signal}) {
   async function show(group) {
     latest = group;
     await showQueue(group.options.queue?.value);
-    update(actions, manages && [pauseButton(group, at, refresh), button('Reset', () => reset(group, at, refresh), {kind: 'danger-quiet'})]);
+    update(actions, frame.allows('send_messages') && !hasLetters() && button('Send a job', () => sendJob(at), {picture: ICONS.send}), manages && [pauseButton(group, at, refresh), button('Reset', () => reset(group, at, refresh), {kind: 'danger-quiet'})]);
     update(note, state(group, hasLetters()), whereItIs(frame, group), queueReply && deadLetterLink(frame.stream.id, queueReply));
-    update(trouble, problemBox(problems(group)));
+    const [worst, ...others] = problems(group);
+    // Only one problem is open, so that the first jobs stay on a phone's first screen.
+    update(trouble, worst && problemBox([worst], others.length > 0 && h('details', {}, h('summary', {}, format.plural(others.length, 'more problem')), others.map((text) => h('p', {}, text)))));
     const wait = group.ready_age_seconds > 0 ? format.span(group.ready_age_seconds) : '–';
     const waiting = hasLetters()
       ? [tile('Dead letters', lag(group), 'to send back or skip'), tile('Oldest letter', wait, 'in this queue')]
       : [tile('Lag', lag(group), 'due, not finished'), tile('Longest wait', wait, 'for a worker')];
     update(figures.more, waiting);
     update(sum, balance(group));
-    update(keys, group.blocking_keys.length > 0 && card('Keys that hold others back', table('Keys that hold others back', [...place(frame), ['Jobs waiting', (k) => format.count(k.waiting), {number: true}]], group.blocking_keys)));
+    update(keys, keyCards(at, group));
     update(partitions, card('Partitions', table('Partitions', [['Partition', (p) => String(p.partition_id)], ['Stored offset', (p) => String(p.stored_offset ?? '–'), {number: true}], ...FIGURES], group.partitions, {compact: true})));
     update(options, optionsCard(group, queueReply, at, manages, refreshWithQueue));
     await Promise.all([board.refresh(group), letterCard?.refresh(group), showFeeders()]);
@@ -109,7 +113,7 @@ export async function groupPage({params, query, signal}) {
   await show(first);
   repeat(signal, REFRESH_EVERY_MILLIS, refresh);
   const title = `${nounOf(first) === 'queue' ? 'Queue' : 'Group'} ${nameOf(first)}`;
-  const node = h('div', {}, heading(title, {crumbs: [['Queues', '#/groups']], actions, note}), stale, trouble, letters, figures.node, sum, board.node, workersCard(frame, at, signal), keys, partitions, feeders, manages && schedulesCard(frame.at, signal), queue, options);
+  const node = h('div', {class: 'group-page'}, heading(title, {crumbs: [['Queues', '#/groups']], actions, note}), stale, trouble, letters, board.node, keys, figures.node, sum, workersCard(at, signal), partitions, feeders, manages && schedulesCard(frame.at, signal), queue, options);
   return {title, node};
 }
 
@@ -129,17 +133,6 @@ function problems(group) {
     ...group.partitions.map((p) => p.retention_hold),
     ...group.partitions.map((p) => p.hindrance && `Partition ${p.partition_id}: ${p.hindrance}`),
   ].filter(Boolean);
-}
-
-const where = (message) => `offset ${message.offset} of partition ${message.partition_id}`;
-
-/** Columns that say which message is meant. */
-function place(frame) {
-  return [
-    ['Partition', (m) => String(m.partition_id)],
-    ['Offset', (m) => h('a', {href: `#${frame.at}?partition=${m.partition_id}&from=offset&value=${m.offset}`, 'aria-label': `Show ${where(m)}`}, String(m.offset))],
-    ['Key', (m) => h('span', {class: 'verbatim'}, valueText(m.key ?? ''))],
-  ];
 }
 
 function pauseButton(group, at, again) {

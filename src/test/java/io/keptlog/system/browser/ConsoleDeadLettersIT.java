@@ -172,10 +172,16 @@ class ConsoleDeadLettersIT extends ConsoleFixture {
         browser.click(".job-table .opener");
         browser.awaitText(".message-body", CeleryTasks.id(107));
         browser.awaitText(".lease-advice", "log for its task ID");
+        browser.awaitText("td[data-label=Reason]", "probably thrown an error");
         axe.requireNoSeriousFault("an open task");
         browser.window(1280, 1500);
         browser.screenshot("wide-light-task");
         browser.window(1280, 900);
+        browser.click(".job-table a", "shop.bill");
+        browser.click("main a", "Open it in celery to retry it");
+        browser.find(".job-actions button", "Retry");
+        browser.run("history.go(-2)");
+        browser.awaitText(".job-table", "(107,)");
     }
 
     private void skipsOne() {

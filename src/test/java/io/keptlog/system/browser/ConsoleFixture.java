@@ -109,6 +109,7 @@ abstract class ConsoleFixture {
                 topic + "/settings",
                 topic + "/replication",
                 "/jobs?id=nothing",
+                "/schedules",
                 "/recovery",
                 "/archive",
                 "/users",

@@ -130,7 +130,7 @@ class ConsoleGroupsIT extends ConsoleFixture {
         browser.click("main a", "Open the job’s page");
         browser.awaitText(".way", "A worker has acknowledged the job.");
         search(MARKUP);
-        browser.find(".empty-title", "No job has this ID");
+        browser.find(".empty-title", "No job has this ID or key");
 
         // This user cannot list the streams.
         String[] ids = topic.split("/");

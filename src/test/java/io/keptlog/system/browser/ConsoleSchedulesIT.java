@@ -3,6 +3,7 @@ package io.keptlog.system.browser;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.system.harness.WorkGroup;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -51,5 +52,32 @@ class ConsoleSchedulesIT extends ConsoleFixture {
         browser.type("confirm", "<b>leap/day</b>");
         browser.button("dialog", "Delete");
         browser.awaitText("main", "No schedules");
+    }
+
+    @Test
+    void theMenuLeadsToTheSchedulesOfAllTopicsAndToTheirLastJobs() {
+        String topic = topicWith("cleaning", 0);
+        WorkGroup group = WorkGroup.create(client, topic, "");
+        client.put(topic + "/schedules/sweep", "{'every': '1s', 'task': 'rooms.sweep', 'payload': 'all'}")
+                .expect(200);
+        group.claim("wait=30s").expect(200);
+        String other = topicWith("closing", 0) + "/schedules/books";
+        client.put(other, "{'cron': '0 6 1 7 *', 'zone': 'Europe/Berlin', 'payload': 'go'}")
+                .expect(200);
+        logIn();
+
+        browser.click("nav[aria-label=Main] a", "Schedules");
+        browser.click("button[aria-label='Pause: sweep']");
+        browser.find("td .pill", "paused");
+        browser.awaitText("td[data-label='Next time']", "-07-01 06:00:00 +02:00");
+        browser.find("td a", "closing/closing");
+        new Browser.Axe(browser).requireNoSeriousFault("all schedules");
+        browser.screenshot("all-schedules-1280");
+        browser.window(390, 900);
+        browser.screenshot("all-schedules-390");
+        browser.click("td[data-label='Last job'] a", group.name());
+        browser.find("h1", "rooms.sweep");
+        client.delete(topic + "/schedules/sweep").expect(204);
+        client.delete(other).expect(204);
     }
 }

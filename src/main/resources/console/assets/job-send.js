@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+// The dialog that sends a new job to a group's topic, and then opens that job's page.
+import * as bytes from './bytes.js';
+import {call, warningsOf} from './api.js';
+import {h} from './dom.js';
+import {valueText} from './event.js';
+import {jobAddress} from './job-names.js';
+import {go} from './router.js';
+import {button, dialog, field, form, input, notice} from './ui.js';
+
+const TASK_HEADER = /^keptlog-task$/i;
+/** These headers describe how the original message has arrived, and would be wrong on a new one. */
+const ARRIVAL_HEADERS = /^keptlog-(origin-.*|delivery-count|reason|sqs-published-id)$/;
+
+/** @param {string} text */
+function contentTypeOf(text) {
+  return bytes.kindOf(bytes.utf8(text)) === 'json' ? 'application/json' : 'text/plain';
+}
+
+/**
+ * @param {string} at the group's path
+ * @param {object} [original] a job, read with its payload in base64. Whatever the user does not edit is sent byte for byte
+ */
+export function sendJob(at, original) {
+  const title = original ? 'Send the job again' : 'Send a job';
+  const content = bytes.fromBase64(original?.base64 ?? '');
+  const isBinary = bytes.kindOf(content) === 'hex';
+  const headers = Object.entries(original?.headers ?? {});
+  const payload = h('textarea', {name: 'payload', rows: 8, spellcheck: 'false', value: isBinary ? bytes.hex(content) : bytes.textOf(content)});
+  const key = input('key', {value: valueText(original?.key ?? '')});
+  const task = input('task', {value: headers.some(([name]) => TASK_HEADER.test(name)) ? original.task : ''});
+  // A text area changes line ends, and a key that is not text is shown as hex. So only edited values are taken from the form.
+  const [shownPayload, shownKey] = [payload.value, key.value];
+
+  function readPayload() {
+    if (original && payload.value === shownPayload) {
+      return content;
+    }
+    const edited = isBinary ? bytes.fromHex(payload.value) : bytes.utf8(payload.value);
+    if (edited === null) {
+      throw new Error('The payload isn’t valid hex.');
+    }
+    if (edited.length === 0) {
+      throw new Error('The payload must not be empty.');
+    }
+    if (/[/+]json\b/.test(original?.content_type ?? '')) {
+      requireJson(payload.value);
+    }
+    return edited;
+  }
+
+  async function send(close) {
+    const event = {
+      key: original && key.value === shownKey ? original.key : key.value.trim() || undefined,
+      content_type: original ? original.content_type : contentTypeOf(payload.value),
+      headers: Object.fromEntries(headers.filter(([name]) => !TASK_HEADER.test(name) && !ARRIVAL_HEADERS.test(name))),
+      other_headers: original?.other_headers,
+      base64: bytes.toBase64(readPayload()),
+    };
+    const query = task.value.trim() && `?${new URLSearchParams({task: task.value.trim()})}`;
+    const topic = at.split('/consumer-groups/')[0];
+    const reply = await call('POST', `${topic}/events${query}`, {body: {events: [event]}, headers: {'Content-Type': 'application/vnd.keptlog.events+json'}});
+    const [receipt] = reply.data.confirmations;
+    close();
+    notice('The job was sent.');
+    warningsOf(reply.headers).forEach((text) => notice(text, 'bad'));
+    go(jobAddress(at, {...receipt, offset: receipt.base_offset}));
+  }
+
+  dialog(title, (close) =>
+    form(
+      [
+        h('p', {}, original && 'This makes a new job with the same headers, and leaves the old job as it is. ', 'Every queue and group of the topic gets the new job.'),
+        h('div', {class: 'row'}, field('Task', task, 'Only if your workers have named tasks.'), field('Key', key, 'Such as the customer. It can be empty.')),
+        field(isBinary ? 'Payload in hex' : 'Payload', payload),
+      ],
+      'Send',
+      () => send(close),
+      {extra: [button('Cancel', close)], label: title},
+    ),
+  );
+}
+
+/** @param {string} text */
+function requireJson(text) {
+  try {
+    JSON.parse(text);
+  } catch (e) {
+    throw new Error(`The job’s content type is JSON, but the payload isn’t valid JSON. ${e.message}`, {cause: e});
+  }
+}
