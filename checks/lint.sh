@@ -2,10 +2,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # Runs shellcheck, ruff, ESLint and phpcs on shell, Python, JavaScript and PHP, and mypy on Python that is not a test. Maven runs Error Prone on Java.
 #
+# Prettier checks the layout of the console's modules. With the argument "format", it first corrects that layout.
 # The files that checks/lint/exempt.properties names are left out.
 # Needs git, shellcheck, phpcs, python3 with venv, and Node.js 20.19 or later with npm. The other tools are installed in target/lint.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+
+[[ ${1:-} =~ ^(format)?$ ]] || { echo "Usage: checks/lint.sh [format]" >&2; exit 2; }
+layout=--check
+[ -z "${1:-}" ] || layout=--write
 
 tools=target/lint
 mkdir -p "$tools"
@@ -18,7 +23,7 @@ npm install --prefix "$tools" --include=dev --no-audit --no-fund --loglevel=erro
 declare -A exempt
 while read -r name; do exempt[$name]=1; done < <(sed -n 's/^  \([^|]*\).*/\1/p' checks/lint/exempt.properties)
 
-shell=() python=() typed=() javascript=() php=()
+shell=() python=() typed=() javascript=() console=() php=()
 git ls-files -z --cached --others --exclude-standard > "$tools/files"
 while IFS= read -r -d '' file; do
     name=${file##*/}
@@ -30,7 +35,10 @@ while IFS= read -r -d '' file; do
     esac
     case $language in
         sh | bash | dash) shell+=("$file") ;;
-        js | mjs | cjs | node) javascript+=("$file") ;;
+        js | mjs | cjs | node)
+            javascript+=("$file")
+            [[ $file != src/main/resources/console/* ]] || console+=("$file")
+            ;;
         php) php+=("$file") ;;
         py | python)
             python+=("$file")
@@ -65,6 +73,7 @@ for file in "${typed[@]}"; do
 done
 # The library and its example get the strict rules, and need the packages that they import.
 checks/python.sh types || failed=1
+lint "$tools/node_modules/.bin/prettier" --config checks/lint/prettier.json --log-level warn "$layout" -- "${console[@]}"
 lint "$tools/node_modules/.bin/eslint" --config "$tools/eslint.config.mjs" --max-warnings 0 -- "${javascript[@]}"
 
 echo "Linted ${#shell[@]} shell, ${#python[@]} Python and ${#javascript[@]} JavaScript files."

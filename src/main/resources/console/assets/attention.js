@@ -9,14 +9,21 @@ import {may} from './permissions.js';
 import {card} from './ui.js';
 
 const SHOWN_MAX = 20;
-const PAGES = {report_open: '#/recovery', no_owner: '#/cluster', zookeeper_down: '#/cluster', no_spare_bookie: '#/cluster', not_redundant: '#/cluster'};
+const PAGES = {
+  report_open: '#/recovery',
+  no_owner: '#/cluster',
+  zookeeper_down: '#/cluster',
+  no_spare_bookie: '#/cluster',
+  not_redundant: '#/cluster',
+};
 
 const link = (href, text) => h('a', {href}, text);
 
 export const toneOf = ({severity}) => (severity === 'critical' ? 'bad' : 'warn');
 
 /** The text of a partition's fault begins with its IDs. */
-const partitionOf = ({text}) => /^partition (?<stream_id>\d+)\/(?<topic_id>\d+)\/(?<id>\d+)(?<rest>:.*)/s.exec(text)?.groups;
+const partitionOf = ({text}) =>
+  /^partition (?<stream_id>\d+)\/(?<topic_id>\d+)\/(?<id>\d+)(?<rest>:.*)/s.exec(text)?.groups;
 
 /** @param inSeveralStreams whether a queue's name alone could be ambiguous */
 function content(finding, topicName, inSeveralStreams) {
@@ -37,7 +44,13 @@ function content(finding, topicName, inSeveralStreams) {
   }
   const p = partitionOf(finding);
   if (p) {
-    return [link(`#/streams/${p.stream_id}/topics/${p.topic_id}/durability`, `${topicName(p.stream_id, p.topic_id)}, partition ${p.id}`), p.rest];
+    return [
+      link(
+        `#/streams/${p.stream_id}/topics/${p.topic_id}/durability`,
+        `${topicName(p.stream_id, p.topic_id)}, partition ${p.id}`,
+      ),
+      p.rest,
+    ];
   }
   return PAGES[reason] ? link(PAGES[reason], text) : text;
 }
@@ -53,7 +66,21 @@ export async function attention(signal) {
   const shown = findings.filter((one, i) => i < SHOWN_MAX || !one.group);
   const topicName = await loadNames(shown.map(partitionOf).filter(Boolean), signal);
   const inSeveralStreams = new Set(shown.filter((one) => one.group).map((one) => one.group.stream_id)).size > 1;
-  const item = (one) => h('li', {class: toneOf(one)}, icon(toneOf(one) === 'bad' ? ICONS.cross : ICONS.warn), h('span', {}, content(one, topicName, inSeveralStreams)));
-  const more = findings.length > shown.length && h('p', {}, `And ${format.count(findings.length - shown.length)} more about `, link('#/groups', 'queues and groups'), '.');
+  const item = (one) =>
+    h(
+      'li',
+      {class: toneOf(one)},
+      icon(toneOf(one) === 'bad' ? ICONS.cross : ICONS.warn),
+      h('span', {}, content(one, topicName, inSeveralStreams)),
+    );
+  const more =
+    findings.length > shown.length &&
+    h(
+      'p',
+      {},
+      `And ${format.count(findings.length - shown.length)} more about `,
+      link('#/groups', 'queues and groups'),
+      '.',
+    );
   return card('Needs attention', h('ul', {class: 'problems findings'}, shown.map(item)), more, limited);
 }

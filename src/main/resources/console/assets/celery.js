@@ -5,7 +5,8 @@ import {pill} from './ui.js';
 
 /** @typedef {{task_id?: string, task_args?: string, group_id?: number, topic_id?: number, base64?: string}} Task */
 
-export const ABOUT_TRIES = 'When a Celery task retries itself, each try is a new job with the same ID. The earlier tries count as done although they have failed, so only the last try tells how the task has ended.';
+export const ABOUT_TRIES =
+  'When a Celery task retries itself, each try is a new job with the same ID. The earlier tries count as done although they have failed, so only the last try tells how the task has ended.';
 
 /** @param {Task} job */
 export const isCelery = (job) => job.task_args !== undefined && job.task_id !== undefined;
@@ -29,7 +30,11 @@ function retriesOf(job) {
  * @param {Task} job
  * @param {Task[]} jobs
  */
-export const hasOtherTries = (job, jobs) => isCelery(job) && jobs.some((other) => other !== job && ['task_id', 'topic_id', 'group_id'].every((member) => other[member] === job[member]));
+export const hasOtherTries = (job, jobs) =>
+  isCelery(job) &&
+  jobs.some(
+    (other) => other !== job && ['task_id', 'topic_id', 'group_id'].every((member) => other[member] === job[member]),
+  );
 
 /**
  * Says which try a job is, if its task is known to have several.

@@ -9,15 +9,25 @@ const isActive = (task) => task?.status === 'running' || task?.status === 'cance
 
 /** Links to the sources, with commas between them. */
 function sources(streamId, {dead_letter_sources: all}) {
-  const link = (source, i) => [i > 0 && ', ', h('a', {href: path`#/groups/${streamId}/${source.topic_id}/${source.group_id}`}, source.name)];
+  const link = (source, i) => [
+    i > 0 && ', ',
+    h('a', {href: path`#/groups/${streamId}/${source.topic_id}/${source.group_id}`}, source.name),
+  ];
   return all.length > 0 ? all.map(link) : 'queues that you may not read';
 }
 
 function progress(task) {
   const count = `${format.count(task.moved)} of ${format.plural(task.to_move, 'letter')}${task.destination ? ` to ${task.destination}` : ''}`;
-  const text = {completed: `Sent back ${count}`, cancelling: `Cancelling after ${count}`, cancelled: `Cancelled after ${count}`, failed: `Failed after ${count}`}[task.status] ?? `Sending back: ${count}`;
+  const text =
+    {
+      completed: `Sent back ${count}`,
+      cancelling: `Cancelling after ${count}`,
+      cancelled: `Cancelled after ${count}`,
+      failed: `Failed after ${count}`,
+    }[task.status] ?? `Sending back: ${count}`;
   return [
-    isActive(task) && h('progress', {max: Math.max(1, task.to_move), value: task.moved, 'aria-label': 'Letters sent back'}),
+    isActive(task) &&
+      h('progress', {max: Math.max(1, task.to_move), value: task.moved, 'aria-label': 'Letters sent back'}),
     h('p', {}, `${text}. `, h('span', {class: 'hint'}, `Started at ${format.isoTime(task.started)}.`)),
     task.failure && problemBox([task.failure]),
   ];
@@ -40,8 +50,16 @@ export function deadLetterCard({streamId, queue, manages, signal}, changed) {
     dialog(`Send ${format.plural(letters, 'letter')} back`, (close) =>
       form(
         [
-          h('p', {}, 'Each letter returns to the queue that it came from, and runs again. If it fails as before, it comes back here. Sending goes on when you leave this page.'),
-          field('Letters a second', input('messages_per_second', {type: 'number', min: 1, max: 500, placeholder: 'no limit'}), 'From 1 to 500. A limit spares your workers, and gives you time to cancel.'),
+          h(
+            'p',
+            {},
+            'Each letter returns to the queue that it came from, and runs again. If it fails as before, it comes back here. Sending goes on when you leave this page.',
+          ),
+          field(
+            'Letters a second',
+            input('messages_per_second', {type: 'number', min: 1, max: 500, placeholder: 'no limit'}),
+            'From 1 to 500. A limit spares your workers, and gives you time to cancel.',
+          ),
         ],
         'Send back',
         async ({messages_per_second: rate}) => {
@@ -59,7 +77,10 @@ export function deadLetterCard({streamId, queue, manages, signal}, changed) {
     changed();
   }
 
-  const sendButton = () => button('Send back', () => (letters > 0 ? sendBack() : notice('There are no letters to send back.', 'bad')), {kind: 'primary'});
+  const sendButton = () =>
+    button('Send back', () => (letters > 0 ? sendBack() : notice('There are no letters to send back.', 'bad')), {
+      kind: 'primary',
+    });
 
   async function refresh(group) {
     const turn = ++newest;
@@ -69,7 +90,11 @@ export function deadLetterCard({streamId, queue, manages, signal}, changed) {
       if (turn === newest) {
         [newestTask] = tasks;
         update(status, newestTask && progress(newestTask));
-        update(actions, manages && (isActive(newestTask) ? newestTask.status === 'running' && button('Cancel sending', cancel) : sendButton()));
+        update(
+          actions,
+          manages &&
+            (isActive(newestTask) ? newestTask.status === 'running' && button('Cancel sending', cancel) : sendButton()),
+        );
       }
     } catch (e) {
       if (turn === newest && !signal.aborted) {
@@ -78,6 +103,15 @@ export function deadLetterCard({streamId, queue, manages, signal}, changed) {
     }
   }
 
-  const about = h('p', {}, 'Messages come here when they have failed too often in ', sources(streamId, queue), '. They stay until you send them back or skip them.');
-  return {node: card('Dead letter queue', h('div', {class: 'dead-letters'}, h('div', {}, about, status), actions)), refresh};
+  const about = h(
+    'p',
+    {},
+    'Messages come here when they have failed too often in ',
+    sources(streamId, queue),
+    '. They stay until you send them back or skip them.',
+  );
+  return {
+    node: card('Dead letter queue', h('div', {class: 'dead-letters'}, h('div', {}, about, status), actions)),
+    refresh,
+  };
 }

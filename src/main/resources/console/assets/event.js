@@ -7,13 +7,18 @@ export function valueText(value) {
   return typeof value === 'string' ? value : bytes.hex(bytes.fromBase64(value.base64));
 }
 
-const part = (value) => (typeof value === 'string' ? {kind: 'string', value: bytes.toBase64(bytes.utf8(value))} : {kind: 'raw', value: value.base64});
+const part = (value) =>
+  typeof value === 'string'
+    ? {kind: 'string', value: bytes.toBase64(bytes.utf8(value))}
+    : {kind: 'raw', value: value.base64};
 const isBytes = ({kind}) => kind === 'string' || kind === 'raw';
 
 /** All headers in the form of Iggy's user headers. Those lack an event's long and empty values, but only they have types. */
 export function headersOf({user_headers: typed, event}) {
   const all = [...Object.entries(event.headers), ...(event.other_headers ?? []).map(({name, value}) => [name, value])];
-  return Array.isArray(typed) && typed.length === all.length ? typed : all.map(([name, value]) => ({key: part(name), value: part(value)}));
+  return Array.isArray(typed) && typed.length === all.length
+    ? typed
+    : all.map(([name, value]) => ({key: part(name), value: part(value)}));
 }
 
 /** A user header as one of an event's `other_headers`. Numbers become text. */

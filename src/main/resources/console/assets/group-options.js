@@ -7,20 +7,44 @@ import {button, card, dialog, facts, field, form, input, notice, select} from '.
 const OPTIONS = {
   order: {label: 'Order', hint: 'It cannot be changed after the first claim.', choices: ['key', 'partition', 'none']},
   start: {label: 'Start', hint: 'first, now or a time. A stored offset wins.'},
-  lease: {label: 'Lease', hint: 'How long a worker has for a claim, from 1s to 1h. For a queue, the visibility timeout, up to 12h.'},
-  backoff: {label: 'First back-off', hint: 'The pause before the first retry. It doubles with each one.', notForSqs: true},
+  lease: {
+    label: 'Lease',
+    hint: 'How long a worker has for a claim, from 1s to 1h. For a queue, the visibility timeout, up to 12h.',
+  },
+  backoff: {
+    label: 'First back-off',
+    hint: 'The pause before the first retry. It doubles with each one.',
+    notForSqs: true,
+  },
   backoff_max: {label: 'Longest back-off', notForSqs: true},
   max_deliveries: {label: 'Deliveries', hint: 'After so many, a message is a dead letter.'},
-  dead_letter_queue: {label: 'Dead letter queue', hint: 'Another queue in the same stream. It also sets the dead letter topic.'},
-  dead_letter_topic: {label: 'Dead letter topic', hint: 'A topic in the same stream, which gets a copy of each dead letter.'},
-  on_dead_letter: {label: 'Without that topic', hint: 'Whether a dead letter blocks what must follow it, or is skipped.', choices: ['block', 'skip']},
+  dead_letter_queue: {
+    label: 'Dead letter queue',
+    hint: 'Another queue in the same stream. It also sets the dead letter topic.',
+  },
+  dead_letter_topic: {
+    label: 'Dead letter topic',
+    hint: 'A topic in the same stream, which gets a copy of each dead letter.',
+  },
+  on_dead_letter: {
+    label: 'Without that topic',
+    hint: 'Whether a dead letter blocks what must follow it, or is skipped.',
+    choices: ['block', 'skip'],
+  },
   delay: {label: 'Delay', hint: 'A message can be claimed this long after it was stored.'},
   pause_after: {label: 'Pause after', hint: 'So many dead letters in a row pause the group; 0 means never.'},
   rate_limit: {label: 'Rate limit', hint: 'The most deliveries over all workers, such as 10/s or 500/1h.'},
   max_in_flight: {label: 'Most jobs in flight', hint: 'So many jobs can run at once; 0 means no limit.'},
-  max_in_flight_per_key: {label: 'Most jobs in flight for a key', hint: 'So many jobs of one key can run at once; 0 means no limit.'},
+  max_in_flight_per_key: {
+    label: 'Most jobs in flight for a key',
+    hint: 'So many jobs of one key can run at once; 0 means no limit.',
+  },
   rate_limit_per_key: {label: 'Rate limit for a key', hint: 'The most deliveries for one key, such as 10/s or 500/1h.'},
-  fair: {label: 'Fair', hint: 'Whether keys take turns, so that one with a backlog does not delay the others.', choices: ['false', 'true']},
+  fair: {
+    label: 'Fair',
+    hint: 'Whether keys take turns, so that one with a backlog does not delay the others.',
+    choices: ['false', 'true'],
+  },
   result_expiry: {label: 'Keep results for', hint: 'How long the result of a job is kept, such as 1h or 7d.'},
 };
 
@@ -32,15 +56,43 @@ const offered = (options) => Object.entries(OPTIONS).filter(([key]) => key in op
  */
 export function optionsCard(group, queue, at, mayEdit, again) {
   const target = queue?.dead_letter_queue ?? '';
-  const options = queue ? {...group.options, dead_letter_queue: {value: target, explicit: target !== ''}} : group.options;
-  const shown = ([key, {label, notForSqs}]) => [label, [options[key].value || 'none', !options[key].explicit && h('span', {class: 'quiet'}, ' (default)'), queue && notForSqs && h('p', {class: 'hint'}, 'It does not apply to SQS workers.')]];
-  return card('Options', mayEdit && h('div', {class: 'actions'}, button('Edit', () => edit(options, at, again))), facts(offered(options).map(shown)));
+  const options = queue
+    ? {...group.options, dead_letter_queue: {value: target, explicit: target !== ''}}
+    : group.options;
+  const shown = ([key, {label, notForSqs}]) => [
+    label,
+    [
+      options[key].value || 'none',
+      !options[key].explicit && h('span', {class: 'quiet'}, ' (default)'),
+      queue && notForSqs && h('p', {class: 'hint'}, 'It does not apply to SQS workers.'),
+    ],
+  ];
+  return card(
+    'Options',
+    mayEdit &&
+      h(
+        'div',
+        {class: 'actions'},
+        button('Edit', () => edit(options, at, again)),
+      ),
+    facts(offered(options).map(shown)),
+  );
 }
 
 /** Sends only what was changed, so that the other options keep their defaults and other people's changes. */
 function edit(options, at, again) {
   const control = ([key, {label, hint, choices}]) =>
-    field(label, choices ? select(key, choices.map((choice) => [choice, choice]), options[key].value) : input(key, {value: options[key].value}), hint);
+    field(
+      label,
+      choices
+        ? select(
+            key,
+            choices.map((choice) => [choice, choice]),
+            options[key].value,
+          )
+        : input(key, {value: options[key].value}),
+      hint,
+    );
   dialog('Edit the options', (close) =>
     form(
       [h('p', {class: 'hint'}, 'An empty field returns to its default.'), offered(options).map(control)],
@@ -48,7 +100,9 @@ function edit(options, at, again) {
       async (values) => {
         const changed = Object.entries(values).filter(([key, text]) => text !== options[key].value);
         if (changed.length > 0) {
-          const {headers} = await call('PUT', at, {body: {options: Object.fromEntries(changed.map(([key, text]) => [key, text.trim() || null]))}});
+          const {headers} = await call('PUT', at, {
+            body: {options: Object.fromEntries(changed.map(([key, text]) => [key, text.trim() || null]))},
+          });
           notice('The options were changed.');
           warningsOf(headers).forEach((text) => notice(text, 'bad'));
         }

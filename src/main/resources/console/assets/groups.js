@@ -20,7 +20,9 @@ export function state(group, getsDeadLetters = false) {
   if (group.at_limit) {
     return pill('at its limit');
   }
-  return Number(group.lag_messages) === 0 ? pill('up to date', 'good') : pill(group.open_claims > 0 ? 'working' : 'waiting');
+  return Number(group.lag_messages) === 0
+    ? pill('up to date', 'good')
+    : pill(group.open_claims > 0 ? 'working' : 'waiting');
 }
 
 const OUTCOMES = ['done', 'skipped', 'discarded', 'handed_over', 'lost', 'open'];
@@ -28,7 +30,17 @@ const OUTCOMES = ['done', 'skipped', 'discarded', 'handed_over', 'lost', 'open']
 /** What has become of the jobs that a group was given, as a sum. Nothing if the server does not say. */
 export function balance({balance: counts}) {
   const term = (name) => `${format.count(counts[name])}\u00a0${spaced(name)}`;
-  return counts && h('p', {class: 'balance'}, h('strong', {}, `${format.plural(counts.given, 'job')} given`), ` = ${OUTCOMES.filter((name) => name in counts).map(term).join(' + ')}`);
+  return (
+    counts &&
+    h(
+      'p',
+      {class: 'balance'},
+      h('strong', {}, `${format.plural(counts.given, 'job')} given`),
+      ` = ${OUTCOMES.filter((name) => name in counts)
+        .map(term)
+        .join(' + ')}`,
+    )
+  );
 }
 
 export function lag({lag_messages: messages, complete}) {
@@ -65,14 +77,30 @@ export const FIGURES = [
 ].map(([title, text]) => [title, (row) => figure(text(row)), {number: true}]);
 
 /** A queue's topic is named only if it has another name than the queue. */
-export const placeOf = (group) => (nounOf(group) === 'queue' && nameOf(group) === group.topic_name ? group.stream_name : `${group.stream_name}/${group.topic_name}`);
+export const placeOf = (group) =>
+  nounOf(group) === 'queue' && nameOf(group) === group.topic_name
+    ? group.stream_name
+    : `${group.stream_name}/${group.topic_name}`;
 
 /** A column for groups from the list of the whole server. */
-export const PLACE = ['In', (group) => h('a', {href: `#/streams/${group.stream_id}${placeOf(group) === group.stream_name ? '' : `/topics/${group.topic_id}`}`}, placeOf(group))];
+export const PLACE = [
+  'In',
+  (group) =>
+    h(
+      'a',
+      {href: `#/streams/${group.stream_id}${placeOf(group) === group.stream_name ? '' : `/topics/${group.topic_id}`}`},
+      placeOf(group),
+    ),
+];
 
 /** @param more columns that follow the name; each group needs a stream_id and a topic_id */
 export function groupColumns(...more) {
-  return [['Name', (g) => h('a', {class: 'strong', href: boardOf(g)}, nameOf(g))], ...more, ['State', (g) => state(g, g.gets_dead_letters)], ...FIGURES];
+  return [
+    ['Name', (g) => h('a', {class: 'strong', href: boardOf(g)}, nameOf(g))],
+    ...more,
+    ['State', (g) => state(g, g.gets_dead_letters)],
+    ...FIGURES,
+  ];
 }
 
 export const groupsTable = (caption, groups, ...more) => table(caption, groupColumns(...more), groups, {compact: true});

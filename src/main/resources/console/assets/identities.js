@@ -8,11 +8,19 @@ const claimLines = (identity) => Object.entries(identity.claims).map(([name, val
 
 export const identityFields = (required) => [
   field('Issuer', input('issuer', {required}), 'A name from the setting keptlog.issuers.'),
-  field('Claims', h('textarea', {name: 'claims', rows: 2, required, spellcheck: 'false'}), 'One on each line, such as groups=shop-operators. A token must have all of them.'),
+  field(
+    'Claims',
+    h('textarea', {name: 'claims', rows: 2, required, spellcheck: 'false'}),
+    'One on each line, such as groups=shop-operators. A token must have all of them.',
+  ),
 ];
 
 export function typedIdentity({issuer, claims}) {
-  const pairs = claims.split('\n').map((line) => line.trim()).filter(Boolean).map((line) => line.match(/^(.+?)\s*=\s*(.+)$/)?.slice(1));
+  const pairs = claims
+    .split('\n')
+    .map((line) => line.trim())
+    .filter(Boolean)
+    .map((line) => line.match(/^(.+?)\s*=\s*(.+)$/)?.slice(1));
   if (pairs.includes(undefined) || new Map(pairs).size < pairs.length) {
     throw new Error('Write each claim once, as name=value.');
   }
@@ -25,21 +33,48 @@ export function identitiesCard(at, user, changeable, again) {
     await put(`${at}/identities`, {identities: how((await get(at)).identities ?? [])});
     again();
   };
-  const removeOne = (identity) => attempt(() => change((all) => all.filter((other) => JSON.stringify(other) !== JSON.stringify(identity))), 'The identity was removed.');
-  const add = () => dialog(`Add an identity to ${user.username}`, (close) =>
-    form(identityFields(true), 'Add', async (values) => {
-      await change((all) => [...all, typedIdentity(values)]);
-      close();
-      notice('The identity was added.');
-    }, {extra: [button('Cancel', close)], label: 'Add an identity'}));
-  return (changeable || user.identities) && card(
-    'Identities',
-    h('p', {class: 'hint'}, 'Whoever has a matching token of an outside issuer can act as this user.'),
-    user.identities && table('Identities', [
-      ['Issuer', (one) => one.issuer],
-      ['Claims', (one) => h('div', {}, claimLines(one).map((line) => h('div', {class: 'verbatim'}, line)))],
-      ['', (one) => changeable && button('Remove', () => removeOne(one), {kind: 'danger-quiet'})],
-    ], user.identities),
-    changeable && h('div', {class: 'actions'}, button('Add identity', add)),
+  const removeOne = (identity) =>
+    attempt(
+      () => change((all) => all.filter((other) => JSON.stringify(other) !== JSON.stringify(identity))),
+      'The identity was removed.',
+    );
+  const add = () =>
+    dialog(`Add an identity to ${user.username}`, (close) =>
+      form(
+        identityFields(true),
+        'Add',
+        async (values) => {
+          await change((all) => [...all, typedIdentity(values)]);
+          close();
+          notice('The identity was added.');
+        },
+        {extra: [button('Cancel', close)], label: 'Add an identity'},
+      ),
+    );
+  return (
+    (changeable || user.identities) &&
+    card(
+      'Identities',
+      h('p', {class: 'hint'}, 'Whoever has a matching token of an outside issuer can act as this user.'),
+      user.identities &&
+        table(
+          'Identities',
+          [
+            ['Issuer', (one) => one.issuer],
+            [
+              'Claims',
+              (one) =>
+                h(
+                  'div',
+                  {},
+                  claimLines(one).map((line) => h('div', {class: 'verbatim'}, line)),
+                ),
+            ],
+            ['', (one) => changeable && button('Remove', () => removeOne(one), {kind: 'danger-quiet'})],
+          ],
+          user.identities,
+        ),
+      changeable && h('div', {class: 'actions'}, button('Add identity', add)),
+    )
   );
 }

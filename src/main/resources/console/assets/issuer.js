@@ -5,7 +5,11 @@ const PENDING = 'keptlog.sign-in';
 const TIMEOUT_MILLIS = 10_000;
 const RETRY_SECONDS = 60;
 
-const base64Url = (bytes) => btoa(String.fromCharCode(...new Uint8Array(bytes))).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+const base64Url = (bytes) =>
+  btoa(String.fromCharCode(...new Uint8Array(bytes)))
+    .replaceAll('+', '-')
+    .replaceAll('/', '_')
+    .replaceAll('=', '');
 const random = () => base64Url(crypto.getRandomValues(new Uint8Array(32)));
 const redirectUri = () => location.origin + location.pathname;
 
@@ -13,7 +17,11 @@ async function ask(url, form) {
   let response;
   let body;
   try {
-    response = await fetch(url, {...(form && {method: 'POST', body: new URLSearchParams(form)}), signal: AbortSignal.timeout(TIMEOUT_MILLIS), cache: 'no-store'});
+    response = await fetch(url, {
+      ...(form && {method: 'POST', body: new URLSearchParams(form)}),
+      signal: AbortSignal.timeout(TIMEOUT_MILLIS),
+      cache: 'no-store',
+    });
     body = await response.json();
   } catch (cause) {
     throw new Error(`The issuer can’t be reached at ${url}, or does not allow calls from ${location.origin}.`, {cause});
@@ -25,7 +33,8 @@ async function ask(url, form) {
 }
 
 function refusal(reply) {
-  const wantsSecret = reply.error === 'invalid_client' || /client.(secret|credentials)/i.test(reply.error_description ?? '');
+  const wantsSecret =
+    reply.error === 'invalid_client' || /client.(secret|credentials)/i.test(reply.error_description ?? '');
   const advice = wantsSecret ? ' Keptlog does not support a client secret, so the client must be a public one.' : '';
   return new Error(`The issuer has refused the sign-in: ${reply.error_description ?? reply.error}${advice}`);
 }
@@ -41,8 +50,10 @@ export async function leaveFor(issuer) {
   const discovered = await ask(`${issuer.url.replace(/\/$/, '')}/.well-known/openid-configuration`);
   const origins = [issuer.url, issuer.token_endpoint ?? issuer.url].map((url) => new URL(url).origin);
   if (!origins.includes(new URL(discovered.token_endpoint).origin)) {
-    throw new Error(`The console may not call ${discovered.token_endpoint}, because the Keptlog server has not found that address in the issuer’s discovery.`
-      + ' The server must be able to reach the issuer, and must have no keys-file for it.');
+    throw new Error(
+      `The console may not call ${discovered.token_endpoint}, because the Keptlog server has not found that address in the issuer’s discovery.` +
+        ' The server must be able to reach the issuer, and must have no keys-file for it.',
+    );
   }
   const [state, verifier] = [random(), random()];
   const target = new URL(discovered.authorization_endpoint);
@@ -56,7 +67,15 @@ export async function leaveFor(issuer) {
     code_challenge_method: 'S256',
     code_challenge: base64Url(await crypto.subtle.digest('SHA-256', new TextEncoder().encode(verifier))),
   }).forEach(([name, value]) => target.searchParams.set(name, value));
-  sessionStorage.setItem(PENDING, JSON.stringify({issuer: {...issuer, token_endpoint: discovered.token_endpoint}, state, verifier, page: location.hash}));
+  sessionStorage.setItem(
+    PENDING,
+    JSON.stringify({
+      issuer: {...issuer, token_endpoint: discovered.token_endpoint},
+      state,
+      verifier,
+      page: location.hash,
+    }),
+  );
   location.assign(target);
 }
 
@@ -74,7 +93,12 @@ export async function finish() {
   if (reply.error) {
     throw refusal(reply);
   }
-  return grant(pending.issuer, {grant_type: 'authorization_code', code: reply.code, redirect_uri: redirectUri(), code_verifier: pending.verifier});
+  return grant(pending.issuer, {
+    grant_type: 'authorization_code',
+    code: reply.code,
+    redirect_uri: redirectUri(),
+    code_verifier: pending.verifier,
+  });
 }
 
 export const refresh = (own) => grant(own.issuer, {grant_type: 'refresh_token', refresh_token: own.refreshToken});
@@ -101,6 +125,9 @@ function secondsLeft(token, now) {
     const {exp, iat} = JSON.parse(atob(token.split('.')[1].replaceAll('-', '+').replaceAll('_', '/')));
     return exp > now ? Math.min(exp - iat, exp - now) : exp - iat;
   } catch (cause) {
-    throw new Error('The issuer’s token is not a JWT. To use its ID tokens, set the audience to the console’s client id.', {cause});
+    throw new Error(
+      'The issuer’s token is not a JWT. To use its ID tokens, set the audience to the console’s client id.',
+      {cause},
+    );
   }
 }

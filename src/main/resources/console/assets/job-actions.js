@@ -11,8 +11,10 @@ import {hasEnded} from './job-states.js';
 import {may} from './permissions.js';
 import {button, dialog, form, notice} from './ui.js';
 
-const CANCELLING_RUNNING = 'The job is not handed out again. Its worker learns this when it next extends its lease, but an SQS worker is not told. If the worker still finishes the job, it counts as done.';
-const CANCELLING_WAITING = 'This group will never run the job, and that cannot be undone. Its message stays in the topic.';
+const CANCELLING_RUNNING =
+  'The job is not handed out again. Its worker learns this when it next extends its lease, but an SQS worker is not told. If the worker still finishes the job, it counts as done.';
+const CANCELLING_WAITING =
+  'This group will never run the job, and that cannot be undone. Its message stays in the topic.';
 
 /**
  * Returns the buttons that apply to the job's state, as far as the user may press them.
@@ -26,13 +28,24 @@ export function jobActions(current, changed) {
   const isLetter = job.source_queue !== undefined;
   // Cancelling and skipping end a waiting job in the same way, so it gets only one of the two buttons.
   const skips = job.state === 'dead' || isLetter;
-  const verbs = hasEnded(job.state) ? [] : verbsFor(job.state, allows('manage_topics')).filter((verb) => skips || verb.route !== 'skip');
-  const decide = (verb) => button(verb.text, () => decideSelected(at, isLetter ? forLetters(verb) : verb, [job], changed), {kind: verb.danger ? 'danger-quiet' : 'primary'});
+  const verbs = hasEnded(job.state)
+    ? []
+    : verbsFor(job.state, allows('manage_topics')).filter((verb) => skips || verb.route !== 'skip');
+  const decide = (verb) =>
+    button(verb.text, () => decideSelected(at, isLetter ? forLetters(verb) : verb, [job], changed), {
+      kind: verb.danger ? 'danger-quiet' : 'primary',
+    });
   return [
     verbs.map(decide),
-    !hasEnded(job.state) && !skips && !job.cancelled && button('Cancel job', () => cancel(at, current(), changed), {kind: 'danger-quiet'}),
+    !hasEnded(job.state) &&
+      !skips &&
+      !job.cancelled &&
+      button('Cancel job', () => cancel(at, current(), changed), {kind: 'danger-quiet'}),
     isLetter && sourceLink(job),
-    !isLetter && job.base64 !== undefined && allows('send_messages') && button('Send again', () => sendJob(at, job), {picture: ICONS.send}),
+    !isLetter &&
+      job.base64 !== undefined &&
+      allows('send_messages') &&
+      button('Send again', () => sendJob(at, job), {picture: ICONS.send}),
   ];
 }
 
@@ -41,12 +54,18 @@ export function jobActions(current, changed) {
  * @param {object} job
  */
 function sourceLink({stream, headers = {}, message_id: id, source_queue: name}) {
-  const [topic, group, partition, offset] = ['topic', 'group', 'partition', 'offset'].map((part) => headers[`keptlog-origin-${part}`]);
+  const [topic, group, partition, offset] = ['topic', 'group', 'partition', 'offset'].map(
+    (part) => headers[`keptlog-origin-${part}`],
+  );
   if (!/^\d+:\d+$/.test(`${partition}:${offset}`)) {
     return null;
   }
   const at = path`/streams/${stream.id}/topics/${topic}/consumer-groups/${group}`;
-  return h('a', {class: 'button', href: jobAddress(at, {partition_id: partition, offset, message_id: id})}, `Open it in ${name} to retry it`);
+  return h(
+    'a',
+    {class: 'button', href: jobAddress(at, {partition_id: partition, offset, message_id: id})},
+    `Open it in ${name} to retry it`,
+  );
 }
 
 /**
@@ -64,7 +83,12 @@ function cancel(at, job, changed) {
         const now = await post(own);
         const isCancelled = now.cancelled || now.state === 'skipped';
         close();
-        notice(isCancelled ? 'The job was cancelled.' : `The job was not cancelled, because it is already ${now.state.replace('_', ' ')}.`, isCancelled ? 'good' : 'bad');
+        notice(
+          isCancelled
+            ? 'The job was cancelled.'
+            : `The job was not cancelled, because it is already ${now.state.replace('_', ' ')}.`,
+          isCancelled ? 'good' : 'bad',
+        );
         changed();
       },
       {kind: 'danger', extra: [button('Keep it', close)], label: 'Cancel the job'},

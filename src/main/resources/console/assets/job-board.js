@@ -15,21 +15,30 @@ import {spaced} from './words.js';
 const PAGE_JOBS = 25;
 /** The server may answer a search with a short page. After so many of them, the user decides whether to go on. */
 const CALLS_PER_PAGE_MAX = 10;
-const READY_LETTERS = 'These letters have failed in their source. No worker of the source gets them until you send them back.';
+const READY_LETTERS =
+  'These letters have failed in their source. No worker of the source gets them until you send them back.';
 /** The same width as in console.css. */
 const WIDE = matchMedia('(width > 48rem)');
 const MOST_URGENT_FIRST = ['dead', 'retrying', 'running', 'ready', 'scheduled', 'held'];
 
 /** The state, and a message ID, or the key, the task and the part of a reason, if the address has them. */
 function choiceOf(query, group) {
-  const state = Object.hasOwn(STATES, query.get('state')) ? query.get('state') : (MOST_URGENT_FIRST.find((one) => group[STATES[one].count] > 0) ?? 'ready');
+  const state = Object.hasOwn(STATES, query.get('state'))
+    ? query.get('state')
+    : (MOST_URGENT_FIRST.find((one) => group[STATES[one].count] > 0) ?? 'ready');
   if (query.get('id')) {
     return {state, id: query.get('id')};
   }
-  return {state, key: query.get('key') || undefined, task: query.get('task') || undefined, reason: (STATES[state].hasReason && query.get('reason')) || undefined};
+  return {
+    state,
+    key: query.get('key') || undefined,
+    task: query.get('task') || undefined,
+    reason: (STATES[state].hasReason && query.get('reason')) || undefined,
+  };
 }
 
-const queryOf = (members) => new URLSearchParams(Object.entries(members).filter(([, value]) => value !== undefined && value !== ''));
+const queryOf = (members) =>
+  new URLSearchParams(Object.entries(members).filter(([, value]) => value !== undefined && value !== ''));
 
 /** Up to a page of jobs, and the cursor behind them if there may be more. An ID is looked for in all open states. */
 async function readPage(at, choice, from, signal) {
@@ -37,7 +46,10 @@ async function readPage(at, choice, from, signal) {
   let cursor = from;
   const filter = choice.id === undefined ? choice : {id: choice.id};
   for (let calls = 1; ; calls++) {
-    const reply = await get(`${at}/jobs?${queryOf({...filter, cursor, limit: PAGE_JOBS - jobs.length, payload: 'base64'})}`, {signal});
+    const reply = await get(
+      `${at}/jobs?${queryOf({...filter, cursor, limit: PAGE_JOBS - jobs.length, payload: 'base64'})}`,
+      {signal},
+    );
     jobs.push(...reply.jobs);
     cursor = reply.cursor ?? undefined;
     if (cursor === undefined || jobs.length >= PAGE_JOBS || calls === CALLS_PER_PAGE_MAX) {
@@ -75,7 +87,11 @@ export function jobBoard({frame, at, group, query, signal, hasLetters}, changed)
   let newest = 0;
 
   /** Whether the user has selected or opened a job, is clicking, or has marked text. */
-  const inUse = () => rows !== null && (rows.inUse() || list.matches(':active') || (!getSelection().isCollapsed && list.contains(getSelection().anchorNode)));
+  const inUse = () =>
+    rows !== null &&
+    (rows.inUse() ||
+      list.matches(':active') ||
+      (!getSelection().isCollapsed && list.contains(getSelection().anchorNode)));
 
   /** The list stands still while it is in use, unless `forced`. */
   async function load(forced) {
@@ -89,7 +105,13 @@ export function jobBoard({frame, at, group, query, signal, hasLetters}, changed)
       if (wanted() && page.jobs.length === 0 && page.cursor === undefined && starts.length > 1) {
         starts.pop();
         await load(true);
-      } else if (wanted() && byId && starts.length === 1 && page.jobs.length > 0 && page.jobs[0].state !== choice.state) {
+      } else if (
+        wanted() &&
+        byId &&
+        starts.length === 1 &&
+        page.jobs.length > 0 &&
+        page.jobs[0].state !== choice.state
+      ) {
         location.replace(address({state: page.jobs[0].state, id: choice.id}));
       } else if (wanted()) {
         show(page, forced);
@@ -103,9 +125,19 @@ export function jobBoard({frame, at, group, query, signal, hasLetters}, changed)
   }
 
   function show({jobs, cursor}, forced) {
-    const next = jobs.length === 0 ? null : jobRows(frame, choice.state, jobs, {at, isQueue, keyLink: (key) => address({key}), selectable: verbs.length > 0});
+    const next =
+      jobs.length === 0
+        ? null
+        : jobRows(frame, choice.state, jobs, {
+            at,
+            isQueue,
+            keyLink: (key) => address({key}),
+            selectable: verbs.length > 0,
+          });
     const kind = choice.state === 'finished' ? 'such' : spaced(choice.state);
-    const none = byId ? ['No unfinished job has this ID. ', h('a', {href: searchAddress(choice.id)}, 'Search the finished jobs too')] : `No ${kind} jobs${searching ? ' match' : ''}.`;
+    const none = byId
+      ? ['No unfinished job has this ID. ', h('a', {href: searchAddress(choice.id)}, 'Search the finished jobs too')]
+      : `No ${kind} jobs${searching ? ' match' : ''}.`;
     const nothing = cursor !== undefined ? 'Nothing found so far. The next page goes on searching.' : none;
     const content = next?.element ?? h('p', {class: 'no-jobs'}, nothing);
     const listed = JSON.stringify(jobs.map((job) => ({...job, base64: job.base64?.length})));
@@ -119,9 +151,17 @@ export function jobBoard({frame, at, group, query, signal, hasLetters}, changed)
     }
     decisions.hidden = jobs.length === 0 && cursor === undefined;
     nextStart = cursor;
-    const previous = starts.length > 1 && button('Previous', () => turnPage(false), {kind: 'small', picture: ICONS.older});
-    const following = cursor !== undefined && button('Next', () => turnPage(true), {kind: 'small', picture: ICONS.newer});
-    update(pager, (previous || following) && [h('span', {class: 'hint'}, `Page ${starts.length}`), h('div', {class: 'actions'}, previous, following)]);
+    const previous =
+      starts.length > 1 && button('Previous', () => turnPage(false), {kind: 'small', picture: ICONS.older});
+    const following =
+      cursor !== undefined && button('Next', () => turnPage(true), {kind: 'small', picture: ICONS.newer});
+    update(
+      pager,
+      (previous || following) && [
+        h('span', {class: 'hint'}, `Page ${starts.length}`),
+        h('div', {class: 'actions'}, previous, following),
+      ],
+    );
   }
 
   async function turnPage(forward) {
@@ -144,8 +184,19 @@ export function jobBoard({frame, at, group, query, signal, hasLetters}, changed)
   const decisions = h(
     'div',
     {class: 'actions'},
-    verbs.map((verb) => button(`${verb.text} selected`, () => decideSelected(at, explained(verb), rows?.selected() ?? [], after), {kind: 'small'})),
-    !readsMessages && verbs.map((verb) => button(`${verb.text} all${searching ? ' matches' : ''}`, () => decideAll(at, group, explained(verb), choice, after), {kind: `small ${verb.danger ? 'danger-quiet' : 'primary'}`})),
+    verbs.map((verb) =>
+      button(`${verb.text} selected`, () => decideSelected(at, explained(verb), rows?.selected() ?? [], after), {
+        kind: 'small',
+      }),
+    ),
+    !readsMessages &&
+      verbs.map((verb) =>
+        button(
+          `${verb.text} all${searching ? ' matches' : ''}`,
+          () => decideAll(at, group, explained(verb), choice, after),
+          {kind: `small ${verb.danger ? 'danger-quiet' : 'primary'}`},
+        ),
+      ),
   );
   const search = form(
     [
@@ -170,21 +221,71 @@ export function jobBoard({frame, at, group, query, signal, hasLetters}, changed)
   const isUnfolded = () => WIDE.matches || searching || byId;
   const fold = h('details', {class: 'board-search', open: isUnfolded()}, h('summary', {}, 'Search this list'), search);
   WIDE.addEventListener('change', () => (fold.open = isUnfolded()), {signal});
-  const everywhere = choice.key !== undefined && h('p', {class: 'hint key-everywhere'}, h('a', {href: searchAddress(choice.key, 'key')}, 'Show this key’s jobs in all states and queues'));
-  const node = h('div', {class: 'board'}, tabs, card(null, endings, h('div', {class: 'board-head'}, fold, decisions), everywhere, list, pager, hint));
+  const everywhere =
+    choice.key !== undefined &&
+    h(
+      'p',
+      {class: 'hint key-everywhere'},
+      h('a', {href: searchAddress(choice.key, 'key')}, 'Show this key’s jobs in all states and queues'),
+    );
+  const node = h(
+    'div',
+    {class: 'board'},
+    tabs,
+    card(null, endings, h('div', {class: 'board-head'}, fold, decisions), everywhere, list, pager, hint),
+  );
 
   const tab = (now, [state, {title, count}]) =>
-    h('li', {}, h('a', {href: address({state}), 'aria-current': state === choice.state ? 'page' : null}, title, ' ', h('span', {class: `badge ${now[count] > 0 ? state : ''}`}, format.count(now[count]))));
+    h(
+      'li',
+      {},
+      h(
+        'a',
+        {href: address({state}), 'aria-current': state === choice.state ? 'page' : null},
+        title,
+        ' ',
+        h('span', {class: `badge ${now[count] > 0 ? state : ''}`}, format.count(now[count])),
+      ),
+    );
   const finishedTab = ({balance}) =>
-    h('li', {}, h('a', {href: address({state: 'done'}), 'aria-current': finished ? 'page' : null}, 'Finished', balance && [' ', h('span', {class: 'badge'}, format.count(balance.given - balance.open))]));
+    h(
+      'li',
+      {},
+      h(
+        'a',
+        {href: address({state: 'done'}), 'aria-current': finished ? 'page' : null},
+        'Finished',
+        balance && [' ', h('span', {class: 'badge'}, format.count(balance.given - balance.open))],
+      ),
+    );
   const ending = ({balance}, [state, {title}]) =>
-    h('a', {class: 'button small', href: address({state}), 'aria-current': state === choice.state ? 'page' : null}, title, balance?.[state] !== undefined && ` ${format.count(balance[state])}`);
+    h(
+      'a',
+      {class: 'button small', href: address({state}), 'aria-current': state === choice.state ? 'page' : null},
+      title,
+      balance?.[state] !== undefined && ` ${format.count(balance[state])}`,
+    );
   return {
     node,
     refresh(now) {
-      update(tabs, h('ul', {}, Object.entries(OPEN_STATES).map((one) => tab(now, one)), finishedTab(now)));
-      update(endings, Object.entries(ENDINGS).map((one) => ending(now, one)));
-      update(hint, hasLetters() && choice.state === 'ready' ? READY_LETTERS : STATES[choice.state].text, ' The list stands still while a job is selected or open.');
+      update(
+        tabs,
+        h(
+          'ul',
+          {},
+          Object.entries(OPEN_STATES).map((one) => tab(now, one)),
+          finishedTab(now),
+        ),
+      );
+      update(
+        endings,
+        Object.entries(ENDINGS).map((one) => ending(now, one)),
+      );
+      update(
+        hint,
+        hasLetters() && choice.state === 'ready' ? READY_LETTERS : STATES[choice.state].text,
+        ' The list stands still while a job is selected or open.',
+      );
       return load(false);
     },
   };

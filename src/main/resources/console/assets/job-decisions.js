@@ -6,20 +6,46 @@ import {h} from './dom.js';
 import {attempt, button, dialog, field, form, input, notice} from './ui.js';
 
 const VERBS = {
-  retry: {text: 'Retry', done: 'will run again', effect: 'They come to this group’s workers now. No other group gets them.'},
-  run: {text: 'Run', route: 'retry', done: 'will run now', effect: 'They come to this group’s workers now, before their time. Other groups still wait.'},
-  skip: {text: 'Skip', done: 'will not run', effect: 'This group will never run them, and that cannot be undone. Their messages stay in the topic.', effectOnOne: 'This group will never run the job, and that cannot be undone. Its message stays in the topic.', danger: true},
+  retry: {
+    text: 'Retry',
+    done: 'will run again',
+    effect: 'They come to this group’s workers now. No other group gets them.',
+  },
+  run: {
+    text: 'Run',
+    route: 'retry',
+    done: 'will run now',
+    effect: 'They come to this group’s workers now, before their time. Other groups still wait.',
+  },
+  skip: {
+    text: 'Skip',
+    done: 'will not run',
+    effect: 'This group will never run them, and that cannot be undone. Their messages stay in the topic.',
+    effectOnOne: 'This group will never run the job, and that cannot be undone. Its message stays in the topic.',
+    danger: true,
+  },
 };
-const SKIPPING_LETTERS = 'This also ends the dead jobs of their sources, so you can no longer retry them there or send them back. That cannot be undone.';
-const OF_STATE = {ready: ['skip'], running: [], retrying: ['retry', 'skip'], scheduled: ['run', 'skip'], held: ['skip'], dead: ['retry', 'skip']};
+const SKIPPING_LETTERS =
+  'This also ends the dead jobs of their sources, so you can no longer retry them there or send them back. That cannot be undone.';
+const OF_STATE = {
+  ready: ['skip'],
+  running: [],
+  retrying: ['retry', 'skip'],
+  scheduled: ['run', 'skip'],
+  held: ['skip'],
+  dead: ['retry', 'skip'],
+};
 
 /** What the user may do with jobs in this state. Whoever may read them may cancel scheduled ones. */
 export function verbsFor(state, manages) {
-  return OF_STATE[state].filter((verb) => manages || (state === 'scheduled' && verb === 'skip')).map((verb) => ({route: verb, ...VERBS[verb]}));
+  return OF_STATE[state]
+    .filter((verb) => manages || (state === 'scheduled' && verb === 'skip'))
+    .map((verb) => ({route: verb, ...VERBS[verb]}));
 }
 
 /** The verb as a dead letter queue explains it. */
-export const forLetters = (verb) => (verb.route === 'skip' ? {...verb, effect: SKIPPING_LETTERS, effectOnOne: SKIPPING_LETTERS} : verb);
+export const forLetters = (verb) =>
+  verb.route === 'skip' ? {...verb, effect: SKIPPING_LETTERS, effectOnOne: SKIPPING_LETTERS} : verb;
 
 /**
  * Calls until the server has no more, and says how many jobs were changed.
@@ -29,14 +55,22 @@ export const forLetters = (verb) => (verb.route === 'skip' ? {...verb, effect: S
 async function decide(at, verb, choice, goOn) {
   let count = 0;
   let paused = false;
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const {data, headers} = await call('POST', `${at}/jobs/${verb.route}`, {body: choice});
     count += data.count;
     paused ||= /group_paused/.test(headers.get('Keptlog-Warning'));
     more = data.more && goOn(count);
   }
   const missed = (choice.jobs?.length ?? count) - count;
-  notice([`${format.plural(count, 'job')} ${verb.done}.`, missed > 0 && `${format.count(missed)} had moved on meanwhile.`, paused && 'The group is paused, so they wait until it is resumed.'].filter(Boolean).join(' '));
+  notice(
+    [
+      `${format.plural(count, 'job')} ${verb.done}.`,
+      missed > 0 && `${format.count(missed)} had moved on meanwhile.`,
+      paused && 'The group is paused, so they wait until it is resumed.',
+    ]
+      .filter(Boolean)
+      .join(' '),
+  );
 }
 
 /** @param after runs when jobs may have changed, also after an error */
@@ -47,13 +81,23 @@ export async function decideSelected(at, verb, jobs, after) {
   }
   const act = async () => {
     try {
-      await decide(at, verb, {jobs: jobs.map((job) => ({partition_id: job.partition_id, offset: BigInt(job.offset)}))}, (sum) => sum < jobs.length);
+      await decide(
+        at,
+        verb,
+        {jobs: jobs.map((job) => ({partition_id: job.partition_id, offset: BigInt(job.offset)}))},
+        (sum) => sum < jobs.length,
+      );
     } finally {
       after();
     }
   };
   if (verb.danger) {
-    confirm(`${verb.text} ${format.plural(jobs.length, 'job')}`, jobs.length === 1 ? {...verb, effect: verb.effectOnOne} : verb, [], act);
+    confirm(
+      `${verb.text} ${format.plural(jobs.length, 'job')}`,
+      jobs.length === 1 ? {...verb, effect: verb.effectOnOne} : verb,
+      [],
+      act,
+    );
   } else {
     await attempt(act);
   }
@@ -71,26 +115,34 @@ export async function decideAll(at, group, verb, choice, after) {
   }
   const typed = input('confirm', {required: true});
   const progress = h('p', {role: 'status'});
-  const filters = [choice.key !== undefined && `the key “${choice.key}”`, choice.reason !== undefined && `“${choice.reason}” in their reason`].filter(Boolean);
+  const filters = [
+    choice.key !== undefined && `the key “${choice.key}”`,
+    choice.reason !== undefined && `“${choice.reason}” in their reason`,
+  ].filter(Boolean);
   const fields = [
     filters.length > 0 && h('p', {}, `These are the ${choice.state} jobs with ${filters.join(' and ')}.`),
     verb.danger && field(['Type ', h('strong', {class: 'verbatim'}, group.name), ' to confirm'], typed),
     progress,
   ];
-  confirm(`${verb.text} ${counted.more ? 'at least ' : ''}${format.plural(counted.count, `${choice.state} job`)}`, verb, fields, async () => {
-    if (verb.danger && typed.value !== group.name) {
-      throw new Error('The name doesn’t match.');
-    }
-    try {
-      await decide(at, verb, choice, (sum) => {
-        progress.textContent = `${format.plural(sum, 'job')} so far. Cancel stops here.`;
-        // Jobs that fail again as fast as they are retried must not keep this going.
-        return progress.isConnected && (counted.more || sum < counted.count);
-      });
-    } finally {
-      after();
-    }
-  });
+  confirm(
+    `${verb.text} ${counted.more ? 'at least ' : ''}${format.plural(counted.count, `${choice.state} job`)}`,
+    verb,
+    fields,
+    async () => {
+      if (verb.danger && typed.value !== group.name) {
+        throw new Error('The name doesn’t match.');
+      }
+      try {
+        await decide(at, verb, choice, (sum) => {
+          progress.textContent = `${format.plural(sum, 'job')} so far. Cancel stops here.`;
+          // Jobs that fail again as fast as they are retried must not keep this going.
+          return progress.isConnected && (counted.more || sum < counted.count);
+        });
+      } finally {
+        after();
+      }
+    },
+  );
 }
 
 function confirm(title, verb, fields, act) {

@@ -7,7 +7,12 @@ import {errorBox} from './ui.js';
 
 /** Only the newest is open, and only if it is about the job's present reason. */
 function failure({time, reason, detail}, isOpen) {
-  return h('details', {open: isOpen}, h('summary', {}, `Failed at ${format.isoTime(time)}`, !isOpen && reason && `: ${reason}`), h('pre', {class: 'payload', tabindex: '0'}, detail));
+  return h(
+    'details',
+    {open: isOpen},
+    h('summary', {}, `Failed at ${format.isoTime(time)}`, !isOpen && reason && `: ${reason}`),
+    h('pre', {class: 'payload', tabindex: '0'}, detail),
+  );
 }
 
 /** Returns an element at once, and fills it when the server has answered. */

@@ -14,13 +14,18 @@ const WHOLE_HOUR_SECONDS = 3_540;
 const sum = (counts) => counts.reduce((total, count) => total + count, 0);
 
 /** Leaves out the last interval, which is still being counted. */
-const samplesOf = ({times, done, failed, interval_seconds: seconds}) => times.slice(0, -1).map((time, i) => ({time, done: done[i] / seconds, failed: failed[i] / seconds}));
+const samplesOf = ({times, done, failed, interval_seconds: seconds}) =>
+  times.slice(0, -1).map((time, i) => ({time, done: done[i] / seconds, failed: failed[i] / seconds}));
 
 /** After a restart, the tiles count only the time for which every broker has counts. */
 function countTiles(rates, hasJobs) {
   const whole = rates.times.at(-1) - rates.counted_since >= WHOLE_HOUR_SECONDS;
-  const period = whole ? 'in the last hour' : `since ${new Date(rates.counted_since * 1000).toISOString().slice(11, 19)}\u00a0UTC`;
-  const [done, failed] = [rates.done, rates.failed].map((counts) => sum(counts.filter((_, i) => rates.times[i] > rates.counted_since)));
+  const period = whole
+    ? 'in the last hour'
+    : `since ${new Date(rates.counted_since * 1000).toISOString().slice(11, 19)}\u00a0UTC`;
+  const [done, failed] = [rates.done, rates.failed].map((counts) =>
+    sum(counts.filter((_, i) => rates.times[i] > rates.counted_since)),
+  );
   if (!hasJobs && done + failed === 0) {
     return [tile('Done', '–', 'only claimed jobs count'), tile('Failed', '–', 'only claimed jobs count')];
   }
@@ -59,8 +64,18 @@ export async function jobFigures(at, signal, hasJobs = () => true) {
 /** Null if the library is missing. */
 async function rateDrawing(place, signal) {
   try {
-    const series = [{name: 'done', tone: 'one', value: (s) => s.done}, {name: 'failed', tone: 'three', value: (s) => s.failed}];
-    const chart = plot(await library(), {title: 'Jobs per second', note: 'The last hour, in UTC', least: 1, height: 140, format: format.rate, series});
+    const series = [
+      {name: 'done', tone: 'one', value: (s) => s.done},
+      {name: 'failed', tone: 'three', value: (s) => s.failed},
+    ];
+    const chart = plot(await library(), {
+      title: 'Jobs per second',
+      note: 'The last hour, in UTC',
+      least: 1,
+      height: 140,
+      format: format.rate,
+      series,
+    });
     fill(place, chart.figure);
     document.addEventListener('keptlog:theme', chart.recolour, {signal});
     signal.addEventListener('abort', chart.stop);

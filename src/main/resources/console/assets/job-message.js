@@ -9,7 +9,8 @@ import {payloadView, userHeaders} from './message.js';
 import {copyButton, facts} from './ui.js';
 
 /** @param {[string, string | undefined][]} pairs */
-const texts = (pairs) => facts(pairs.map(([name, text]) => text !== undefined && [name, h('span', {class: 'verbatim'}, text)]));
+const texts = (pairs) =>
+  facts(pairs.map(([name, text]) => text !== undefined && [name, h('span', {class: 'verbatim'}, text)]));
 
 /**
  * A job's task, payload and headers.
@@ -22,10 +23,26 @@ export function jobMessage(topic, job, ...links) {
   const content = job.base64 === undefined ? null : bytes.fromBase64(job.base64);
   const message = `#${topic}?partition=${job.partition_id}&from=offset&value=${job.offset}`;
   return [
-    texts([['Task', job.task], ['ID', idOf(job)], ['Arguments', job.task_args], ['Keyword arguments', job.task_kwargs]]),
+    texts([
+      ['Task', job.task],
+      ['ID', idOf(job)],
+      ['Arguments', job.task_args],
+      ['Keyword arguments', job.task_kwargs],
+    ]),
     content === null
       ? [h('p', {class: 'hint'}, 'Its message was deleted or is damaged.'), h('div', {class: 'actions'}, links)]
-      : [job.task_args === undefined ? payloadView(content) : h('details', {}, h('summary', {}, 'The encoded message'), payloadView(content)), h('div', {class: 'actions'}, links, copyButton('payload', () => bytes.textOf(content) ?? bytes.hex(content), 'small'), h('a', {class: 'button small', href: message}, 'Show in the topic'))],
+      : [
+          job.task_args === undefined
+            ? payloadView(content)
+            : h('details', {}, h('summary', {}, 'The encoded message'), payloadView(content)),
+          h(
+            'div',
+            {class: 'actions'},
+            links,
+            copyButton('payload', () => bytes.textOf(content) ?? bytes.hex(content), 'small'),
+            h('a', {class: 'button small', href: message}, 'Show in the topic'),
+          ),
+        ],
     facts([
       job.key !== undefined && ['Key', h('span', {class: 'verbatim'}, valueText(job.key))],
       job.time !== undefined && ['Stored', format.isoTime(job.time)],
@@ -34,6 +51,15 @@ export function jobMessage(topic, job, ...links) {
       job.moved && ['Moved', 'to the dead letter topic'],
     ]),
     job.headers !== undefined && userHeaders(headersOf({event: job})),
-    h('details', {class: 'other-ids'}, h('summary', {}, 'Other IDs'), texts([['Number', numberOf(job)], ['MessageId', job.task_id && job.message_id], ['Decimal ID', job.id]])),
+    h(
+      'details',
+      {class: 'other-ids'},
+      h('summary', {}, 'Other IDs'),
+      texts([
+        ['Number', numberOf(job)],
+        ['MessageId', job.task_id && job.message_id],
+        ['Decimal ID', job.id],
+      ]),
+    ),
   ];
 }

@@ -52,7 +52,8 @@ export function boardAddress(at) {
  * @param {string} at the group's path in the API
  * @param {Job} job
  */
-export const jobAddress = (at, job) => `${boardAddress(at)}/jobs/${job.partition_id}/${job.offset}${job.message_id ? `?id=${job.message_id}` : ''}`;
+export const jobAddress = (at, job) =>
+  `${boardAddress(at)}/jobs/${job.partition_id}/${job.offset}${job.message_id ? `?id=${job.message_id}` : ''}`;
 
 /**
  * Returns the address of a search in all streams.

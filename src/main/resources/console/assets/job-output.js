@@ -9,9 +9,21 @@ import {copyButton} from './ui.js';
  */
 export function progressOf({progress, progressText}) {
   if (typeof progress === 'number' && progress >= 0 && progress <= 100) {
-    return h('span', {class: 'job-progress'}, h('progress', {max: 100, value: progress, 'aria-label': 'Progress'}), `${Math.floor(progress)}\u00a0%`);
+    return h(
+      'span',
+      {class: 'job-progress'},
+      h('progress', {max: 100, value: progress, 'aria-label': 'Progress'}),
+      `${Math.floor(progress)}\u00a0%`,
+    );
   }
-  return progress !== undefined && h('span', {class: 'progress-text verbatim'}, typeof progress === 'string' ? progress : (progressText ?? JSON.stringify(progress)));
+  return (
+    progress !== undefined &&
+    h(
+      'span',
+      {class: 'progress-text verbatim'},
+      typeof progress === 'string' ? progress : (progressText ?? JSON.stringify(progress)),
+    )
+  );
 }
 
 /** @param {{resultText?: string, result_gone?: boolean}} job */
@@ -22,7 +34,12 @@ export function resultOf({resultText, result_gone: isGone}) {
   return h(
     'div',
     {class: 'job-result'},
-    h('div', {class: 'list-head'}, h('h3', {}, 'Result'), copyButton('result', () => resultText, 'small')),
+    h(
+      'div',
+      {class: 'list-head'},
+      h('h3', {}, 'Result'),
+      copyButton('result', () => resultText, 'small'),
+    ),
     h('pre', {class: 'payload', tabindex: '0', role: 'region', 'aria-label': 'Result'}, resultText),
   );
 }

@@ -7,7 +7,8 @@ import * as json from './json.js';
  * Returns the path of the group in which a search has found a job.
  * @param {{stream: {id: number | string}, topic_id: number, group_id: number}} found
  */
-export const groupPathOf = (found) => path`/streams/${found.stream.id}/topics/${found.topic_id}/consumer-groups/${found.group_id}`;
+export const groupPathOf = (found) =>
+  path`/streams/${found.stream.id}/topics/${found.topic_id}/consumer-groups/${found.group_id}`;
 
 /**
  * Returns the job, and its result and progress as indented JSON in `resultText` and `progressText`. These texts keep

@@ -16,10 +16,12 @@ import {h} from './dom.js';
  * Returns the job's own reason, or else the one that a letter in a dead letter queue has brought from its source.
  * @param {Failed} job
  */
-export const reasonOf = (job) => job.reason ?? (job.source_queue === undefined ? undefined : job.headers?.['keptlog-reason']);
+export const reasonOf = (job) =>
+  job.reason ?? (job.source_queue === undefined ? undefined : job.headers?.['keptlog-reason']);
 
 /** @param {Failed} job */
-export const hasOutlivedLease = (job) => Boolean(job.reason === undefined ? job.source_lease_expired : job.lease_expired);
+export const hasOutlivedLease = (job) =>
+  Boolean(job.reason === undefined ? job.source_lease_expired : job.lease_expired);
 
 /**
  * Shows the reason in a row of a table.
@@ -28,7 +30,9 @@ export const hasOutlivedLease = (job) => Boolean(job.reason === undefined ? job.
  */
 export function reasonCell(job, isQueue) {
   const reason = h('span', {class: 'cut reason-text', title: reasonOf(job)}, reasonOf(job) ?? '');
-  return isQueue && hasOutlivedLease(job) ? h('div', {class: 'reason-cell'}, reason, h('span', {class: 'hint'}, 'The code has probably thrown an error.')) : reason;
+  return isQueue && hasOutlivedLease(job)
+    ? h('div', {class: 'reason-cell'}, reason, h('span', {class: 'hint'}, 'The code has probably thrown an error.'))
+    : reason;
 }
 
 /** @param {Failed} job */

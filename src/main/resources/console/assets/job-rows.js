@@ -20,14 +20,19 @@ function moment(iso, past = (span) => `${span} ago`) {
     return '–';
   }
   const seconds = (Date.parse(iso) - Date.now()) / 1000;
-  return h('time', {datetime: iso, title: format.isoTime(iso)}, seconds > 0 ? `in ${format.span(seconds)}` : past(format.span(-seconds)));
+  return h(
+    'time',
+    {datetime: iso, title: format.isoTime(iso)},
+    seconds > 0 ? `in ${format.span(seconds)}` : past(format.span(-seconds)),
+  );
 }
 
 const TRIES = ['Tries', (job) => format.count(job.delivery_count ?? '–'), {number: true}];
 const DUE = ['Due', (job) => moment(job.due, () => 'now'), {number: true}];
 const STORED = ['Stored', (job) => moment(job.time), {number: true}];
 /** Python writes empty ones as () and {}. */
-const argumentsOf = (job) => [job.task_args, job.task_kwargs].filter((text) => text !== undefined && !['()', '[]', '{}'].includes(text)).join(' ');
+const argumentsOf = (job) =>
+  [job.task_args, job.task_kwargs].filter((text) => text !== undefined && !['()', '[]', '{}'].includes(text)).join(' ');
 const ARGUMENTS = ['Arguments', (job) => h('span', {class: 'cut verbatim'}, argumentsOf(job))];
 const ID = ['ID', (job) => h('span', {class: 'cut verbatim', title: idOf(job)}, idOf(job) ?? '')];
 const PROGRESS = ['Progress', (job) => (job.cancelled ? pill('cancelled', 'warn') : progressOf(job))];
@@ -52,21 +57,55 @@ const OF_STATE = {
  * @returns the table, the selected jobs, and whether the user has selected or opened any
  */
 export function jobRows(frame, state, jobs, {at, isQueue, keyLink, selectable}) {
-  const boxes = new Map(jobs.map((job) => [job, h('input', {type: 'checkbox', 'aria-label': `Select job ${numberOf(job)}`})]));
+  const boxes = new Map(
+    jobs.map((job) => [job, h('input', {type: 'checkbox', 'aria-label': `Select job ${numberOf(job)}`})]),
+  );
   const selected = () => jobs.filter((job) => boxes.get(job).checked);
-  const all = h('input', {type: 'checkbox', 'aria-label': 'Select all jobs of this page', on: {change: () => boxes.forEach((box) => (box.checked = all.checked))}});
-  const key = ({key: value}) => (typeof value === 'string' && value !== '' ? h('a', {class: 'cut verbatim', href: keyLink(value)}, value) : h('span', {class: 'cut verbatim'}, valueText(value ?? '')));
-  const task = (job) => job.task && h('span', {class: 'job-name'}, h('a', {class: 'cut strong', title: job.task, href: jobAddress(at, job)}, job.task), tryMark(job, jobs));
-  const holder = ({partition_id: partition, held_by: offset}) => (offset === undefined ? '–' : h('a', {href: jobAddress(at, {partition_id: partition, offset})}, `${partition}:${offset}`));
+  const all = h('input', {
+    type: 'checkbox',
+    'aria-label': 'Select all jobs of this page',
+    on: {change: () => boxes.forEach((box) => (box.checked = all.checked))},
+  });
+  const key = ({key: value}) =>
+    typeof value === 'string' && value !== ''
+      ? h('a', {class: 'cut verbatim', href: keyLink(value)}, value)
+      : h('span', {class: 'cut verbatim'}, valueText(value ?? ''));
+  const task = (job) =>
+    job.task &&
+    h(
+      'span',
+      {class: 'job-name'},
+      h('a', {class: 'cut strong', title: job.task, href: jobAddress(at, job)}, job.task),
+      tryMark(job, jobs),
+    );
+  const holder = ({partition_id: partition, held_by: offset}) =>
+    offset === undefined
+      ? '–'
+      : h('a', {href: jobAddress(at, {partition_id: partition, offset})}, `${partition}:${offset}`);
   const columns = [
-    ['Job', (job) => h('span', {class: 'job-name'}, selectable && boxes.get(job), opener(job, () => details(frame, at, job, isQueue)))],
+    [
+      'Job',
+      (job) =>
+        h(
+          'span',
+          {class: 'job-name'},
+          selectable && boxes.get(job),
+          opener(job, () => details(frame, at, job, isQueue)),
+        ),
+    ],
     jobs.some((job) => job.task !== undefined) && ['Task', task],
     isQueue && ID,
     jobs.some((job) => job.source_queue !== undefined) && SOURCE,
     (!isQueue || jobs.some((job) => job.key !== undefined)) && ['Key', key],
     jobs.some((job) => job.task_args !== undefined) && ARGUMENTS,
     // The beginning of a framework's payload says nothing.
-    jobs.some((job) => job.task_id === undefined) && ['Payload', (job) => (job.base64 === undefined ? h('span', {class: 'quiet'}, 'deleted') : h('span', {class: 'cut verbatim'}, previewOf(job.base64)))],
+    jobs.some((job) => job.task_id === undefined) && [
+      'Payload',
+      (job) =>
+        job.base64 === undefined
+          ? h('span', {class: 'quiet'}, 'deleted')
+          : h('span', {class: 'cut verbatim'}, previewOf(job.base64)),
+    ],
     state !== 'running' && jobs.some(reasonOf) && ['Reason', (job) => reasonCell(job, isQueue)],
     jobs.some((job) => job.progress !== undefined || job.cancelled) && PROGRESS,
     state === 'held' && ['Held by', holder],
@@ -83,7 +122,11 @@ export function jobRows(frame, state, jobs, {at, isQueue, keyLink, selectable}) 
     all.indeterminate = !all.checked && selected().length > 0;
   });
   const tries = jobs.some((job) => hasOtherTries(job, jobs)) && h('p', {class: 'hint tries'}, ABOUT_TRIES);
-  return {element: h('div', {}, element, tries), selected, inUse: () => selected().length > 0 || element.querySelector('[aria-expanded=true]') !== null};
+  return {
+    element: h('div', {}, element, tries),
+    selected,
+    inUse: () => selected().length > 0 || element.querySelector('[aria-expanded=true]') !== null,
+  };
 }
 
 /** Decodes only the beginning, because a payload can have megabytes. */
@@ -94,13 +137,25 @@ function opener(job, content) {
   const toggle = ({currentTarget}) => {
     const row = currentTarget.closest('tr');
     opened?.remove();
-    opened = opened === null ? h('tr', {role: 'row'}, h('td', {role: 'cell', colspan: row.cells.length}, content())) : null;
+    opened =
+      opened === null ? h('tr', {role: 'row'}, h('td', {role: 'cell', colspan: row.cells.length}, content())) : null;
     currentTarget.ariaExpanded = String(opened !== null);
     if (opened !== null) {
       row.after(opened);
     }
   };
-  return h('button', {type: 'button', class: 'opener', 'aria-expanded': 'false', 'aria-label': `Job ${numberOf(job)}`, on: {click: toggle}}, icon(ICONS.newer), numberOf(job));
+  return h(
+    'button',
+    {
+      type: 'button',
+      class: 'opener',
+      'aria-expanded': 'false',
+      'aria-label': `Job ${numberOf(job)}`,
+      on: {click: toggle},
+    },
+    icon(ICONS.newer),
+    numberOf(job),
+  );
 }
 
 function details(frame, at, job, isQueue) {

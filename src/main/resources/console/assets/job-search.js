@@ -28,7 +28,14 @@ function addressFor(text) {
 
 /** The box at the top of every page. */
 export function searchBox() {
-  const box = h('input', {type: 'search', name: 'job-id', placeholder: 'Find a job by key or ID', 'aria-label': 'Find a job by its key, its message ID or its task ID', autocomplete: 'off', spellcheck: 'false'});
+  const box = h('input', {
+    type: 'search',
+    name: 'job-id',
+    placeholder: 'Find a job by key or ID',
+    'aria-label': 'Find a job by its key, its message ID or its task ID',
+    autocomplete: 'off',
+    spellcheck: 'false',
+  });
   const submit = (event) => {
     event.preventDefault();
     const text = box.value.trim();
@@ -58,7 +65,10 @@ async function visibleStreams(signal) {
   const {groups, more} = await get('/consumer-groups', {signal});
   const names = new Map(Object.keys(currentUser().permissions?.streams ?? {}).map((id) => [id, `ID ${id}`]));
   groups.forEach((group) => names.set(String(group.stream_id), group.stream_name));
-  return {streams: [...names].map(([id, name]) => ({id, name})), all: !may('poll_messages') || (may('read_topics') && !more)};
+  return {
+    streams: [...names].map(([id, name]) => ({id, name})),
+    all: !may('poll_messages') || (may('read_topics') && !more),
+  };
 }
 
 /**
@@ -67,11 +77,23 @@ async function visibleStreams(signal) {
  */
 async function failedJobs(key, signal) {
   const {groups} = await get('/consumer-groups', {signal});
-  const lists = ['dead', 'retrying'].flatMap((state) => groups.filter((group) => group[state] > 0).map((group) => ({group, state})));
+  const lists = ['dead', 'retrying'].flatMap((state) =>
+    groups.filter((group) => group[state] > 0).map((group) => ({group, state})),
+  );
   const replies = await Promise.allSettled(
     lists.slice(0, FAILED_LISTS_MAX).map(async ({group, state}) => {
-      const place = {stream: {id: group.stream_id, name: group.stream_name}, topic: group.topic_name, topic_id: group.topic_id, group: group.name, group_id: group.id, queue: group.options.queue?.value || undefined};
-      const {jobs} = await get(`${groupPathOf(place)}/jobs?${new URLSearchParams({key, state, limit: FAILED_JOBS_PER_LIST, payload: 'base64'})}`, {signal});
+      const place = {
+        stream: {id: group.stream_id, name: group.stream_name},
+        topic: group.topic_name,
+        topic_id: group.topic_id,
+        group: group.name,
+        group_id: group.id,
+        queue: group.options.queue?.value || undefined,
+      };
+      const {jobs} = await get(
+        `${groupPathOf(place)}/jobs?${new URLSearchParams({key, state, limit: FAILED_JOBS_PER_LIST, payload: 'base64'})}`,
+        {signal},
+      );
       return jobs.map((job) => ({...job, ...place}));
     }),
   );
@@ -88,7 +110,13 @@ async function failedJobs(key, signal) {
  */
 export async function beginSearch(text, kinds, signal) {
   const {streams, all} = await visibleStreams(signal);
-  const search = {jobs: [], kind: kinds[0], open: kinds.flatMap((kind) => streams.map((stream) => ({stream, kind}))), gaps: new Set(all ? [] : ['You may not list all streams, so only some were searched.']), goOn};
+  const search = {
+    jobs: [],
+    kind: kinds[0],
+    open: kinds.flatMap((kind) => streams.map((stream) => ({stream, kind}))),
+    gaps: new Set(all ? [] : ['You may not list all streams, so only some were searched.']),
+    goOn,
+  };
   const finds = new Map(kinds.map((kind) => [kind, new Map()]));
   let needsFailedJobs = kinds.includes('key');
 
@@ -105,9 +133,17 @@ export async function beginSearch(text, kinds, signal) {
   async function read(place, until) {
     const {stream, kind, cursor} = place;
     try {
-      const page = await get(`${path`/streams/${stream.id}/jobs`}?${new URLSearchParams({[kind]: text, ...(cursor && {cursor}), payload: 'base64'})}`, {signal: until});
-      add(kind, page.jobs.map((job) => ({...job, stream})));
-      page.unsearched?.forEach((one) => search.gaps.add(`Partition ${one.partition_id} of ${stream.name}/${one.topic} was not searched: ${one.reason}`));
+      const page = await get(
+        `${path`/streams/${stream.id}/jobs`}?${new URLSearchParams({[kind]: text, ...(cursor && {cursor}), payload: 'base64'})}`,
+        {signal: until},
+      );
+      add(
+        kind,
+        page.jobs.map((job) => ({...job, stream})),
+      );
+      page.unsearched?.forEach((one) =>
+        search.gaps.add(`Partition ${one.partition_id} of ${stream.name}/${one.topic} was not searched: ${one.reason}`),
+      );
       if (!page.cursor && !page.complete && !(page.unsearched?.length > 0)) {
         search.gaps.add(`The stream ${stream.name} was not searched completely.`);
       }
@@ -141,7 +177,12 @@ export async function beginSearch(text, kinds, signal) {
         }
         if (!(await read(place, until))) {
           search.open = search.open.filter((other) => other !== place);
-          if (place.kind === 'id' && search.kind === 'id' && kinds[0] === 'id' && search.jobs.some((job) => job.stream === place.stream)) {
+          if (
+            place.kind === 'id' &&
+            search.kind === 'id' &&
+            kinds[0] === 'id' &&
+            search.jobs.some((job) => job.stream === place.stream)
+          ) {
             stop.abort();
           }
         } else if (pages < PAGES_MAX) {
@@ -162,7 +203,10 @@ export async function beginSearch(text, kinds, signal) {
       stop.abort();
       throw e;
     };
-    const ends = await Promise.allSettled([addFailedJobs(), ...Array.from({length: STREAMS_AT_ONCE}, () => work().catch(stopOthers))]);
+    const ends = await Promise.allSettled([
+      addFailedJobs(),
+      ...Array.from({length: STREAMS_AT_ONCE}, () => work().catch(stopOthers)),
+    ]);
     const failed = ends.find((end) => end.status === 'rejected');
     if (failed) {
       throw failed.reason;

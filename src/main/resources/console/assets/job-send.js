@@ -26,7 +26,12 @@ export function sendJob(at, original) {
   const content = bytes.fromBase64(original?.base64 ?? '');
   const isBinary = bytes.kindOf(content) === 'hex';
   const headers = Object.entries(original?.headers ?? {});
-  const payload = h('textarea', {name: 'payload', rows: 8, spellcheck: 'false', value: isBinary ? bytes.hex(content) : bytes.textOf(content)});
+  const payload = h('textarea', {
+    name: 'payload',
+    rows: 8,
+    spellcheck: 'false',
+    value: isBinary ? bytes.hex(content) : bytes.textOf(content),
+  });
   const key = input('key', {value: valueText(original?.key ?? '')});
   const task = input('task', {value: headers.some(([name]) => TASK_HEADER.test(name)) ? original.task : ''});
   // A text area changes line ends, and a key that is not text is shown as hex. So only edited values are taken from the form.
@@ -59,7 +64,10 @@ export function sendJob(at, original) {
     };
     const query = task.value.trim() && `?${new URLSearchParams({task: task.value.trim()})}`;
     const topic = at.split('/consumer-groups/')[0];
-    const reply = await call('POST', `${topic}/events${query}`, {body: {events: [event]}, headers: {'Content-Type': 'application/vnd.keptlog.events+json'}});
+    const reply = await call('POST', `${topic}/events${query}`, {
+      body: {events: [event]},
+      headers: {'Content-Type': 'application/vnd.keptlog.events+json'},
+    });
     const [receipt] = reply.data.confirmations;
     close();
     notice('The job was sent.');
@@ -70,8 +78,18 @@ export function sendJob(at, original) {
   dialog(title, (close) =>
     form(
       [
-        h('p', {}, original && 'This makes a new job with the same headers, and leaves the old job as it is. ', 'Every queue and group of the topic gets the new job.'),
-        h('div', {class: 'row'}, field('Task', task, 'Only if your workers have named tasks.'), field('Key', key, 'Such as the customer. It can be empty.')),
+        h(
+          'p',
+          {},
+          original && 'This makes a new job with the same headers, and leaves the old job as it is. ',
+          'Every queue and group of the topic gets the new job.',
+        ),
+        h(
+          'div',
+          {class: 'row'},
+          field('Task', task, 'Only if your workers have named tasks.'),
+          field('Key', key, 'Such as the customer. It can be empty.'),
+        ),
         field(isBinary ? 'Payload in hex' : 'Payload', payload),
       ],
       'Send',

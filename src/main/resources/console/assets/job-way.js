@@ -23,35 +23,76 @@ const lengthOf = (seconds) => (seconds < 10 ? format.latency(seconds) : format.s
 /** A step's time, and how long after the send that was. */
 function when(iso, sent) {
   const seconds = secondsBetween(sent, iso);
-  return iso && h('time', {datetime: iso}, format.isoTime(iso), seconds > 0 && ` · ${lengthOf(seconds)} after the send`);
+  return (
+    iso && h('time', {datetime: iso}, format.isoTime(iso), seconds > 0 && ` · ${lengthOf(seconds)} after the send`)
+  );
 }
 
-const step = (tone, title, time, ...more) => h('li', {class: tone}, h('p', {}, h('strong', {}, title), ' ', time), more);
+const step = (tone, title, time, ...more) =>
+  h('li', {class: tone}, h('p', {}, h('strong', {}, title), ' ', time), more);
 const reasonOf = (text) => text && h('p', {class: 'reason-text verbatim'}, text);
 
 /** Only `source_queue` comes from the server. Any sender can write the headers and the payload. */
 function arrival(job) {
   const reason = job.headers?.['keptlog-reason'];
   if (job.source_queue !== undefined) {
-    return step('plain', `Arrived as a dead letter from ${job.source_queue}`, when(job.time), reasonOf(reason), job.source_lease_expired && leaseAdvice(job));
+    return step(
+      'plain',
+      `Arrived as a dead letter from ${job.source_queue}`,
+      when(job.time),
+      reasonOf(reason),
+      job.source_lease_expired && leaseAdvice(job),
+    );
   }
   if (reason !== undefined) {
-    return step('plain', 'Arrived', when(job.time), h('p', {}, 'The message says that it is a dead letter.'), reasonOf(reason));
+    return step(
+      'plain',
+      'Arrived',
+      when(job.time),
+      h('p', {}, 'The message says that it is a dead letter.'),
+      reasonOf(reason),
+    );
   }
   const arn = job.base64 && envelopeOf(bytes.fromBase64(job.base64))?.TopicArn;
-  return step('plain', 'Sent', when(job.time), typeof arn === 'string' && h('p', {}, 'The message says that it was published to the SNS topic ', h('span', {class: 'verbatim'}, arn.split(':').at(-1)), '.'));
+  return step(
+    'plain',
+    'Sent',
+    when(job.time),
+    typeof arn === 'string' &&
+      h(
+        'p',
+        {},
+        'The message says that it was published to the SNS topic ',
+        h('span', {class: 'verbatim'}, arn.split(':').at(-1)),
+        '.',
+      ),
+  );
 }
 
 function failure({time, reason, detail}, job) {
-  return step('warn', 'Failed', when(time, job.time), reasonOf(reason), detail && h('details', {}, h('summary', {}, 'Details'), h('pre', {class: 'payload', tabindex: '0'}, detail)));
+  return step(
+    'warn',
+    'Failed',
+    when(time, job.time),
+    reasonOf(reason),
+    detail && h('details', {}, h('summary', {}, 'Details'), h('pre', {class: 'payload', tabindex: '0'}, detail)),
+  );
 }
 
 function meaningOf(job) {
   const known = STATES[job.state] ?? {title: spaced(job.state)};
   if (job.state === 'ready' && job.source_queue !== undefined) {
-    return {...known, one: 'The letter stays here until you send it back or skip it, or a worker of this queue takes it.'};
+    return {
+      ...known,
+      one: 'The letter stays here until you send it back or skip it, or a worker of this queue takes it.',
+    };
   }
-  return job.state === 'dead' && job.moved ? {...known, one: `The job was moved to its dead letter ${job.queue ? 'queue' : 'topic'}. It runs again if you retry it.`} : known;
+  return job.state === 'dead' && job.moved
+    ? {
+        ...known,
+        one: `The job was moved to its dead letter ${job.queue ? 'queue' : 'topic'}. It runs again if you retry it.`,
+      }
+    : known;
 }
 
 function present(job, at) {
@@ -60,7 +101,8 @@ function present(job, at) {
   const holder = job.held_by !== undefined && {partition_id: job.partition_id, offset: job.held_by};
   const sentences = [
     one,
-    job.delivery_count > 0 && `It was delivered ${job.delivery_count === 1 ? 'once' : format.plural(job.delivery_count, 'time')}.`,
+    job.delivery_count > 0 &&
+      `It was delivered ${job.delivery_count === 1 ? 'once' : format.plural(job.delivery_count, 'time')}.`,
     job.ended && job.started && `It ran for ${lengthOf(Math.max(0, secondsBetween(job.started, job.ended)))}.`,
     job.cancelled && 'It was cancelled, so it is not handed out again.',
     job.due && `It is due at ${format.isoTime(job.due)}.`,
@@ -87,7 +129,13 @@ function present(job, at) {
 export function jobWay(found, {isOwnPage = false, others = []}, signal) {
   const {stream, topic, topic_id: topicId, group, group_id: groupId, queue} = found;
   const at = groupPathOf(found);
-  const [stale, head, way, result, actions] = [h('div', {}), h('div', {class: 'report-head'}), h('ol', {class: 'way'}), h('div', {}), h('div', {class: 'actions job-actions'})];
+  const [stale, head, way, result, actions] = [
+    h('div', {}),
+    h('div', {class: 'report-head'}),
+    h('ol', {class: 'way'}),
+    h('div', {}),
+    h('div', {class: 'actions job-actions'}),
+  ];
   let job = found;
   let shownPast = '';
   let newest = 0;
@@ -96,20 +144,38 @@ export function jobWay(found, {isOwnPage = false, others = []}, signal) {
 
   function show() {
     const link = (text) => h('a', {href: `${boardAddress(at)}?state=${job.state}`}, text);
-    const name = queue ? ['Queue ', link(queue), h('span', {class: 'quiet'}, ` in ${stream.name}`)] : ['Group ', link(group), h('span', {class: 'quiet'}, ` of ${stream.name}/${topic}`)];
-    update(head, h('h2', {}, name), h('span', {class: 'actions'}, tryMark(found, others), pill(spaced(job.state), STATES[job.state]?.tone)));
+    const name = queue
+      ? ['Queue ', link(queue), h('span', {class: 'quiet'}, ` in ${stream.name}`)]
+      : ['Group ', link(group), h('span', {class: 'quiet'}, ` of ${stream.name}/${topic}`)];
+    update(
+      head,
+      h('h2', {}, name),
+      h('span', {class: 'actions'}, tryMark(found, others), pill(spaced(job.state), STATES[job.state]?.tone)),
+    );
     // Only the last step is replaced while the earlier ones are the same, so that progress does not close an open stack trace.
     const past = JSON.stringify((job.failures ?? []).map((one) => one.time));
     const now = present(job, at);
     if (past !== shownPast) {
       shownPast = past;
-      refill(way, arrival(job), (job.failures ?? []).toReversed().map((one) => failure(one, job)), now);
+      refill(
+        way,
+        arrival(job),
+        (job.failures ?? []).toReversed().map((one) => failure(one, job)),
+        now,
+      );
     } else if (now.textContent !== way.lastChild.textContent) {
       way.lastChild.replaceWith(now);
     }
-    const tries = isOwnPage && job.state === 'done' && isCelery(job) && h('p', {class: 'hint tries'}, ABOUT_TRIES, ' ', h('a', {href: searchAddress(job.task_id)}, 'Show all tries'));
+    const tries =
+      isOwnPage &&
+      job.state === 'done' &&
+      isCelery(job) &&
+      h('p', {class: 'hint tries'}, ABOUT_TRIES, ' ', h('a', {href: searchAddress(job.task_id)}, 'Show all tries'));
     update(result, resultOf(job), tries);
-    update(actions, jobActions(() => job, refresh));
+    update(
+      actions,
+      jobActions(() => job, refresh),
+    );
   }
 
   async function refresh() {
@@ -121,7 +187,8 @@ export function jobWay(found, {isOwnPage = false, others = []}, signal) {
       const now = await readJob(at, found, signal);
       if (turn === newest) {
         // The server forgets the start when a job ends, so it is known only if this card has seen the last delivery running.
-        const started = now.started ?? (now.state === 'done' && now.delivery_count === job.delivery_count ? job.started : undefined);
+        const started =
+          now.started ?? (now.state === 'done' && now.delivery_count === job.delivery_count ? job.started : undefined);
         job = {...now, started, stream, topic_id: topicId, group_id: groupId, queue};
         isWhole = true;
         refill(stale);
@@ -136,6 +203,11 @@ export function jobWay(found, {isOwnPage = false, others = []}, signal) {
 
   show();
   const title = !isOwnPage && h('p', {}, h('a', {class: 'strong', href: jobAddress(at, found)}, titleOf(found)));
-  const message = h('details', {open: isOwnPage || others.length === 1}, h('summary', {}, 'The message'), h('div', {class: 'message-body'}, jobMessage(at.split('/consumer-groups/')[0], found)));
+  const message = h(
+    'details',
+    {open: isOwnPage || others.length === 1},
+    h('summary', {}, 'The message'),
+    h('div', {class: 'message-body'}, jobMessage(at.split('/consumer-groups/')[0], found)),
+  );
   return {node: h('section', {class: 'card job-way'}, stale, head, title, way, result, actions, message), refresh};
 }

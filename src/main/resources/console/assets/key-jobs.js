@@ -16,21 +16,40 @@ const MOST_URGENT_FIRST = ['dead', 'lost', 'retrying'];
 
 /** @param {{state: string}} job */
 function rankOf({state}) {
-  return MOST_URGENT_FIRST.includes(state) ? MOST_URGENT_FIRST.indexOf(state) : MOST_URGENT_FIRST.length + Number(hasEnded(state));
+  return MOST_URGENT_FIRST.includes(state)
+    ? MOST_URGENT_FIRST.indexOf(state)
+    : MOST_URGENT_FIRST.length + Number(hasEnded(state));
 }
 
 /**
  * A job's own page needs read_topic, so other users get the search for its ID.
  * @param {object} job
  */
-const addressOf = (job) => (may('read_topics', job.stream.id, job.topic_id) ? jobAddress(groupPathOf(job), job) : searchAddress(job.message_id));
+const addressOf = (job) =>
+  may('read_topics', job.stream.id, job.topic_id) ? jobAddress(groupPathOf(job), job) : searchAddress(job.message_id);
 
 /** @param {object[]} jobs the finds of a search, each with its `stream` */
 export function keyJobsCard(jobs) {
   const sorted = jobs.toSorted((a, b) => rankOf(a) - rankOf(b) || Date.parse(b.time ?? 0) - Date.parse(a.time ?? 0));
   const columns = [
-    ['Job', (job) => h('span', {class: 'job-name'}, h('a', {class: 'cut strong', href: addressOf(job)}, job.task ?? `Job ${numberOf(job)}`), tryMark(job, jobs))],
-    ['State', (job) => pill(job.source_queue !== undefined && job.state === 'ready' ? 'dead letter' : spaced(job.state), STATES[job.state]?.tone)],
+    [
+      'Job',
+      (job) =>
+        h(
+          'span',
+          {class: 'job-name'},
+          h('a', {class: 'cut strong', href: addressOf(job)}, job.task ?? `Job ${numberOf(job)}`),
+          tryMark(job, jobs),
+        ),
+    ],
+    [
+      'State',
+      (job) =>
+        pill(
+          job.source_queue !== undefined && job.state === 'ready' ? 'dead letter' : spaced(job.state),
+          STATES[job.state]?.tone,
+        ),
+    ],
     ['Reason', (job) => reasonCell(job, job.queue !== undefined)],
     ['Payload', (job) => h('span', {class: 'cut verbatim'}, job.task_args ?? previewOf(job.base64 ?? ''))],
     ['In', (job) => h('span', {class: 'cut', title: `${job.stream.name}/${job.topic}`}, job.queue ?? job.group)],
@@ -39,5 +58,13 @@ export function keyJobsCard(jobs) {
   const element = table('Jobs with this key', columns, sorted);
   element.classList.add('job-table', 'key-jobs');
   element.querySelectorAll('th').forEach((cell, i) => (cell.dataset.label = columns[i][0]));
-  return card(null, element, h('p', {class: 'hint'}, 'Failed jobs come first, and then the newest. Open a job to see its details, or to retry it.'));
+  return card(
+    null,
+    element,
+    h(
+      'p',
+      {class: 'hint'},
+      'Failed jobs come first, and then the newest. Open a job to see its details, or to retry it.',
+    ),
+  );
 }

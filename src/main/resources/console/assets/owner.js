@@ -13,5 +13,13 @@ export async function readOwner(params, signal) {
   }
   const {id, username} = await get(path`/users/${params.user}`, {signal});
   const at = `/users/${id}`;
-  return {at, whose: 'this user’s', title: (things) => `${username}’s ${things}`, crumbs: [['Users', '#/users'], [username, `#${at}`]]};
+  return {
+    at,
+    whose: 'this user’s',
+    title: (things) => `${username}’s ${things}`,
+    crumbs: [
+      ['Users', '#/users'],
+      [username, `#${at}`],
+    ],
+  };
 }

@@ -27,8 +27,20 @@ const boardOf = (streamId, queue) => path`/groups/${streamId}/${queue.topic_id}/
  * @returns {HTMLElement | false}
  */
 export function queuesCard(streamId, {queues, more}) {
-  const groups = queues.map((queue) => ({...queue.group, stream_id: streamId, topic_id: queue.topic_id, gets_dead_letters: queue.gets_dead_letters}));
-  return queues.length > 0 && card('Queues', groupsTable('Queues', groups), more && h('p', {class: 'hint'}, 'There are more queues. “keptlog queue list” shows them all.'));
+  const groups = queues.map((queue) => ({
+    ...queue.group,
+    stream_id: streamId,
+    topic_id: queue.topic_id,
+    gets_dead_letters: queue.gets_dead_letters,
+  }));
+  return (
+    queues.length > 0 &&
+    card(
+      'Queues',
+      groupsTable('Queues', groups),
+      more && h('p', {class: 'hint'}, 'There are more queues. “keptlog queue list” shows them all.'),
+    )
+  );
 }
 
 /**
@@ -58,7 +70,9 @@ export async function readQueue(streamId, name, signal) {
  * @returns {?Array<string | HTMLElement>} the end of a sentence, if the queue has a dead letter queue
  */
 export function deadLetterLink(streamId, {dead_letter_queue: name, target}) {
-  return name && [', with the dead letter queue ', target ? h('a', {href: `#${boardOf(streamId, target)}`}, name) : name];
+  return (
+    name && [', with the dead letter queue ', target ? h('a', {href: `#${boardOf(streamId, target)}`}, name) : name]
+  );
 }
 
 /**
@@ -71,9 +85,14 @@ export function queueCard(streamId, queue, mayDelete) {
   const url = [sqsEndpoint(), ...queue.url.split('/').slice(-2)].join('/');
   return card(
     'SQS queue',
-    queue.durability !== 'persisted' && problemBox(['This queue’s topic is “replicated”, so a send may be answered before it is on stable storage.']),
+    queue.durability !== 'persisted' &&
+      problemBox(['This queue’s topic is “replicated”, so a send may be answered before it is on stable storage.']),
     h('p', {class: 'verbatim', data: {name: 'queue-url'}}, url),
-    h('p', {class: 'hint'}, 'The options backoff and backoff_max do not apply to SQS workers. A message that has failed comes again when its visibility timeout ends.'),
+    h(
+      'p',
+      {class: 'hint'},
+      'The options backoff and backoff_max do not apply to SQS workers. A message that has failed comes again when its visibility timeout ends.',
+    ),
     h(
       'div',
       {class: 'actions'},
@@ -93,15 +112,32 @@ export function createQueue(streamId, others) {
   dialog('Create a queue', (close) =>
     form(
       [
-        field('Name', input('name', {required: true}), 'Letters, digits, “-” and “_”. End it in .fifo for a FIFO queue. The queue gets a persisted topic of the same name.'),
-        field('Visibility timeout', input('lease', {placeholder: '30s'}), 'A message that is not deleted in this time comes again. Up to 12h.'),
-        field('Dead letter queue', select('dead_letter_queue', [['', 'None'], ...others.map(({name}) => [name, name])], '')),
-        field('Deliveries', input('max_deliveries', {type: 'number', min: 0}), 'After so many, a message is a dead letter. The default is 10 with a dead letter queue, and no limit without one.'),
+        field(
+          'Name',
+          input('name', {required: true}),
+          'Letters, digits, “-” and “_”. End it in .fifo for a FIFO queue. The queue gets a persisted topic of the same name.',
+        ),
+        field(
+          'Visibility timeout',
+          input('lease', {placeholder: '30s'}),
+          'A message that is not deleted in this time comes again. Up to 12h.',
+        ),
+        field(
+          'Dead letter queue',
+          select('dead_letter_queue', [['', 'None'], ...others.map(({name}) => [name, name])], ''),
+        ),
+        field(
+          'Deliveries',
+          input('max_deliveries', {type: 'number', min: 0}),
+          'After so many, a message is a dead letter. The default is 10 with a dead letter queue, and no limit without one.',
+        ),
       ],
       'Create',
       async ({name, ...typed}) => {
         const options = Object.fromEntries(Object.entries(typed).filter(([, text]) => text.trim() !== ''));
-        const {data: queue, headers} = await call('POST', path`/streams/${streamId}/queues`, {body: {name: name.trim(), options}});
+        const {data: queue, headers} = await call('POST', path`/streams/${streamId}/queues`, {
+          body: {name: name.trim(), options},
+        });
         close();
         notice(`Queue ${queue.name} was created.`);
         warningsOf(headers).forEach((text) => notice(text, 'bad'));

@@ -16,7 +16,9 @@ export function editSchedule(at, old, taken, refresh) {
   const title = old ? `Edit the schedule ${old.name}` : 'Create a schedule';
   const text = (name) => input(name, {value: old?.[name] ?? ''});
   const lines = (name, value, required) => h('textarea', {name, rows: 3, required, spellcheck: 'false'}, value);
-  const headers = Object.entries(old?.headers ?? {}).map(([name, value]) => `${name}=${value}`).join('\n');
+  const headers = Object.entries(old?.headers ?? {})
+    .map(([name, value]) => `${name}=${value}`)
+    .join('\n');
   const [payloadBox, headersBox] = [lines('payload', old?.payload ?? '', true), lines('headers', headers, false)];
   // A text area changes line ends, so only what was edited is taken from it.
   const [shownPayload, shownHeaders] = [payloadBox.value, headersBox.value];
@@ -24,14 +26,30 @@ export function editSchedule(at, old, taken, refresh) {
     form(
       [
         !old && field('Name', input('name', {required: true})),
-        field('Cron', text('cron'), 'Minute, hour, day, month and day of the week, such as 0 6 * * MON-FRI, or a name such as @daily.'),
-        field('Time zone', input('zone', {value: old?.zone === 'UTC' ? '' : (old?.zone ?? ''), placeholder: 'UTC'}), 'For cron, such as Europe/Berlin.'),
+        field(
+          'Cron',
+          text('cron'),
+          'Minute, hour, day, month and day of the week, such as 0 6 * * MON-FRI, or a name such as @daily.',
+        ),
+        field(
+          'Time zone',
+          input('zone', {value: old?.zone === 'UTC' ? '' : (old?.zone ?? ''), placeholder: 'UTC'}),
+          'For cron, such as Europe/Berlin.',
+        ),
         field('Every', text('every'), 'In place of cron, an interval such as 15m.'),
         field('Task', text('task'), 'The task that each job calls, if your workers have named tasks.'),
         field('Payload', payloadBox),
-        field('Key', text('key'), 'Keeps the runs from overlapping in a FIFO queue or a group that orders by key, but not in a standard queue.'),
+        field(
+          'Key',
+          text('key'),
+          'Keeps the runs from overlapping in a FIFO queue or a group that orders by key, but not in a standard queue.',
+        ),
         field('Headers', headersBox, 'One on each line, such as team=office.'),
-        field('Content type', text('content_type'), 'By default application/json for valid JSON, and otherwise text/plain.'),
+        field(
+          'Content type',
+          text('content_type'),
+          'By default application/json for valid JSON, and otherwise text/plain.',
+        ),
       ],
       old ? 'Save' : 'Create',
       async (values) => {
@@ -40,7 +58,9 @@ export function editSchedule(at, old, taken, refresh) {
         }
         const own = at + path`/${old?.name ?? values.name}`;
         const body = {
-          ...Object.fromEntries(['cron', 'zone', 'every', 'content_type'].map((name) => [name, values[name].trim() || null])),
+          ...Object.fromEntries(
+            ['cron', 'zone', 'every', 'content_type'].map((name) => [name, values[name].trim() || null]),
+          ),
           task: values.task.trim() || undefined,
           key: values.key || null,
           payload: old && payloadBox.value === shownPayload ? old.payload : payloadBox.value,
@@ -60,7 +80,10 @@ export function editSchedule(at, old, taken, refresh) {
 
 /** @param {string} text */
 function parseHeaders(text) {
-  const pairs = text.split('\n').filter((line) => line.trim() !== '').map((line) => /^([^=]+)=(.*)$/.exec(line));
+  const pairs = text
+    .split('\n')
+    .filter((line) => line.trim() !== '')
+    .map((line) => /^([^=]+)=(.*)$/.exec(line));
   if (pairs.includes(null)) {
     throw new Error('Each header must have the form name=value.');
   }

@@ -35,10 +35,21 @@ import {spaced} from './words.js';
  */
 export function schedulesTable(schedules, refresh) {
   const ofAllTopics = schedules.some((one) => one.topicName !== undefined);
-  const nextTimes = (one) => h('div', {}, one.next.slice(0, ofAllTopics ? 1 : undefined).map((time) => h('div', {}, written(time))));
+  const nextTimes = (one) =>
+    h(
+      'div',
+      {},
+      one.next.slice(0, ofAllTopics ? 1 : undefined).map((time) => h('div', {}, written(time))),
+    );
   const columns = [
     ['Name', nameCell],
-    ['When', (one) => (one.cron === null ? `every ${one.every}` : h('div', {}, h('span', {class: 'verbatim'}, one.cron), h('p', {class: 'hint'}, one.zone)))],
+    [
+      'When',
+      (one) =>
+        one.cron === null
+          ? `every ${one.every}`
+          : h('div', {}, h('span', {class: 'verbatim'}, one.cron), h('p', {class: 'hint'}, one.zone)),
+    ],
     [ofAllTopics ? 'Next time' : 'Next times', (one) => (one.paused ? pill('paused', 'warn') : nextTimes(one))],
     ['Last job', lastJob],
     ['Missed', (one) => (one.missed === null ? 'unknown' : format.count(one.missed)), {number: true}],
@@ -49,18 +60,35 @@ export function schedulesTable(schedules, refresh) {
 
 /** @param {Schedule} schedule */
 function nameCell({name, topic, topicName, problem}) {
-  return h('div', {}, h('span', {class: 'strong'}, name), topicName && h('p', {class: 'hint'}, h('a', {href: `#${topic}/schedules`}, topicName)), problem && h('p', {class: 'hint'}, pill('problem', 'bad'), ` ${problem}`));
+  return h(
+    'div',
+    {},
+    h('span', {class: 'strong'}, name),
+    topicName && h('p', {class: 'hint'}, h('a', {href: `#${topic}/schedules`}, topicName)),
+    problem && h('p', {class: 'hint'}, pill('problem', 'bad'), ` ${problem}`),
+  );
 }
 
 /**
  * Keeps the schedule's own zone, in which its expression is written.
  * @param {string} time
  */
-const written = (time) => time.replace('T', ' ').replace('Z', ' UTC').replace(/([+-]\d\d:\d\d)$/, ' $1');
+const written = (time) =>
+  time
+    .replace('T', ' ')
+    .replace('Z', ' UTC')
+    .replace(/([+-]\d\d:\d\d)$/, ' $1');
 
 /** @param {Schedule} schedule */
 function lastJob({topic, last_job: job}) {
-  const outcome = ([group, state]) => h('div', {}, h('a', {href: jobAddress(topic + path`/consumer-groups/${group}`, job)}, group), ' ', pill(spaced(state), STATES[state]?.tone));
+  const outcome = ([group, state]) =>
+    h(
+      'div',
+      {},
+      h('a', {href: jobAddress(topic + path`/consumer-groups/${group}`, job)}, group),
+      ' ',
+      pill(spaced(state), STATES[state]?.tone),
+    );
   return job === null ? 'none' : h('div', {}, written(job.scheduled_for), Object.entries(job.states).map(outcome));
 }
 
@@ -71,7 +99,8 @@ function lastJob({topic, last_job: job}) {
  */
 function actions({topic, name, paused}, refresh) {
   const own = topic + path`/schedules/${name}`;
-  const action = (text, act, kind = 'small') => button(text, () => attempt(async () => act(await get(own))), {kind, 'aria-label': `${text}: ${name}`});
+  const action = (text, act, kind = 'small') =>
+    button(text, () => attempt(async () => act(await get(own))), {kind, 'aria-label': `${text}: ${name}`});
   return h(
     'div',
     {class: 'actions'},

@@ -24,7 +24,15 @@ export function schedulesCard(topic, signal) {
   async function refresh() {
     try {
       schedules = await get(at, {signal});
-      update(list, schedules.length === 0 ? h('p', {class: 'hint'}, 'No schedules. A schedule makes one job at each of its times.') : schedulesTable(schedules.map((one) => ({...one, topic})), refresh));
+      update(
+        list,
+        schedules.length === 0
+          ? h('p', {class: 'hint'}, 'No schedules. A schedule makes one job at each of its times.')
+          : schedulesTable(
+              schedules.map((one) => ({...one, topic})),
+              refresh,
+            ),
+      );
     } catch (e) {
       if (!signal.aborted) {
         update(list, errorBox({message: `Could not read the schedules. ${e.message}`, code: e.code}));
@@ -34,6 +42,16 @@ export function schedulesCard(topic, signal) {
 
   refresh();
   repeat(signal, REFRESH_EVERY_MILLIS, refresh);
-  const create = button('Create schedule', () => editSchedule(at, null, schedules.map((one) => one.name), refresh), {picture: ICONS.plus});
+  const create = button(
+    'Create schedule',
+    () =>
+      editSchedule(
+        at,
+        null,
+        schedules.map((one) => one.name),
+        refresh,
+      ),
+    {picture: ICONS.plus},
+  );
   return card('Schedules', list, h('div', {class: 'actions'}, create));
 }

@@ -31,8 +31,21 @@ function result({message_id: id, subscriptions}) {
   const reached = subscriptions.some((one) => one.matches && one.queue_exists);
   const shownId = id && h(reached ? 'a' : 'span', {class: 'verbatim', href: reached && `#/jobs?id=${id}`}, id);
   return [
-    h('p', {}, id ? ['Published as ', shownId, '.'] : 'Nothing was published.', !reached && ' This message reaches no queue.'),
-    subscriptions.length > 0 && table('Subscriptions', [['Queue', (one) => one.queue], ['Result', outcome]], subscriptions),
+    h(
+      'p',
+      {},
+      id ? ['Published as ', shownId, '.'] : 'Nothing was published.',
+      !reached && ' This message reaches no queue.',
+    ),
+    subscriptions.length > 0 &&
+      table(
+        'Subscriptions',
+        [
+          ['Queue', (one) => one.queue],
+          ['Result', outcome],
+        ],
+        subscriptions,
+      ),
   ];
 }
 
@@ -45,11 +58,18 @@ export function publishDialog(at, topic, changed) {
   const place = h('div', {class: 'publish-result', role: 'status'});
   const row = [field('Subject', input('subject'))];
   if (topic.name.endsWith('.fifo')) {
-    row.push(field('Message group', input('group_id', {required: true})), field('Deduplication ID', input('deduplication_id')));
+    row.push(
+      field('Message group', input('group_id', {required: true})),
+      field('Deduplication ID', input('deduplication_id')),
+    );
   }
   const fields = [
     field('Message', h('textarea', {name: 'message', rows: 4, required: true, spellcheck: 'false'})),
-    field('Attributes', h('textarea', {name: 'attributes', rows: 2, spellcheck: 'false', placeholder: 'kind=paid\ntotal:Number=12.5'}), 'One on each line. The type is String, unless you name another.'),
+    field(
+      'Attributes',
+      h('textarea', {name: 'attributes', rows: 2, spellcheck: 'false', placeholder: 'kind=paid\ntotal:Number=12.5'}),
+      'One on each line. The type is String, unless you name another.',
+    ),
     h('div', {class: 'row'}, row),
     place,
   ];
@@ -60,7 +80,11 @@ export function publishDialog(at, topic, changed) {
   const submit = async ({attributes, ...typed}) => {
     fill(place);
     const given = Object.fromEntries(Object.entries(typed).filter(([, text]) => text !== ''));
-    const reply = await post(`${at}/publish`, {...given, attributes: attributesOf(attributes), dry_run: dryRun}, {headers: {'Idempotency-Key': key}});
+    const reply = await post(
+      `${at}/publish`,
+      {...given, attributes: attributesOf(attributes), dry_run: dryRun},
+      {headers: {'Idempotency-Key': key}},
+    );
     if (reply.message_id !== undefined) {
       published = true;
       key = newKey();

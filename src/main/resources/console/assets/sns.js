@@ -12,8 +12,11 @@ import {button, card, confirmByName, dialog, errorBox, field, form, input, notic
 
 const count = (title, member) => [title, (row) => format.count(row[member]), {number: true}];
 const filterOf = ({attributes: {FilterPolicy: policy, FilterPolicyScope: scope}}) =>
-  policy ? h('span', {}, scope === 'MessageBody' ? 'Body: ' : 'Attributes: ', h('span', {class: 'verbatim'}, policy)) : 'None';
-const refusalOf = ({last_refusal: last}) => (last ? h('div', {}, format.time(last.at).slice(0, 19), h('p', {class: 'hint'}, last.reason)) : 'none');
+  policy
+    ? h('span', {}, scope === 'MessageBody' ? 'Body: ' : 'Attributes: ', h('span', {class: 'verbatim'}, policy))
+    : 'None';
+const refusalOf = ({last_refusal: last}) =>
+  last ? h('div', {}, format.time(last.at).slice(0, 19), h('p', {class: 'hint'}, last.reason)) : 'none';
 
 const TOPIC = ['SNS topic', (row) => row.name];
 const COPIES = [
@@ -25,7 +28,8 @@ const COPIES = [
 ];
 
 /** @param {Topic[]} topics */
-const subscriptionsOf = (topics) => topics.flatMap(({name, subscriptions}) => subscriptions.map((one) => ({...one, name})));
+const subscriptionsOf = (topics) =>
+  topics.flatMap(({name, subscriptions}) => subscriptions.map((one) => ({...one, name})));
 
 /** Gives nothing if there are no topics that the user may read. It does not throw. */
 async function withTopics(streamId, query, signal, show) {
@@ -55,7 +59,15 @@ async function withTopics(streamId, query, signal, show) {
  */
 export function feedersCard(streamId, queue, signal) {
   return withTopics(streamId, path`?queue=${queue}`, signal, (topics, hint) =>
-    card('Fed by', table('Fed by', [TOPIC, ...COPIES], subscriptionsOf(topics).filter((row) => row.queue === queue)), hint),
+    card(
+      'Fed by',
+      table(
+        'Fed by',
+        [TOPIC, ...COPIES],
+        subscriptionsOf(topics).filter((row) => row.queue === queue),
+      ),
+      hint,
+    ),
   );
 }
 
@@ -68,8 +80,12 @@ export function feedersCard(streamId, queue, signal) {
 export function snsCards(streamId, queues, {signal, again}) {
   const at = ({name}) => path`/streams/${streamId}/sns-topics/${name}`;
   const [manages, sends] = [may('manage_topics', streamId), may('send_messages', streamId)];
-  const actions = (offered, buttons) => (offered ? [['', (row) => h('div', {class: 'row-actions'}, buttons(row))]] : []);
-  const removal = (target, question) => button(question.verb, () => confirmByName({...question, act: () => remove(target).then(again)}), {kind: 'small danger-quiet'});
+  const actions = (offered, buttons) =>
+    offered ? [['', (row) => h('div', {class: 'row-actions'}, buttons(row))]] : [];
+  const removal = (target, question) =>
+    button(question.verb, () => confirmByName({...question, act: () => remove(target).then(again)}), {
+      kind: 'small danger-quiet',
+    });
   const topicColumns = [
     TOPIC,
     count('Published', 'published'),
@@ -80,20 +96,42 @@ export function snsCards(streamId, queues, {signal, again}) {
     ...actions(sends, (topic) => [
       button('Publish', () => publishDialog(at(topic), topic, again), {kind: 'small'}),
       manages && button('Subscribe a queue', () => subscribe(at(topic), topic, queues, again), {kind: 'small'}),
-      manages && removal(at(topic), {verb: 'Delete', title: 'Delete the SNS topic', name: topic.name, text: 'Publishing to it will fail. Its queues keep the messages that they have.'}),
+      manages &&
+        removal(at(topic), {
+          verb: 'Delete',
+          title: 'Delete the SNS topic',
+          name: topic.name,
+          text: 'Publishing to it will fail. Its queues keep the messages that they have.',
+        }),
     ]),
   ];
   const subscriptionColumns = [
     TOPIC,
-    ['Queue', (row) => (row.topic_id === null ? pill(`${row.queue} is missing`, 'bad') : h('a', {href: path`#/groups/${streamId}/${row.topic_id}/${row.group_id}`}, row.queue))],
+    [
+      'Queue',
+      (row) =>
+        row.topic_id === null
+          ? pill(`${row.queue} is missing`, 'bad')
+          : h('a', {href: path`#/groups/${streamId}/${row.topic_id}/${row.group_id}`}, row.queue),
+    ],
     ...COPIES,
     ...actions(manages, (row) =>
-      removal(at(row) + path`/subscriptions/${row.queue}`, {verb: 'Unsubscribe', title: 'End the subscription', name: row.queue, text: `The queue keeps its messages, and gets no more from ${row.name}.`}),
+      removal(at(row) + path`/subscriptions/${row.queue}`, {
+        verb: 'Unsubscribe',
+        title: 'End the subscription',
+        name: row.queue,
+        text: `The queue keeps its messages, and gets no more from ${row.name}.`,
+      }),
     ),
   ];
   return withTopics(streamId, '', signal, (topics, hint) => {
     const rows = subscriptionsOf(topics);
-    return h('div', {data: {name: 'sns'}}, card('SNS topics', table('SNS topics', topicColumns, topics), hint), rows.length > 0 && card('Subscriptions', table('Subscriptions', subscriptionColumns, rows)));
+    return h(
+      'div',
+      {data: {name: 'sns'}},
+      card('SNS topics', table('SNS topics', topicColumns, topics), hint),
+      rows.length > 0 && card('Subscriptions', table('Subscriptions', subscriptionColumns, rows)),
+    );
   });
 }
 
@@ -102,8 +140,18 @@ export function snsCards(streamId, queues, {signal, again}) {
  * @param {function(): void} changed
  */
 export function createSnsTopic(streamId, changed) {
-  const name = field('Name', input('name', {required: true}), 'An SNS topic copies each message to the queues that you subscribe. End its name in .fifo for a FIFO topic.');
-  ask('Create an SNS topic', [name], 'Create', (typed) => post(path`/streams/${streamId}/sns-topics`, {name: typed.name.trim()}), changed);
+  const name = field(
+    'Name',
+    input('name', {required: true}),
+    'An SNS topic copies each message to the queues that you subscribe. End its name in .fifo for a FIFO topic.',
+  );
+  ask(
+    'Create an SNS topic',
+    [name],
+    'Create',
+    (typed) => post(path`/streams/${streamId}/sns-topics`, {name: typed.name.trim()}),
+    changed,
+  );
 }
 
 function subscribe(at, topic, queues, changed) {
@@ -113,12 +161,50 @@ function subscribe(at, topic, queues, changed) {
     return;
   }
   const fields = [
-    field('Queue', select('queue', others.map(({name}) => [name, name]), others[0].name)),
-    field('It gets', select('RawMessageDelivery', [['false', 'Envelopes'], ['true', 'Raw messages']], 'false'), 'An envelope is JSON that has the message, its topic and its attributes.'),
-    field('Filter policy', input('FilterPolicy', {placeholder: '{"kind": ["paid"]}'}), 'Without one, the queue gets every message.'),
-    field('The filter looks at', select('FilterPolicyScope', [['MessageAttributes', 'The attributes'], ['MessageBody', 'The body']], 'MessageAttributes')),
+    field(
+      'Queue',
+      select(
+        'queue',
+        others.map(({name}) => [name, name]),
+        others[0].name,
+      ),
+    ),
+    field(
+      'It gets',
+      select(
+        'RawMessageDelivery',
+        [
+          ['false', 'Envelopes'],
+          ['true', 'Raw messages'],
+        ],
+        'false',
+      ),
+      'An envelope is JSON that has the message, its topic and its attributes.',
+    ),
+    field(
+      'Filter policy',
+      input('FilterPolicy', {placeholder: '{"kind": ["paid"]}'}),
+      'Without one, the queue gets every message.',
+    ),
+    field(
+      'The filter looks at',
+      select(
+        'FilterPolicyScope',
+        [
+          ['MessageAttributes', 'The attributes'],
+          ['MessageBody', 'The body'],
+        ],
+        'MessageAttributes',
+      ),
+    ),
   ];
-  ask(`Subscribe a queue to ${topic.name}`, fields, 'Subscribe', ({queue, ...attributes}) => put(at + path`/subscriptions/${queue}`, {attributes}), changed);
+  ask(
+    `Subscribe a queue to ${topic.name}`,
+    fields,
+    'Subscribe',
+    ({queue, ...attributes}) => put(at + path`/subscriptions/${queue}`, {attributes}),
+    changed,
+  );
 }
 
 function ask(title, fields, verb, send, changed) {

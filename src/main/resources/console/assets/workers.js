@@ -21,17 +21,34 @@ function longestJob(at, {jobs: [job]}) {
 
 function list(at, {workers, complete}) {
   const columns = [
-    ['Program', (worker) => (worker.user_agent ? h('span', {class: 'verbatim'}, worker.user_agent) : h('span', {class: 'quiet'}, 'not known'))],
+    [
+      'Program',
+      (worker) =>
+        worker.user_agent
+          ? h('span', {class: 'verbatim'}, worker.user_agent)
+          : h('span', {class: 'quiet'}, 'not known'),
+    ],
     ['User', (worker) => worker.user ?? '–'],
     ['Address', (worker) => worker.address ?? '–'],
     ['Running', (worker) => format.count(worker.running), {number: true}],
     ['Waiting', (worker) => format.count(worker.waiting), {number: true}],
     ['Longest job', (worker) => longestJob(at, worker), {number: true}],
-    ['Last seen', (worker) => (worker.waiting > 0 ? 'now' : worker.last_seen ? `${since(worker.last_seen)} ago` : '–'), {number: true}],
+    [
+      'Last seen',
+      (worker) => (worker.waiting > 0 ? 'now' : worker.last_seen ? `${since(worker.last_seen)} ago` : '–'),
+      {number: true},
+    ],
   ];
   return [
-    workers.length === 0 ? h('p', {class: 'no-jobs'}, 'No worker has asked for a job in the last 90 seconds.') : table('Workers', columns, workers.slice(0, WORKERS_SHOWN_MAX)),
-    workers.length > WORKERS_SHOWN_MAX && h('p', {class: 'hint'}, `And ${format.plural(workers.length - WORKERS_SHOWN_MAX, 'more worker')}, which hold no more jobs than these.`),
+    workers.length === 0
+      ? h('p', {class: 'no-jobs'}, 'No worker has asked for a job in the last 90 seconds.')
+      : table('Workers', columns, workers.slice(0, WORKERS_SHOWN_MAX)),
+    workers.length > WORKERS_SHOWN_MAX &&
+      h(
+        'p',
+        {class: 'hint'},
+        `And ${format.plural(workers.length - WORKERS_SHOWN_MAX, 'more worker')}, which hold no more jobs than these.`,
+      ),
     !complete && h('p', {class: 'reason'}, 'This list may lack some: a broker did not answer, or there are too many.'),
   ];
 }

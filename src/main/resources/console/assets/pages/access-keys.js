@@ -6,7 +6,20 @@ import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {readOwner} from '../owner.js';
 import {sqsEndpoint} from '../queue.js';
-import {button, card, confirmByName, copyButton, dialog, empty, field, form, heading, input, notice, table} from '../ui.js';
+import {
+  button,
+  card,
+  confirmByName,
+  copyButton,
+  dialog,
+  empty,
+  field,
+  form,
+  heading,
+  input,
+  notice,
+  table,
+} from '../ui.js';
 
 /** @param {{params: {user?: string}, signal: AbortSignal, again: () => void}} page */
 export async function accessKeysPage({params, signal, again}) {
@@ -20,11 +33,36 @@ export async function accessKeysPage({params, signal, again}) {
     ['Key ID', (key) => h('span', {class: 'verbatim'}, key.access_key_id)],
     ['Created (UTC)', (key) => minutes(key.created_at)],
     ['Expires (UTC)', (key) => (key.expiry_at === undefined ? 'never' : minutes(key.expiry_at))],
-    ['', (key) => button(h('span', {class: 'cut'}, 'Delete'), () => deleteKey(at, key.name, again), {kind: 'quiet-button', 'aria-label': `Delete: ${key.name}`})],
+    [
+      '',
+      (key) =>
+        button(h('span', {class: 'cut'}, 'Delete'), () => deleteKey(at, key.name, again), {
+          kind: 'quiet-button',
+          'aria-label': `Delete: ${key.name}`,
+        }),
+    ],
   ];
-  const list = keys.length === 0 ? empty('No access keys', 'A client such as boto3 or Celery needs a key to use a stream’s queues.', create) : card(null, table('Access keys', columns, keys));
-  const actions = [h('a', {class: 'button', href: `#${owner.at}/tokens`}, owner.at ? 'Tokens' : 'Your tokens'), ...(keys.length > 0 ? [create] : [])];
-  return {title, node: h('div', {}, heading(title, {crumbs: owner.crumbs, actions, note: `SQS clients sign their requests with them. Each has ${owner.whose} permissions in one stream.`}), list)};
+  const list =
+    keys.length === 0
+      ? empty('No access keys', 'A client such as boto3 or Celery needs a key to use a stream’s queues.', create)
+      : card(null, table('Access keys', columns, keys));
+  const actions = [
+    h('a', {class: 'button', href: `#${owner.at}/tokens`}, owner.at ? 'Tokens' : 'Your tokens'),
+    ...(keys.length > 0 ? [create] : []),
+  ];
+  return {
+    title,
+    node: h(
+      'div',
+      {},
+      heading(title, {
+        crumbs: owner.crumbs,
+        actions,
+        note: `SQS clients sign their requests with them. Each has ${owner.whose} permissions in one stream.`,
+      }),
+      list,
+    ),
+  };
 }
 
 /** @param {number | bigint} micros */
@@ -37,7 +75,10 @@ const minutes = (micros) => format.time(micros).slice(0, 16);
 function createKey(at, again) {
   dialog('Create an access key', (close) =>
     form(
-      [field('Name', input('name', {required: true}), 'For example the name of the application.'), field('Stream', input('stream', {required: true}), 'The name of the stream whose queues the key may use.')],
+      [
+        field('Name', input('name', {required: true}), 'For example the name of the application.'),
+        field('Stream', input('stream', {required: true}), 'The name of the stream whose queues the key may use.'),
+      ],
       'Create',
       async ({name, stream}) => {
         const made = await post(at, {name, stream});
@@ -55,9 +96,18 @@ function show(key) {
   const variables = `AWS_ACCESS_KEY_ID=${key.access_key_id}\nAWS_SECRET_ACCESS_KEY=${key.secret_access_key}\nAWS_ENDPOINT_URL_SQS=${sqsEndpoint()}\nAWS_ENDPOINT_URL_SNS=${sqsEndpoint()}`;
   dialog(`Access key ${key.name}`, (close) => [
     h('p', {}, 'Copy these variables now. The secret won’t be shown again.'),
-    h('pre', {class: 'payload', tabindex: '0', 'aria-label': 'Variables', role: 'region', data: {name: 'variables'}}, variables),
+    h(
+      'pre',
+      {class: 'payload', tabindex: '0', 'aria-label': 'Variables', role: 'region', data: {name: 'variables'}},
+      variables,
+    ),
     h('p', {class: 'hint'}, 'Clients of SQS and SNS read them from their environment. Any region works.'),
-    h('div', {class: 'actions'}, copyButton('key', () => variables), button('Done', close, {kind: 'primary'})),
+    h(
+      'div',
+      {class: 'actions'},
+      copyButton('key', () => variables),
+      button('Done', close, {kind: 'primary'}),
+    ),
     h('div', {class: 'notices', role: 'status'}),
   ]);
 }

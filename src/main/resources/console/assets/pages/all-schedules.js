@@ -18,13 +18,30 @@ export async function allSchedulesPage({signal}) {
   let reply = await get('/schedules', {signal});
 
   function show() {
-    const all = reply.topics.flatMap((one) => one.schedules.map((schedule) => ({...schedule, topic: path`/streams/${one.stream_id}/topics/${one.topic_id}`, topicName: `${one.stream_name}/${one.topic_name}`})));
-    const found = all.filter((one) => `${one.name} ${one.topicName}`.toLowerCase().includes(wanted.value.trim().toLowerCase()));
+    const all = reply.topics.flatMap((one) =>
+      one.schedules.map((schedule) => ({
+        ...schedule,
+        topic: path`/streams/${one.stream_id}/topics/${one.topic_id}`,
+        topicName: `${one.stream_name}/${one.topic_name}`,
+      })),
+    );
+    const found = all.filter((one) =>
+      `${one.name} ${one.topicName}`.toLowerCase().includes(wanted.value.trim().toLowerCase()),
+    );
     filter.hidden = all.length <= UNFILTERED_MAX && wanted.value === '';
     update(
       list,
-      reply.more && h('p', {class: 'reason'}, 'There are more than can be listed. Each topic lists its own on the tab Schedules.'),
-      all.length === 0 ? empty('No schedules yet', 'A schedule makes one job at each of its times. Create one on a queue’s page, or on a topic’s tab Schedules.') : card(null, found.length === 0 ? h('p', {class: 'no-jobs'}, 'No schedule matches.') : schedulesTable(found, refresh)),
+      reply.more &&
+        h('p', {class: 'reason'}, 'There are more than can be listed. Each topic lists its own on the tab Schedules.'),
+      all.length === 0
+        ? empty(
+            'No schedules yet',
+            'A schedule makes one job at each of its times. Create one on a queue’s page, or on a topic’s tab Schedules.',
+          )
+        : card(
+            null,
+            found.length === 0 ? h('p', {class: 'no-jobs'}, 'No schedule matches.') : schedulesTable(found, refresh),
+          ),
     );
   }
 

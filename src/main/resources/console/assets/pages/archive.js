@@ -25,7 +25,10 @@ const ago = (iso) => `${format.span(Math.max(0, Date.now() - Date.parse(iso)) / 
 function content(overview) {
   const {archive} = overview;
   if (!archive) {
-    return empty('This server has no archive', 'Without one, the loss of its storage is the loss of all messages. Set keptlog.archive.url to a directory or an S3 bucket.');
+    return empty(
+      'This server has no archive',
+      'Without one, the loss of its storage is the loss of all messages. Set keptlog.archive.url to a directory or an S3 bucket.',
+    );
   }
   const known = STATES[archive.state] ?? {tone: 'plain', text: ''};
   const tone = known.tone === 'good' && (!archive.protects || archive.problems.length > 0) ? 'warn' : known.tone;
@@ -36,11 +39,28 @@ function content(overview) {
       'div',
       {class: 'tiles'},
       tile('State', pill(archive.state, tone), known.text),
-      tile('Last commit', archive.last_commit ? ago(archive.last_commit) : '–', archive.last_commit ? 'An idle server makes none.' : 'There is none yet.'),
-      tile('Lag', isCurrent ? 'none' : format.span(Number(ageMillis) / 1000), isCurrent ? 'All messages are archived.' : `${format.plural(messages, 'message')}, ${format.bytes(bytes)}`),
-      tile('Last verified', archive.last_verified ? ago(archive.last_verified) : '–', archive.last_verified ? 'It was read back and found intact.' : 'It has not been read back yet.'),
+      tile(
+        'Last commit',
+        archive.last_commit ? ago(archive.last_commit) : '–',
+        archive.last_commit ? 'An idle server makes none.' : 'There is none yet.',
+      ),
+      tile(
+        'Lag',
+        isCurrent ? 'none' : format.span(Number(ageMillis) / 1000),
+        isCurrent ? 'All messages are archived.' : `${format.plural(messages, 'message')}, ${format.bytes(bytes)}`,
+      ),
+      tile(
+        'Last verified',
+        archive.last_verified ? ago(archive.last_verified) : '–',
+        archive.last_verified ? 'It was read back and found intact.' : 'It has not been read back yet.',
+      ),
     ),
-    card('Failures and problems', archive.problems.length === 0 ? h('p', {class: 'hint'}, 'There are none now.') : archive.problems.map((problem) => h('p', {class: 'reason'}, problem))),
+    card(
+      'Failures and problems',
+      archive.problems.length === 0
+        ? h('p', {class: 'hint'}, 'There are none now.')
+        : archive.problems.map((problem) => h('p', {class: 'reason'}, problem)),
+    ),
     h('div', {class: 'columns'}, restorable(overview), place(overview)),
   ];
 }
@@ -54,7 +74,13 @@ function restorable({archive, restorable_from: from, restorable_from_unknown: un
       keep && ['Moments are kept for', format.span(keep)],
     ]),
     unknown && h('p', {class: 'reason'}, unknown),
-    h('p', {class: 'hint'}, 'To see the moments between them, run ', h('span', {class: 'verbatim'}, 'keptlog archive list'), '.'),
+    h(
+      'p',
+      {class: 'hint'},
+      'To see the moments between them, run ',
+      h('span', {class: 'verbatim'}, 'keptlog archive list'),
+      '.',
+    ),
   );
 }
 

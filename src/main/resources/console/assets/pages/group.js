@@ -16,7 +16,22 @@ import {schedulesCard} from '../schedules.js';
 import {feedersCard} from '../sns.js';
 import {repeat} from '../repeat.js';
 import {readTopic} from '../topic-frame.js';
-import {attempt, button, card, choice, dialog, errorBox, field, form, heading, input, notice, problemBox, table, tile} from '../ui.js';
+import {
+  attempt,
+  button,
+  card,
+  choice,
+  dialog,
+  errorBox,
+  field,
+  form,
+  heading,
+  input,
+  notice,
+  problemBox,
+  table,
+  tile,
+} from '../ui.js';
 import {workersCard} from '../workers.js';
 
 const REFRESH_EVERY_MILLIS = 2_000;
@@ -32,11 +47,16 @@ const RESETS = {
 };
 
 export async function groupPage({params, query, signal}) {
-  const [frame, first] = await Promise.all([readTopic(params, signal), get(path`/streams/${params.stream}/topics/${params.topic}/consumer-groups/${params.group}`, {signal})]);
+  const [frame, first] = await Promise.all([
+    readTopic(params, signal),
+    get(path`/streams/${params.stream}/topics/${params.topic}/consumer-groups/${params.group}`, {signal}),
+  ]);
   const at = `${frame.at}/consumer-groups/${first.id}`;
   const manages = frame.allows('manage_topics');
   const [actions, note] = [h('span', {class: 'actions'}), h('span', {})];
-  const [stale, trouble, letters, sum, keys, partitions, feeders, queue, options] = Array.from({length: 9}, () => h('div', {}));
+  const [stale, trouble, letters, sum, keys, partitions, feeders, queue, options] = Array.from({length: 9}, () =>
+    h('div', {}),
+  );
   let latest = first;
   const figures = await jobFigures(`${at}/rates`, signal, () => hasJobs(latest));
   const board = jobBoard({frame, at, group: first, query, signal, hasLetters}, refresh);
@@ -53,11 +73,36 @@ export async function groupPage({params, query, signal}) {
   async function show(group) {
     latest = group;
     await showQueue(group.options.queue?.value);
-    update(actions, frame.allows('send_messages') && !hasLetters() && button('Send a job', () => sendJob(at), {picture: ICONS.send}), manages && [pauseButton(group, at, refresh), button('Reset', () => reset(group, at, refresh), {kind: 'danger-quiet'})]);
-    update(note, state(group, hasLetters()), whereItIs(frame, group), queueReply && deadLetterLink(frame.stream.id, queueReply));
+    update(
+      actions,
+      frame.allows('send_messages') && !hasLetters() && button('Send a job', () => sendJob(at), {picture: ICONS.send}),
+      manages && [
+        pauseButton(group, at, refresh),
+        button('Reset', () => reset(group, at, refresh), {kind: 'danger-quiet'}),
+      ],
+    );
+    update(
+      note,
+      state(group, hasLetters()),
+      whereItIs(frame, group),
+      queueReply && deadLetterLink(frame.stream.id, queueReply),
+    );
     const [worst, ...others] = problems(group);
     // Only one problem is open, so that the first jobs stay on a phone's first screen.
-    update(trouble, worst && problemBox([worst], others.length > 0 && h('details', {}, h('summary', {}, format.plural(others.length, 'more problem')), others.map((text) => h('p', {}, text)))));
+    update(
+      trouble,
+      worst &&
+        problemBox(
+          [worst],
+          others.length > 0 &&
+            h(
+              'details',
+              {},
+              h('summary', {}, format.plural(others.length, 'more problem')),
+              others.map((text) => h('p', {}, text)),
+            ),
+        ),
+    );
     const wait = group.ready_age_seconds > 0 ? format.span(group.ready_age_seconds) : '–';
     const waiting = hasLetters()
       ? [tile('Dead letters', lag(group), 'to send back or skip'), tile('Oldest letter', wait, 'in this queue')]
@@ -65,7 +110,22 @@ export async function groupPage({params, query, signal}) {
     update(figures.more, waiting);
     update(sum, balance(group));
     update(keys, keyCards(at, group));
-    update(partitions, card('Partitions', table('Partitions', [['Partition', (p) => String(p.partition_id)], ['Stored offset', (p) => String(p.stored_offset ?? '–'), {number: true}], ...FIGURES], group.partitions, {compact: true})));
+    update(
+      partitions,
+      card(
+        'Partitions',
+        table(
+          'Partitions',
+          [
+            ['Partition', (p) => String(p.partition_id)],
+            ['Stored offset', (p) => String(p.stored_offset ?? '–'), {number: true}],
+            ...FIGURES,
+          ],
+          group.partitions,
+          {compact: true},
+        ),
+      ),
+    );
     update(options, optionsCard(group, queueReply, at, manages, refreshWithQueue));
     await Promise.all([board.refresh(group), letterCard?.refresh(group), showFeeders()]);
   }
@@ -81,7 +141,9 @@ export async function groupPage({params, query, signal}) {
     try {
       const streamId = frame.stream.id;
       queueReply = name && (await readQueue(streamId, name, signal));
-      letterCard = queueReply?.gets_dead_letters ? deadLetterCard({streamId, queue: queueReply, manages, signal}, refresh) : null;
+      letterCard = queueReply?.gets_dead_letters
+        ? deadLetterCard({streamId, queue: queueReply, manages, signal}, refresh)
+        : null;
       fill(letters, letterCard?.node);
       fill(queue, queueReply && queueCard(streamId, queueReply, manages));
       shownQueue = name;
@@ -113,7 +175,24 @@ export async function groupPage({params, query, signal}) {
   await show(first);
   repeat(signal, REFRESH_EVERY_MILLIS, refresh);
   const title = `${nounOf(first) === 'queue' ? 'Queue' : 'Group'} ${nameOf(first)}`;
-  const node = h('div', {class: 'group-page'}, heading(title, {crumbs: [['Queues', '#/groups']], actions, note}), stale, trouble, letters, board.node, keys, figures.node, sum, workersCard(at, signal), partitions, feeders, manages && schedulesCard(frame.at, signal), queue, options);
+  const node = h(
+    'div',
+    {class: 'group-page'},
+    heading(title, {crumbs: [['Queues', '#/groups']], actions, note}),
+    stale,
+    trouble,
+    letters,
+    board.node,
+    keys,
+    figures.node,
+    sum,
+    workersCard(at, signal),
+    partitions,
+    feeders,
+    manages && schedulesCard(frame.at, signal),
+    queue,
+    options,
+  );
   return {title, node};
 }
 
@@ -129,7 +208,8 @@ function problems(group) {
   return [
     ...(group.attention ?? []).map(({text}) => `${text[0].toUpperCase()}${text.slice(1)}.`),
     group.pause_reason,
-    group.lost > 0 && 'The lost messages were deleted or damaged. When you have dealt with that, run keptlog group clear-lost.',
+    group.lost > 0 &&
+      'The lost messages were deleted or damaged. When you have dealt with that, run keptlog group clear-lost.',
     ...group.partitions.map((p) => p.retention_hold),
     ...group.partitions.map((p) => p.hindrance && `Partition ${p.partition_id}: ${p.hindrance}`),
   ].filter(Boolean);
@@ -138,7 +218,10 @@ function problems(group) {
 function pauseButton(group, at, again) {
   const [paused, noun] = [group.paused, nounOf(group)];
   return button(paused ? 'Resume' : 'Pause', async () => {
-    await attempt(() => put(at, {options: {paused: !paused}}), paused ? `The ${noun} was resumed.` : `The ${noun} was paused. Running jobs can still be finished.`);
+    await attempt(
+      () => put(at, {options: {paused: !paused}}),
+      paused ? `The ${noun} was resumed.` : `The ${noun} was paused. Running jobs can still be finished.`,
+    );
     again();
   });
 }
@@ -146,20 +229,37 @@ function pauseButton(group, at, again) {
 function reset(group, at, again) {
   const time = field('Time (UTC)', input('time', {placeholder: '2026-12-31 10:00 or 15m ago'}));
   const to = choice('Continue from', 'from', RESETS, 'first');
-  const keep = choice('Events that are scheduled for later', 'scheduled', SCHEDULED, group.options.keep_scheduled?.value === 'true' ? 'keep' : 'drop');
+  const keep = choice(
+    'Events that are scheduled for later',
+    'scheduled',
+    SCHEDULED,
+    group.options.keep_scheduled?.value === 'true' ? 'keep' : 'drop',
+  );
   time.hidden = true;
   to.addEventListener('change', ({target}) => {
     time.hidden = target.value !== 'time';
   });
   dialog('Reset the group', (close) =>
     form(
-      [h('p', {}, 'This moves the group in every partition and ends its open claims. It cannot be undone.'), to, time, keep, field(['Type ', h('strong', {class: 'verbatim'}, group.name), ' to confirm'], input('confirm', {required: true}))],
+      [
+        h('p', {}, 'This moves the group in every partition and ends its open claims. It cannot be undone.'),
+        to,
+        time,
+        keep,
+        field(
+          ['Type ', h('strong', {class: 'verbatim'}, group.name), ' to confirm'],
+          input('confirm', {required: true}),
+        ),
+      ],
       'Reset',
       async (values) => {
         if (values.confirm !== group.name) {
           throw new Error('The name doesn’t match.');
         }
-        const body = {to: values.from === 'time' ? rfc3339(values.time.trim()) : values.from, keep_scheduled: values.scheduled === 'keep'};
+        const body = {
+          to: values.from === 'time' ? rfc3339(values.time.trim()) : values.from,
+          keep_scheduled: values.scheduled === 'keep',
+        };
         const {headers} = await call('POST', `${at}/reset`, {body});
         const dropped = /scheduled_dropped; reason="([^"]*)"/.exec(headers.get('Keptlog-Warning') ?? '');
         close();

@@ -11,12 +11,24 @@ export async function groupsPage({signal, again}) {
   const node = h(
     'div',
     {},
-    heading('Queues', {actions: [button('Refresh', again, {picture: ICONS.refresh})], note: 'SQS queues and other consumer groups. Lag is the sum of the ready, running, retrying, held and dead jobs.'}),
-    more && h('p', {class: 'reason'}, 'There are more than can be listed. Each topic lists its own on the Consumers tab.'),
+    heading('Queues', {
+      actions: [button('Refresh', again, {picture: ICONS.refresh})],
+      note: 'SQS queues and other consumer groups. Lag is the sum of the ready, running, retrying, held and dead jobs.',
+    }),
+    more &&
+      h('p', {class: 'reason'}, 'There are more than can be listed. Each topic lists its own on the Consumers tab.'),
     groups.length === 0
-      ? empty('No queues yet', 'Create one on a stream’s page, with keptlog queue create or keptlog group create, or through the API.')
+      ? empty(
+          'No queues yet',
+          'Create one on a stream’s page, with keptlog queue create or keptlog group create, or through the API.',
+        )
       : listByName('Queues', groupColumns(PLACE), groups, (g) => `${nameOf(g)} ${placeOf(g)}`, {compact: true}),
-    groups.some((group) => group.gets_dead_letters) && h('p', {class: 'hint'}, 'A letter that was moved counts as dead both in its source and in its dead letter queue, but in the lag of neither.'),
+    groups.some((group) => group.gets_dead_letters) &&
+      h(
+        'p',
+        {class: 'hint'},
+        'A letter that was moved counts as dead both in its source and in its dead letter queue, but in the lag of neither.',
+      ),
   );
   return {title: 'Queues', node};
 }

@@ -5,7 +5,21 @@ import {get, path, post, remove} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {readTopic, topicFrame} from '../topic-frame.js';
-import {button, card, confirmByName, copyButton, dialog, empty, field, form, input, notice, pill, select, table} from '../ui.js';
+import {
+  button,
+  card,
+  confirmByName,
+  copyButton,
+  dialog,
+  empty,
+  field,
+  form,
+  input,
+  notice,
+  pill,
+  select,
+  table,
+} from '../ui.js';
 
 const SPLITS = [
   ['', 'As the content type says'],
@@ -27,12 +41,28 @@ export async function inboxesPage({params, signal, again}) {
     ['Sends as', (inbox) => inbox.created_by ?? pill('deleted user', 'bad')],
     ['Last called (UTC)', (inbox) => (inbox.last_called_at === null ? 'never' : seconds(inbox.last_called_at))],
     ['Last refusal (UTC)', refusal],
-    ['', (inbox) => button(h('span', {class: 'cut'}, 'Delete'), () => deleteInbox(at, inbox.name, again), {kind: 'quiet-button', 'aria-label': `Delete: ${inbox.name}`})],
+    [
+      '',
+      (inbox) =>
+        button(h('span', {class: 'cut'}, 'Delete'), () => deleteInbox(at, inbox.name, again), {
+          kind: 'quiet-button',
+          'aria-label': `Delete: ${inbox.name}`,
+        }),
+    ],
   ];
   const content =
     inboxes.length === 0
-      ? empty('No inboxes', 'An inbox is a secret URL for a webhook. Whoever has it can send to this topic, and do nothing else.', create)
-      : card(null, table('Inboxes', columns, inboxes), frame.inCluster && h('p', {class: 'hint'}, 'Calls through other brokers appear within about a minute.'), h('div', {class: 'actions'}, create, button('Refresh', again)));
+      ? empty(
+          'No inboxes',
+          'An inbox is a secret URL for a webhook. Whoever has it can send to this topic, and do nothing else.',
+          create,
+        )
+      : card(
+          null,
+          table('Inboxes', columns, inboxes),
+          frame.inCluster && h('p', {class: 'hint'}, 'Calls through other brokers appear within about a minute.'),
+          h('div', {class: 'actions'}, create, button('Refresh', again)),
+        );
   return {title: `Inboxes of ${frame.topic.name}`, node: topicFrame(frame, '/inboxes', content)};
 }
 
@@ -41,13 +71,26 @@ const seconds = (micros) => format.time(micros).slice(0, 19);
 
 /** @param {{id_from: ?string, key_from: ?string, split: ?string, keep_headers: string[]}} inbox */
 function settings(inbox) {
-  const given = Object.entries({'ID from': inbox.id_from, 'Key from': inbox.key_from, Split: inbox.split, Headers: inbox.keep_headers.join(', ')}).filter(([, value]) => value);
-  return given.length === 0 ? 'none' : h('div', {}, given.map(([name, value]) => h('div', {}, `${name} `, h('span', {class: 'verbatim'}, value))));
+  const given = Object.entries({
+    'ID from': inbox.id_from,
+    'Key from': inbox.key_from,
+    Split: inbox.split,
+    Headers: inbox.keep_headers.join(', '),
+  }).filter(([, value]) => value);
+  return given.length === 0
+    ? 'none'
+    : h(
+        'div',
+        {},
+        given.map(([name, value]) => h('div', {}, `${name} `, h('span', {class: 'verbatim'}, value))),
+      );
 }
 
 /** @param {{last_refusal: ?{at: number | bigint, code: string, reason: string}}} inbox */
 function refusal({last_refusal: last}) {
-  return last === null ? 'none' : h('div', {}, `${seconds(last.at)} `, pill(last.code, 'warn'), h('p', {class: 'hint'}, last.reason));
+  return last === null
+    ? 'none'
+    : h('div', {}, `${seconds(last.at)} `, pill(last.code, 'warn'), h('p', {class: 'hint'}, last.reason));
 }
 
 /**
@@ -59,14 +102,24 @@ function createInbox(at, again) {
     form(
       [
         field('Name', input('name', {required: true}), 'For example the name of the sender.'),
-        field('ID from', input('id_from'), 'A header such as X-GitHub-Delivery, or a JSON pointer such as /id. A repeat with the same ID is stored only once.'),
-        field('Key from', input('key_from'), 'A JSON pointer such as /customer/id. Events with the same key stay in order.'),
+        field(
+          'ID from',
+          input('id_from'),
+          'A header such as X-GitHub-Delivery, or a JSON pointer such as /id. A repeat with the same ID is stored only once.',
+        ),
+        field(
+          'Key from',
+          input('key_from'),
+          'A JSON pointer such as /customer/id. Events with the same key stay in order.',
+        ),
         field('Headers to keep', input('keep_headers'), 'Separated by commas, for example the sender’s signature.'),
         field('Split', select('split', SPLITS, '')),
       ],
       'Create',
       async (values) => {
-        const given = ['id_from', 'key_from', 'keep_headers', 'split'].map((name) => [name, values[name].trim()]).filter(([, value]) => value !== '');
+        const given = ['id_from', 'key_from', 'keep_headers', 'split']
+          .map((name) => [name, values[name].trim()])
+          .filter(([, value]) => value !== '');
         const made = await post(at, {name: values.name, ...Object.fromEntries(given)});
         close();
         again();
@@ -86,8 +139,17 @@ function show(name, url) {
   dialog(`Inbox ${name}`, (close) => [
     h('p', {}, 'Copy the URL now. It won’t be shown again.'),
     h('pre', {class: 'payload', tabindex: '0', 'aria-label': 'URL', role: 'region', data: {name: 'url'}}, url),
-    h('p', {class: 'hint'}, 'Give it to the sender, which needs no other credentials. It works as long as you may send to this topic.'),
-    h('div', {class: 'actions'}, copyButton('URL', () => url), button('Done', close, {kind: 'primary'})),
+    h(
+      'p',
+      {class: 'hint'},
+      'Give it to the sender, which needs no other credentials. It works as long as you may send to this topic.',
+    ),
+    h(
+      'div',
+      {class: 'actions'},
+      copyButton('URL', () => url),
+      button('Done', close, {kind: 'primary'}),
+    ),
     h('div', {class: 'notices', role: 'status'}),
   ]);
 }

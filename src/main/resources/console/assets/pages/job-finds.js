@@ -19,14 +19,33 @@ const NOUNS = {id: 'ID', key: 'key'};
 export async function jobSearchPage({query, signal}) {
   const parameter = ['id', 'key', 'q'].find((name) => query.get(name)?.trim());
   if (parameter === undefined) {
-    return {title: 'Find a job', node: h('div', {}, heading('Find a job'), empty('Which job?', 'Type a key, such as a customer, into the box at the top. It also takes a message’s ID, a task’s ID or the ID that Publish returned.'))};
+    return {
+      title: 'Find a job',
+      node: h(
+        'div',
+        {},
+        heading('Find a job'),
+        empty(
+          'Which job?',
+          'Type a key, such as a customer, into the box at the top. It also takes a message’s ID, a task’s ID or the ID that Publish returned.',
+        ),
+      ),
+    };
   }
   const text = parameter === 'key' ? query.get('key') : query.get(parameter).trim();
   const kinds = parameter === 'q' ? kindsOf(text) : [parameter];
   const number = parameter === 'q' && parseNumber(text);
   const [search, boards] = await Promise.all([beginSearch(text, kinds, signal), number && boardChoice(number, signal)]);
-  const [note, tries, cards, status] = [h('span', {}), h('div', {}), h('div', {}), h('div', {class: 'search-status', role: 'status'})];
-  const noun = () => (search.jobs.length === 0 ? ['id', 'key'].filter((kind) => kinds.includes(kind)) : [search.kind]).map((kind) => NOUNS[kind]).join(' or ');
+  const [note, tries, cards, status] = [
+    h('span', {}),
+    h('div', {}),
+    h('div', {}),
+    h('div', {class: 'search-status', role: 'status'}),
+  ];
+  const noun = () =>
+    (search.jobs.length === 0 ? ['id', 'key'].filter((kind) => kinds.includes(kind)) : [search.kind])
+      .map((kind) => NOUNS[kind])
+      .join(' or ');
   let ways = [];
 
   function showWays() {
@@ -34,7 +53,10 @@ export async function jobSearchPage({query, signal}) {
     if (fresh.length > 0) {
       ways.push(...fresh.map((job) => ({job, ...jobWay(job, {others: search.jobs}, signal)})));
       ways.sort((a, b) => Date.parse(a.job.time ?? 0) - Date.parse(b.job.time ?? 0) || a.job.offset - b.job.offset);
-      refill(cards, ways.map((way) => way.node));
+      refill(
+        cards,
+        ways.map((way) => way.node),
+      );
     }
   }
 
@@ -46,8 +68,16 @@ export async function jobSearchPage({query, signal}) {
       update(cards, search.jobs.length > 0 && keyJobsCard(search.jobs));
     }
     const other = search.jobs.length > 0 && kinds.find((kind) => kind !== search.kind);
-    update(note, `With the ${noun()} `, h('span', {class: 'verbatim'}, text), other && [' · ', h('a', {href: searchAddress(text, other)}, `Search for this ${NOUNS[other]} instead`)]);
-    update(tries, search.jobs.some((job) => hasOtherTries(job, search.jobs)) && h('p', {class: 'reason tries'}, ABOUT_TRIES));
+    update(
+      note,
+      `With the ${noun()} `,
+      h('span', {class: 'verbatim'}, text),
+      other && [' · ', h('a', {href: searchAddress(text, other)}, `Search for this ${NOUNS[other]} instead`)],
+    );
+    update(
+      tries,
+      search.jobs.some((job) => hasOtherTries(job, search.jobs)) && h('p', {class: 'reason tries'}, ABOUT_TRIES),
+    );
     fill(status, h('p', {class: 'hint'}, 'Searching… ', reach(search)));
   }
 
@@ -64,8 +94,13 @@ export async function jobSearchPage({query, signal}) {
   }
 
   goOn();
-  repeat(signal, REFRESH_EVERY_MILLIS, () => Promise.all(ways.slice(0, JOBS_REFRESHED_MAX).map((way) => way.refresh())));
-  return {title: `Jobs ${text}`, node: h('div', {}, heading('Jobs', {crumbs: [['Queues', '#/groups']], note}), boards, tries, cards, status)};
+  repeat(signal, REFRESH_EVERY_MILLIS, () =>
+    Promise.all(ways.slice(0, JOBS_REFRESHED_MAX).map((way) => way.refresh())),
+  );
+  return {
+    title: `Jobs ${text}`,
+    node: h('div', {}, heading('Jobs', {crumbs: [['Queues', '#/groups']], note}), boards, tries, cards, status),
+  };
 }
 
 /**
@@ -75,8 +110,23 @@ export async function jobSearchPage({query, signal}) {
  */
 async function boardChoice(job, signal) {
   const {groups} = await get('/consumer-groups', {signal});
-  const link = (group) => h('a', {class: 'strong', href: `${boardOf(group)}/jobs/${job.partition_id}/${job.offset}`}, nameOf(group));
-  return groups.length > 0 && [h('p', {class: 'hint'}, `Each queue can have a job ${numberOf(job)}. Which queue do you mean?`), listByName('Queues', [['Name', link], ['In', placeOf]], groups, nameOf, {compact: true})];
+  const link = (group) =>
+    h('a', {class: 'strong', href: `${boardOf(group)}/jobs/${job.partition_id}/${job.offset}`}, nameOf(group));
+  return (
+    groups.length > 0 && [
+      h('p', {class: 'hint'}, `Each queue can have a job ${numberOf(job)}. Which queue do you mean?`),
+      listByName(
+        'Queues',
+        [
+          ['Name', link],
+          ['In', placeOf],
+        ],
+        groups,
+        nameOf,
+        {compact: true},
+      ),
+    ]
+  );
 }
 
 /**
@@ -85,7 +135,11 @@ async function boardChoice(job, signal) {
  */
 function reach({open}) {
   const times = open.map((one) => one.backTo);
-  return times.length > 0 && times.every(Boolean) && `It has looked back to ${format.isoTime(times.toSorted((a, b) => Date.parse(b) - Date.parse(a))[0])}.`;
+  return (
+    times.length > 0 &&
+    times.every(Boolean) &&
+    `It has looked back to ${format.isoTime(times.toSorted((a, b) => Date.parse(b) - Date.parse(a))[0])}.`
+  );
 }
 
 /**
@@ -96,15 +150,37 @@ function reach({open}) {
 function outcome(search, noun, goOn) {
   const {jobs, open, gaps} = search;
   if (jobs.length >= JOBS_MAX && (search.kind === 'id' || open.length > 0)) {
-    return h('p', {class: 'reason'}, `The search stops at ${JOBS_MAX} jobs with this ${noun}. `, reach(search), search.kind === 'key' && ' For older jobs, search for the key on their queue’s board.');
+    return h(
+      'p',
+      {class: 'reason'},
+      `The search stops at ${JOBS_MAX} jobs with this ${noun}. `,
+      reach(search),
+      search.kind === 'key' && ' For older jobs, search for the key on their queue’s board.',
+    );
   }
   if (open.length === 0 && gaps.size === 0) {
     return jobs.length === 0
-      ? empty(`No job has this ${noun}`, 'No message that you may read has it, or no group was given that message. Retention may also have deleted it.', noun !== NOUNS.id && h('p', {}, 'A key must be whole, and match in upper and lower case.'))
-      : search.kind === 'key' && h('p', {class: 'hint'}, `The search has looked back to the oldest message that is kept, and has found ${format.plural(jobs.length, 'job')}.`);
+      ? empty(
+          `No job has this ${noun}`,
+          'No message that you may read has it, or no group was given that message. Retention may also have deleted it.',
+          noun !== NOUNS.id && h('p', {}, 'A key must be whole, and match in upper and lower case.'),
+        )
+      : search.kind === 'key' &&
+          h(
+            'p',
+            {class: 'hint'},
+            `The search has looked back to the oldest message that is kept, and has found ${format.plural(jobs.length, 'job')}.`,
+          );
   }
   return [
-    h('p', {class: 'reason'}, jobs.length === 0 ? 'Nothing was found so far, but the search is not complete. ' : `The search is not complete, so there may be more jobs with this ${noun}. `, reach(search)),
+    h(
+      'p',
+      {class: 'reason'},
+      jobs.length === 0
+        ? 'Nothing was found so far, but the search is not complete. '
+        : `The search is not complete, so there may be more jobs with this ${noun}. `,
+      reach(search),
+    ),
     problemBox([...gaps]),
     open.length > 0 && button('Search further back', goOn, {kind: 'primary'}),
   ];

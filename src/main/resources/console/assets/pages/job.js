@@ -14,16 +14,41 @@ import {heading} from '../ui.js';
 export async function jobPage({params, query, signal}) {
   const at = path`/streams/${params.stream}/topics/${params.topic}/consumer-groups/${params.group}`;
   const wanted = {partition_id: params.partition, offset: params.offset, message_id: query.get('id')};
-  const [{stream, topic}, group, job] = await Promise.all([readTopic(params, signal), get(at, {signal}), readJob(at, wanted, signal)]);
-  const found = {...job, stream, topic: topic.name, topic_id: topic.id, group: group.name, group_id: group.id, queue: group.options.queue?.value};
+  const [{stream, topic}, group, job] = await Promise.all([
+    readTopic(params, signal),
+    get(at, {signal}),
+    readJob(at, wanted, signal),
+  ]);
+  const found = {
+    ...job,
+    stream,
+    topic: topic.name,
+    topic_id: topic.id,
+    group: group.name,
+    group_id: group.id,
+    queue: group.options.queue?.value,
+  };
   const way = jobWay(found, {isOwnPage: true}, signal);
   repeat(signal, REFRESH_EVERY_MILLIS, way.refresh);
   const title = titleOf(job);
-  const crumbs = [['Queues', '#/groups'], [nameOf(group), boardAddress(groupPathOf(found))]];
+  const crumbs = [
+    ['Queues', '#/groups'],
+    [nameOf(group), boardAddress(groupPathOf(found))],
+  ];
   // Each copy of a published message has its own message ID.
   const id = job.headers?.['keptlog-sqs-published-id'] ?? idOf(job);
   const note = [
-    job.key && [h('span', {}, 'Key ', typeof job.key === 'string' ? h('a', {class: 'verbatim', href: searchAddress(job.key, 'key')}, job.key) : valueText(job.key)), ' · '],
+    job.key && [
+      h(
+        'span',
+        {},
+        'Key ',
+        typeof job.key === 'string'
+          ? h('a', {class: 'verbatim', href: searchAddress(job.key, 'key')}, job.key)
+          : valueText(job.key),
+      ),
+      ' · ',
+    ],
     id && h('a', {href: searchAddress(id)}, 'Find this job in all queues'),
   ].filter(Boolean);
   return {title, node: h('div', {}, heading(title, {crumbs, note}), way.node)};

@@ -6,5 +6,8 @@ import {readTopic, topicFrame} from '../topic-frame.js';
 /** @param {{params: Record<string, string>, signal: AbortSignal}} page */
 export async function schedulesPage({params, signal}) {
   const frame = await readTopic(params, signal);
-  return {title: `Schedules of ${frame.topic.name}`, node: topicFrame(frame, '/schedules', schedulesCard(frame.at, signal))};
+  return {
+    title: `Schedules of ${frame.topic.name}`,
+    node: topicFrame(frame, '/schedules', schedulesCard(frame.at, signal)),
+  };
 }
