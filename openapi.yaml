@@ -8804,8 +8804,8 @@ components:
         waiting:
           type: integer
           format: int32
-          description: "Later messages that wait for it, as far as the group has looked\
-            \ ahead."
+          description: "The messages that wait for it or for its key's limit, as far\
+            \ as the group has looked ahead."
     BookieReply:
       type: object
       description: "A bookie that is registered, or that ledgers refer to. Metrics\
@@ -9407,8 +9407,8 @@ components:
           description: "order (key, partition or none), start (first, now or a time),\
             \ lease, backoff, backoff_max, max_deliveries, dead_letter_topic, dead_letter_queue,\
             \ on_dead_letter (block or skip), delay, paused, pause_after, rate_limit\
-            \ (such as 10/s), max_in_flight, fair, keep_scheduled, result_expiry,\
-            \ queue. Durations need a unit."
+            \ (such as 10/s), max_in_flight, rate_limit_per_key, max_in_flight_per_key,\
+            \ fair, keep_scheduled, result_expiry, queue. Durations need a unit."
           example:
             lease: 1m
             max_deliveries: 5
@@ -10142,7 +10142,7 @@ components:
       properties:
         at_limit:
           type: boolean
-          description: Whether jobs wait for the group's rate_limit or max_in_flight.
+          description: Whether jobs wait for a limit of the group or of their key.
         attention:
           type: array
           description: The problems that need attention. Empty if all is well.
@@ -10218,6 +10218,17 @@ components:
           type: number
           format: double
           description: Age of the oldest of them.
+        limited:
+          type: integer
+          format: int64
+          description: Those of the ready jobs and due retries that wait for the limit
+            of their key.
+        limited_keys:
+          type: array
+          description: "The keys at their limit, each with its oldest waiting job:\
+            \ at most 10 of each partition, and 100 in all."
+          items:
+            $ref: "#/components/schemas/BlockingKey"
         lost:
           type: integer
           format: int64
@@ -10289,7 +10300,7 @@ components:
       properties:
         at_limit:
           type: boolean
-          description: Whether jobs wait for the group's rate_limit or max_in_flight.
+          description: Whether jobs wait for a limit of the group or of their key.
         attention:
           type: array
           description: The problems that need attention. Empty if all is well.
@@ -10357,6 +10368,11 @@ components:
           type: number
           format: double
           description: Age of the oldest of them.
+        limited:
+          type: integer
+          format: int64
+          description: Those of the ready jobs and due retries that wait for the limit
+            of their key.
         lost:
           type: integer
           format: int64
@@ -10418,7 +10434,7 @@ components:
       properties:
         at_limit:
           type: boolean
-          description: Whether jobs wait for the group's rate_limit or max_in_flight.
+          description: Whether jobs wait for a limit of the group or of their key.
         balance:
           $ref: "#/components/schemas/BalanceReply"
         blocked:
@@ -10480,6 +10496,11 @@ components:
           type: number
           format: double
           description: Age of the oldest of them.
+        limited:
+          type: integer
+          format: int64
+          description: Those of the ready jobs and due retries that wait for the limit
+            of their key.
         lost:
           type: integer
           format: int64
@@ -10531,7 +10552,7 @@ components:
       properties:
         at_limit:
           type: boolean
-          description: Whether jobs wait for the group's rate_limit or max_in_flight.
+          description: Whether jobs wait for a limit of the group or of their key.
         attention:
           type: array
           description: The problems that need attention. Empty if all is well.
@@ -10595,6 +10616,11 @@ components:
           type: number
           format: double
           description: Age of the oldest of them.
+        limited:
+          type: integer
+          format: int64
+          description: Those of the ready jobs and due retries that wait for the limit
+            of their key.
         lost:
           type: integer
           format: int64
@@ -13034,8 +13060,9 @@ components:
           description: "order (key, partition or none), start (first, now or a time),\
             \ lease, backoff, backoff_max, max_deliveries, dead_letter_topic, dead_letter_queue,\
             \ on_dead_letter (block or skip), delay, paused, pause_after, rate_limit\
-            \ (such as 10/s), max_in_flight, fair, keep_scheduled, result_expiry,\
-            \ queue. Durations need a unit. Null returns an option to its default."
+            \ (such as 10/s), max_in_flight, rate_limit_per_key, max_in_flight_per_key,\
+            \ fair, keep_scheduled, result_expiry, queue. Durations need a unit. Null\
+            \ returns an option to its default."
           example:
             paused: false
         reset:

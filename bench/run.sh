@@ -12,6 +12,10 @@ if [ "${1:-}" = --history ]; then
     cd "$(dirname "$0")/.."
     exec mvn -B -ntp -Pbench verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false -Dit.test=JobHistoryCostIT "${@:2}"
 fi
+if [ "${1:-}" = --keys ]; then
+    cd "$(dirname "$0")/.."
+    exec mvn -B -ntp -Pbench verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false -Dit.test=KeyLimitsCostIT "${@:2}"
+fi
 if [ "${1:-}" = --identity ]; then
     cd "$(dirname "$0")/.."
     exec mvn -B -ntp -Pbench verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false -Dit.test=OutsideTokenCostIT "${@:2}"

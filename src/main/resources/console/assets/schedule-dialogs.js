@@ -42,7 +42,7 @@ export function editSchedule(at, old, taken, refresh) {
         field(
           'Key',
           text('key'),
-          'Keeps the runs from overlapping in a FIFO queue or a group that orders by key, but not in a standard queue.',
+          'Keeps the runs from overlapping in a FIFO queue or a group that orders by key, and in a standard queue with max_in_flight_per_key=1.',
         ),
         field('Headers', headersBox, 'One on each line, such as team=office.'),
         field(

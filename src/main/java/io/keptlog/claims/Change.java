@@ -213,4 +213,10 @@ sealed interface Change {
 
     /** These running jobs are cancelled. Each ends as skipped when it stops running, unless its worker finishes it. */
     record Cancelled(OffsetRanges offsets) implements SinceJobsFormat {}
+
+    /** Records the deliveries of single keys, as {@link Delivered} does for the whole group. Only a group with {@code rate_limit_per_key} makes this change. */
+    record KeysDelivered(List<KeySlice> slices) implements SinceJobsFormat {
+        /** @param key the hash of the key, as in {@link Job#key} */
+        record KeySlice(long key, Delivered slice) {}
+    }
 }

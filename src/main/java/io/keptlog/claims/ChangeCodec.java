@@ -4,6 +4,7 @@ package io.keptlog.claims;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import io.keptlog.claims.Change.Claim.Status;
+import io.keptlog.claims.Change.KeysDelivered.KeySlice;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobResult;
@@ -62,6 +63,8 @@ import java.util.TreeMap;
  * 29 logged     offsets, and the result index: 1 + the position of its root, its height, its end offset
  * 30 dropped    offset
  * 31 cancelled  offsets
+ * 32 keys       their number, and for each the hash of a key, and a slice of its deliveries: the first time as a
+ *               difference from the previous one (zigzag), the distance to the last time, deliveries
  * </pre>
  */
 final class ChangeCodec {
@@ -93,6 +96,7 @@ final class ChangeCodec {
     private static final int RESULTS_LOGGED = 29;
     private static final int RESULTS_DROPPED = 30;
     private static final int CANCELLED = 31;
+    private static final int KEYS_DELIVERED = 32;
     private static final int BUFFER_BYTES = 128;
     private static final List<Status> STATUSES = List.of(Status.ENDED, Status.OPEN, Status.PREFETCHED);
 
@@ -264,6 +268,10 @@ final class ChangeCodec {
                 out.writeUInt32NoTag(CANCELLED);
                 write(out, c.offsets());
             }
+            case Change.KeysDelivered c -> {
+                out.writeUInt32NoTag(KEYS_DELIVERED);
+                write(out, c);
+            }
             case Change.Delivered c -> {
                 out.writeUInt32NoTag(DELIVERED);
                 out.writeUInt64NoTag(c.firstMillis());
@@ -322,6 +330,29 @@ final class ChangeCodec {
             results.put(offset, new JobResult(millis, in.readByteArray()));
         }
         return new Change.Results(results);
+    }
+
+    private static void write(CodedOutputStream out, Change.KeysDelivered change) throws IOException {
+        out.writeUInt32NoTag(change.slices().size());
+        long millis = 0;
+        for (KeySlice one : change.slices()) {
+            out.writeUInt64NoTag(one.key());
+            out.writeSInt64NoTag(one.slice().firstMillis() - millis);
+            millis = one.slice().firstMillis();
+            out.writeUInt64NoTag(one.slice().lastMillis() - millis);
+            out.writeUInt64NoTag(one.slice().count());
+        }
+    }
+
+    private static Change keysDelivered(CodedInputStream in) throws IOException {
+        var slices = new ArrayList<KeySlice>();
+        long millis = 0;
+        for (int left = in.readUInt32(); left > 0; left--) {
+            long key = in.readUInt64();
+            millis += in.readSInt64();
+            slices.add(new KeySlice(key, new Change.Delivered(millis, millis + in.readUInt64(), in.readUInt64())));
+        }
+        return new Change.KeysDelivered(slices);
     }
 
     private static DeliveryState deliveryState(CodedInputStream in) throws IOException {
@@ -431,6 +462,7 @@ final class ChangeCodec {
                         offsets(in), new ResultIndex(in.readUInt64() - 1, in.readUInt32(), in.readUInt64()));
             case RESULTS_DROPPED -> new Change.ResultsDropped(in.readUInt64());
             case CANCELLED -> new Change.Cancelled(offsets(in));
+            case KEYS_DELIVERED -> keysDelivered(in);
             case DELIVERED -> new Change.Delivered(in.readUInt64(), in.readUInt64(), in.readUInt64());
             case FIRST_JOB -> new Change.FirstJob(in.readUInt64());
             case TOTALS -> new Change.Totals(in.readUInt64(), in.readUInt64());

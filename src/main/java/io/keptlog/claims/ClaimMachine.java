@@ -145,7 +145,9 @@ final class ClaimMachine {
         options = current;
         changes.advance(time);
         ageDeliveries(setByMillis);
-        window.setFair(current.fair());
+        if (window.lines.advance(current, time, setByMillis, shortOfMemory)) {
+            changes.requestSnapshot();
+        }
         ends.history.setMemoryShort(shortOfMemory);
         intake.advance(time, current, shortOfMemory, setByMillis < -CLOCK_SET_MILLIS);
         if (window.nextDueMillis() <= now.wallMillis()) {
@@ -179,13 +181,16 @@ final class ClaimMachine {
     }
 
     /**
-     * Records that this many jobs are delivered now, if the group has a rate limit. The count is stored together with
-     * the lease of the jobs.
+     * Records that these jobs are delivered now, if the group or its keys have a rate limit. The counts are stored together with the lease of the jobs.
      */
-    void countDeliveries(int jobs) {
+    void countDeliveries(List<Job> jobs) {
         RateLimit limit = options.rateLimit();
-        if (limit != null && jobs > 0) {
-            changes.make(state.delivered.sliceWith(now.wallMillis(), jobs, limit));
+        if (limit != null && !jobs.isEmpty()) {
+            changes.make(state.delivered.sliceWith(now.wallMillis(), jobs.size(), limit));
+        }
+        Change.KeysDelivered ofKeys = window.lines.limits.delivering(jobs);
+        if (ofKeys != null) {
+            changes.make(ofKeys);
         }
     }
 
@@ -236,11 +241,13 @@ final class ClaimMachine {
     /** The next time, on the monotonic clock, at which a job can become ready without a call or an append. */
     long nextEventMillis() {
         long dueMillis = window.nextDueMillis() == Long.MAX_VALUE ? 0 : window.nextDueMillis();
+        long keyRoomMillis = window.lines.limitedJobs() == 0 ? 0 : window.lines.limits.nextRoomMillis();
         long wallToMonotonic = now.millis() - now.wallMillis();
         return Stream.of(
                         state.claims.nextExpiryMillis(),
                         guard.suspendedUntilMillis(),
                         dueMillis + wallToMonotonic,
+                        keyRoomMillis + wallToMonotonic,
                         intake.delayedUntilMillis() + wallToMonotonic)
                 .filter(at -> at > now.millis())
                 .min(Comparator.naturalOrder())
@@ -284,13 +291,12 @@ final class ClaimMachine {
     }
 
     /**
-     * Returns what to pick for a claim. The worker's wish to prefetch is ignored in two cases. While a broker of an
-     * earlier release could take over, that broker would count the prefetched jobs as delivered. And if the group
-     * allows only one delivery, a worker's crash would lead to a second one.
+     * Returns what to pick for a claim. The worker's wish to prefetch is ignored in three cases. While a broker of an
+     * earlier release could take over, that broker would count the prefetched jobs as delivered. If the group allows only one delivery, a worker's crash would lead to a second one. And prefetched jobs would use up their keys' limits while they wait in the worker.
      */
     Window.PickRequest pickRequest(ClaimCall.Claim call) {
         Integer prefetch = call.prefetch();
-        return prefetch != null && changes.jobsFormat() && options.maxDeliveries() > 1
+        return prefetch != null && changes.jobsFormat() && options.maxDeliveries() > 1 && !options.limitsKeys()
                 ? new Window.PickRequest(call.maxMessages() + prefetch, call.maxBytes(), Kind.PREFETCH)
                 : new Window.PickRequest(call.maxMessages(), call.maxBytes(), Kind.CLAIM);
     }
@@ -603,8 +609,7 @@ final class ClaimMachine {
     }
 
     /**
-     * Returns a sentence for operators if this machine grants no claims because it is waiting after a power cut or has
-     * too many open claims, and otherwise null. It does not report a pause of the group, or the group's own limits.
+     * Returns a sentence for operators if this machine grants no claims because it is waiting after a power cut or has too many open claims, or if new keys wait for memory. Otherwise it returns null. It does not report a pause of the group, or the group's own limits.
      */
     @Nullable
     String hindrance() {
@@ -612,6 +617,11 @@ final class ClaimMachine {
             return "The machine has crashed, so claims may have been forgotten. The group waits "
                     + Math.ceilDiv(guard.suspendedUntilMillis() - now.millis(), 1_000)
                     + " s more until their leases have run out.";
+        }
+        if (window.lines.hasLeftOutKeys()) {
+            return "The jobs of new keys wait, because the server's memory for claims is short and "
+                    + window.lines.limits.keysAtWork()
+                    + " keys count against their limits. Shorten the span of rate_limit_per_key, or give the server a larger heap.";
         }
         return state.claims.openCount() >= OPEN_CLAIMS_MAX
                 ? OPEN_CLAIMS_MAX + " claims are open, which is the limit."

@@ -82,7 +82,7 @@ final class ClaimState {
     static ClaimState replay(List<ClaimRecord> records, GroupOptions options, Now now) {
         var state = new ClaimState(options.order(), records.getFirst().offset() + 1);
         Window window = state.window;
-        window.setFair(options.fair());
+
         List<byte[]> pages = records.stream()
                 .map(ClaimRecord::body)
                 .takeWhile(JobCodec::isPage)
@@ -273,6 +273,7 @@ final class ClaimState {
                 }
             }
             case Change.Delivered c -> delivered.put(c);
+            case Change.KeysDelivered c -> window.lines.limits.apply(c);
             case Guard c -> guard = c;
             case Counts c -> counts = c;
             case Totals c -> totals = c;
@@ -402,6 +403,7 @@ final class ClaimState {
         Iterables.partition(removals.entrySet(), Change.Removals.AT_ONCE_MAX)
                 .forEach(some -> changes.add(new Change.Removals(ImmutableMap.copyOf(some), false)));
         changes.addAll(delivered.slices());
+        changes.addAll(window.lines.limits.snapshot());
         claims.all().forEach(changes::add);
         changes.addAll(results.snapshot());
         if (!cancelled.isEmpty()) {

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The sliding window of a rate limit. It sums the deliveries in about a hundred time slices, so its size does not
+ * The sliding window of a rate limit. It sums the deliveries in a fixed number of time slices, so its size does not
  * depend on the rate. A whole slice stays in the window until its last delivery is too old. Not thread-safe.
  */
 final class DeliveryLog {
@@ -23,8 +23,13 @@ final class DeliveryLog {
      * enlarged one. The log changes only when the result is passed to {@link #put}.
      */
     Delivered sliceWith(long atMillis, long count, RateLimit limit) {
+        return sliceWith(atMillis, count, limit.spanMillis() / SLICES);
+    }
+
+    /** The same, with slices of the given length. */
+    Delivered sliceWith(long atMillis, long count, long sliceMillis) {
         Map.Entry<Long, Delivered> before = byFirstMillis.floorEntry(atMillis);
-        if (before == null || atMillis - before.getKey() >= limit.spanMillis() / SLICES) {
+        if (before == null || atMillis - before.getKey() >= sliceMillis) {
             return new Delivered(atMillis, atMillis, count);
         }
         Delivered slice = before.getValue();

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import com.google.common.collect.Iterators;
+import com.google.common.collect.PeekingIterator;
 import java.util.ArrayDeque;
+import java.util.Comparator;
 import java.util.HashMap;
-import java.util.Iterator;
 import java.util.Map;
-import java.util.Objects;
+import java.util.PriorityQueue;
+import java.util.Queue;
 import java.util.TreeSet;
 import java.util.function.LongSupplier;
 
@@ -15,6 +18,9 @@ import java.util.function.LongSupplier;
  * job, except that its failing jobs are offered in rotation. Within a round, jobs go in the order of their offsets, so
  * that consecutive jobs mostly need the same page and the same part of the log. The queue is derived from the window,
  * and is not stored. Not thread-safe.
+ *
+ * <p>A key offers only as many jobs as its {@link KeyLimits} allow. A key at its limit leaves the line, so its backlog
+ * costs the other keys no time. For that purpose, a group that is not fair uses this queue too, but without rounds.
  */
 final class FairQueue {
     private static final int KEY_BYTES = 184;
@@ -32,6 +38,9 @@ final class FairQueue {
          */
         long servedUpTo;
 
+        /** How many of the jobs may be handed out now. The key is in the line unless this is 0. */
+        int offered;
+
         long get(int turn) {
             return offsets.get((offsets.indexFrom(servedUpTo) + turn) % offsets.size());
         }
@@ -41,20 +50,35 @@ final class FairQueue {
     /** The queue holds all jobs of its category before this offset. Later jobs have not been added yet. */
     long endOffset;
 
+    private final KeyLimits limits;
     private final Map<Long, Key> keys = new HashMap<>();
     private final TreeSet<Key> line =
             new TreeSet<>((a, b) -> a.round != b.round ? Long.compare(a.round, b.round) : Long.compare(a.next, b.next));
     private long round;
     private int jobs;
 
-    FairQueue(JobCategory category) {
+    private int offeredJobs;
+    private int limitedJobs;
+    private boolean hasRounds = true;
+
+    FairQueue(JobCategory category, KeyLimits limits) {
         this.category = category;
+        this.limits = limits;
+    }
+
+    /** Empties the queue. Without rounds, it then serves all jobs in the order of their offsets. */
+    void restart(boolean withRounds) {
+        clear();
+        hasRounds = withRounds;
+        round = 0;
     }
 
     void clear() {
         keys.clear();
         line.clear();
         jobs = 0;
+        offeredJobs = 0;
+        limitedJobs = 0;
         endOffset = 0;
     }
 
@@ -77,32 +101,64 @@ final class FairQueue {
         return keys.size();
     }
 
+    /** Returns how many of the jobs may be handed out now. */
+    int offeredJobs() {
+        return offeredJobs;
+    }
+
+    /** Returns how many of the keys may get a job now. */
+    int keysInLine() {
+        return line.size();
+    }
+
+    /** Returns how many of the jobs belong to keys that have no room. */
+    int limitedJobs() {
+        return limitedJobs;
+    }
+
+    boolean hasKey(long keyHash) {
+        return keys.containsKey(keyHash);
+    }
+
+    interface KeyVisitor {
+        void visit(long keyHash, long oldestOffset, int jobs);
+    }
+
+    /** Visits every key, whether it has room or not. */
+    void forEachKey(KeyVisitor visitor) {
+        keys.forEach((hash, key) -> visitor.visit(hash, key.offsets.get(0), key.offsets.size()));
+    }
+
     void add(long keyHash, long offset) {
         Key key = keys.computeIfAbsent(keyHash, unused -> new Key());
+        count(key, -1);
         key.offsets.add(offset);
-        jobs++;
         if (key.offsets.size() == 1) {
             // A new key joins the next round. If it joined the current one, a steady stream of new keys would keep that
             // round from ever ending.
-            key.round = round + 1;
+            key.round = hasRounds ? round + 1 : 0;
+            key.next = offset;
         } else if (key.get(0) != key.next) {
-            line.remove(key);
-        } else {
-            return;
+            leaveLine(key);
+            key.next = offset;
         }
-        key.next = offset;
-        line.add(key);
+        offer(keyHash, key);
     }
 
     /**
+     * Does nothing if the queue lacks the job, because memory was short for its key.
+     *
      * @param delivered whether the job leaves because it was handed out, which uses up its key's place in this round
      */
     void remove(long keyHash, long offset, boolean delivered) {
-        Key key = Objects.requireNonNull(keys.get(keyHash));
-        line.remove(key);
+        Key key = keys.get(keyHash);
+        if (key == null || !key.offsets.contains(offset)) {
+            return;
+        }
+        count(key, -1);
+        leaveLine(key);
         key.offsets.remove(offset);
-        jobs--;
-        if (delivered) {
+        if (delivered && hasRounds) {
             round = Math.max(round, key.round);
             key.round++;
             key.servedUpTo = category == JobCategory.READY_FAILING ? offset + 1 : 0;
@@ -111,8 +167,50 @@ final class FairQueue {
             keys.remove(keyHash);
         } else {
             key.next = key.get(0);
+            offer(keyHash, key);
+        }
+    }
+
+    /** Call this when the key's room may have changed. Returns true if the key was at its limit, and no longer is. */
+    boolean roomChanged(long keyHash) {
+        Key key = keys.get(keyHash);
+        if (key == null) {
+            return false;
+        }
+        boolean wasLimited = key.offered == 0;
+        if (wasLimited) {
+            // The key gets no extra turns for the rounds that it has missed.
+            key.round = Math.max(key.round, round);
+        }
+        count(key, -1);
+        offer(keyHash, key);
+        return wasLimited && key.offered > 0;
+    }
+
+    /** Puts the key into the line if it has room, or else takes it out, and adds it to the counts. */
+    private void offer(long keyHash, Key key) {
+        int offered = Math.min(key.offsets.size(), limits.room(keyHash));
+        if (offered == 0) {
+            leaveLine(key);
+        } else if (key.offered == 0) {
             line.add(key);
         }
+        key.offered = offered;
+        count(key, 1);
+    }
+
+    private void leaveLine(Key key) {
+        if (key.offered > 0) {
+            line.remove(key);
+            key.offered = 0;
+        }
+    }
+
+    /** Adds the key's jobs to the counts of this queue, or subtracts them if {@code sign} is -1. */
+    private void count(Key key, int sign) {
+        jobs += sign * key.offsets.size();
+        offeredJobs += sign * key.offered;
+        limitedJobs += key.offered == 0 ? sign * key.offsets.size() : 0;
     }
 
     /**
@@ -120,18 +218,26 @@ final class FairQueue {
      * Reading from the supplier does not change the queue. The supplier is valid until the queue changes.
      */
     LongSupplier inTurn() {
-        record Turn(Key key, int index) {}
-        Iterator<Key> firstTurns = line.iterator();
-        var laterTurns = new ArrayDeque<Turn>();
+        record Turn(Key key, int index, long offset) {}
+        PeekingIterator<Key> firstTurns = Iterators.peekingIterator(line.iterator());
+        Queue<Turn> laterTurns =
+                hasRounds ? new ArrayDeque<>() : new PriorityQueue<>(Comparator.comparingLong(Turn::offset));
         return () -> {
-            Turn turn = firstTurns.hasNext() ? new Turn(firstTurns.next(), 0) : laterTurns.poll();
+            Turn turn;
+            if (firstTurns.hasNext()
+                    && (hasRounds || laterTurns.isEmpty() || firstTurns.peek().next < laterTurns.element().offset)) {
+                Key key = firstTurns.next();
+                turn = new Turn(key, 0, key.next);
+            } else {
+                turn = laterTurns.poll();
+            }
             if (turn == null) {
                 return Job.NONE;
             }
-            if (turn.index + 1 < turn.key.offsets.size()) {
-                laterTurns.add(new Turn(turn.key, turn.index + 1));
+            if (turn.index + 1 < turn.key.offered) {
+                laterTurns.add(new Turn(turn.key, turn.index + 1, turn.key.get(turn.index + 1)));
             }
-            return turn.key.get(turn.index);
+            return turn.offset;
         };
     }
 

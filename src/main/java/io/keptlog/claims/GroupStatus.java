@@ -56,8 +56,8 @@ record GroupStatus(
                 manyJobs && loaded.recordBytes() > LARGE_RECORDS_BYTES,
                 mostlyMoved || (manyJobs && machine.intake.rereadable() > 2 * JobIntake.JOBS_MIN),
                 mostlyMoved && machine.intake.limit() == JobIntake.Limit.JOBS,
-                window.hasKeysInLine(),
-                machine.state().delivered.total() > 0 ? machine.now() : null,
+                window.lines.takesTurns(),
+                machine.state().delivered.total() > 0 || window.lines.limits.hasDeliveries() ? machine.now() : null,
                 machine.state().results.heapBytes());
     }
 }

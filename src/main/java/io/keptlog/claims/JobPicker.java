@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Chooses the jobs for a claim or a receive. The oldest jobs come first, except that a fair group serves its keys round
  * robin. Jobs that {@link Job#isFailing keep failing} go to the back: they wait for the other ready jobs, and then each
- * is handed out once. In a fair group with several keys, they wait for at most one round of the other keys. Failing
+ * is handed out once. In a fair group with several keys, and in a group that limits its keys, they wait for at most one round of the other keys. Failing
  * jobs and other jobs never share a reply. The progress of the wait is stored with each claim, so it continues after a
  * restart. Use this class only inside a step, which holds the group's lock.
  */
@@ -42,10 +42,11 @@ final class JobPicker {
      */
     @Nullable
     List<Job> pick(ClaimMachine machine, Window.PickRequest wanted) {
-        if (machine.state().window.isFair() && machine.mayHandOut(wanted.kind()) && lookahead.advance(machine)) {
+        Window window = machine.state().window;
+        KeyLines lines = window.lines;
+        if (lines.areUsed() && machine.mayHandOut(wanted.kind()) && isStillLiningUp(machine, wanted)) {
             return null;
         }
-        Window window = machine.state().window;
         Job oldest = machine.mayHandOut(wanted.kind()) ? window.next(wanted.among(), 0) : null;
         if (oldest != null) {
             prefetcher.advance(
@@ -56,7 +57,8 @@ final class JobPicker {
         }
         Round current = advance(machine, round == null ? machine.state().round() : round);
         round = current;
-        if (current.equals(Round.NONE)) {
+        // Failing jobs whose keys are at their limit keep their place, so that they go first when there is room.
+        if (current.equals(Round.NONE) || (lines.limits.areOn() && lines.failing.offeredJobs() == 0)) {
             return fetcher.pick(machine, wanted);
         }
         if (current.ahead() > 0) {
@@ -77,6 +79,15 @@ final class JobPicker {
         return failing != null && failing.isEmpty() && machine.mayHandOut(wanted.kind()) ? null : failing;
     }
 
+    /** Returns true if a batch of jobs was sorted by key, and the next batch needs another step. */
+    private boolean isStillLiningUp(ClaimMachine machine, Window.PickRequest wanted) {
+        KeyLines lines = machine.state().window.lines;
+        return (lines.isFair() && lookahead.advance(machine))
+                || (lines.limits.areOn()
+                        && (lines.lineUp(lines.fresh, wanted.maxMessages())
+                                || lines.lineUp(lines.failing, Lookahead.JOBS_MAX)));
+    }
+
     private Round advance(ClaimMachine machine, Round last) {
         Window window = machine.state().window;
         int failing = window.count(JobCategory.READY_FAILING);
@@ -84,7 +95,7 @@ final class JobPicker {
             return Round.NONE;
         }
         boolean begins = last.equals(Round.NONE);
-        if (window.failingJobsGoByKey()) {
+        if (window.lines.failingJobsGoByKey()) {
             return new Round(begins ? othersPerTurn(window) : Math.min(last.ahead(), othersPerTurn(window)), 0);
         }
         if (begins || window.next(JobCategory.READY_FAILING, last.nextOffset()) == null) {
@@ -95,7 +106,7 @@ final class JobPicker {
     }
 
     private static int othersPerTurn(Window window) {
-        return Math.min(AHEAD_MAX, window.freshKeysPerFailingKey());
+        return Math.min(AHEAD_MAX, window.lines.freshKeysPerFailingKey());
     }
 
     /**
@@ -103,7 +114,7 @@ final class JobPicker {
      * out.
      */
     void countAsServed(ClaimMachine machine, List<Job> jobs) {
-        machine.countDeliveries(jobs.size());
+        machine.countDeliveries(jobs);
         if (round == null || jobs.isEmpty()) {
             return;
         }
@@ -115,7 +126,7 @@ final class JobPicker {
     }
 
     private static Round after(Round current, List<Job> jobs, Window window) {
-        boolean byKey = window.failingJobsGoByKey();
+        boolean byKey = window.lines.failingJobsGoByKey();
         int ahead = current.ahead();
         long nextOffset = current.nextOffset();
         for (Job job : jobs) {
@@ -125,7 +136,7 @@ final class JobPicker {
                 ahead = Math.max(0, ahead - 1);
             }
         }
-        if (window.isFair() && jobs.stream().anyMatch(Job::isFailing)) {
+        if (window.lines.areUsed() && jobs.stream().anyMatch(Job::isFailing)) {
             // One key may have thousands of failing jobs, so make sure that other keys get at least every second reply.
             ahead = Math.max(ahead, othersPerTurn(window));
         }

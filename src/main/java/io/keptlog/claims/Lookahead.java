@@ -11,7 +11,7 @@ import org.slf4j.LoggerFactory;
  * Use it only inside a step, which holds the group's lock.
  */
 final class Lookahead {
-    /** How many waiting jobs a fair group reads ahead in one partition. Keys beyond that many jobs are not seen yet. */
+    /** How many waiting jobs a fair group reads ahead in one partition. Keys beyond that many jobs are not seen yet. The jobs of keys at their limit do not count. */
     static final int JOBS_MAX = 110_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(Lookahead.class);
@@ -52,7 +52,7 @@ final class Lookahead {
     /** Returns whether there is more to read. */
     private boolean read(ClaimMachine machine) {
         JobIntake intake = machine.intake;
-        if (machine.state().window.lineUp(JOBS_MAX)) {
+        if (machine.state().window.lines.lineUp(JOBS_MAX)) {
             return true;
         }
         if (machine.now().millis() < notBeforeMillis) {
@@ -61,8 +61,8 @@ final class Lookahead {
         try {
             return fetcher.readAhead(machine, () -> {
                 // Add the new jobs to the fair queues now, while their pages are still unpacked.
-                boolean unused = machine.state().window.lineUp(JOBS_MAX);
-                return intake.backlog() < JOBS_MAX
+                boolean unused = machine.state().window.lines.lineUp(JOBS_MAX);
+                return intake.backlog() - machine.state().window.lines.limitedJobs() < JOBS_MAX
                         && intake.readingCanHelp()
                         && intake.nextOffset() < partition.log().status().visibleEnd();
             });

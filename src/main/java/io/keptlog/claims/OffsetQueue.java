@@ -28,6 +28,10 @@ final class OffsetQueue {
         return (at < 0 ? -at - 1 : at) - from;
     }
 
+    boolean contains(long offset) {
+        return size() > 0 && get(indexFrom(offset)) == offset;
+    }
+
     /** Adds an offset, which must not be in the queue yet. */
     void add(long offset) {
         int index = size() == 0 || offset > slots[to - 1]

@@ -113,8 +113,12 @@ final class OperatorCalls {
     }
 
     private boolean readsForCounts(ClaimMachine machine) {
+        KeyLines lines = machine.state().window.lines;
+        // The counts go on behind the jobs of keys at their limit, because those say nothing about the other keys.
+        boolean unused = lines.limits.areOn() && lines.lineUp(COUNTED_BACKLOG_MAX);
         return readsCarried(machine)
-                || (machine.intake.backlog() < COUNTED_BACKLOG_MAX && !machine.intake.restIsDelayed());
+                || (machine.intake.backlog() - lines.limitedJobs() < COUNTED_BACKLOG_MAX
+                        && !machine.intake.restIsDelayed());
     }
 
     long rewind(ClaimCall.Rewind call, Deadline deadline) {
@@ -285,7 +289,9 @@ final class OperatorCalls {
 
     private boolean readAhead(Caller caller, ClaimMachine machine, Predicate<ClaimMachine> wanted) {
         try {
-            return fetcher.readAhead(machine, () -> wanted.test(machine));
+            KeyLines lines = machine.state().window.lines;
+            return (lines.limits.areOn() && lines.lineUp(COUNTED_BACKLOG_MAX))
+                    || fetcher.readAhead(machine, () -> wanted.test(machine));
         } catch (KeptlogException e) {
             // A decision must not silently miss jobs, so it fails with the read. Damage is tolerated, because the jobs
             // after the damage cannot run either.

@@ -54,6 +54,7 @@ final class ProgressReport {
                 .filter(Objects::nonNull)
                 .min(Comparator.comparingLong(job -> job.offset))
                 .orElse(null);
+        var limited = new LimitedKeys(window);
         return new Progress(
                 window.startOffset(),
                 Math.max(0, LAG.stream().mapToLong(window::count).sum() + unseen + early.due() - delayed),
@@ -74,20 +75,22 @@ final class ProgressReport {
                         state.totals().failed(),
                         hindrance == null ? 0 : 1,
                         false,
-                        machine.ends.balance(unseen + early.due() + early.scheduled(), early.lost())),
+                        machine.ends.balance(unseen + early.due() + early.scheduled(), early.lost()),
+                        limited.jobs()),
                 oldest != null ? oldest.offset : intake.restIsDelayed() ? Long.MAX_VALUE : unseenFrom,
                 delayed > 0 || comesWithinDelay(machine),
-                backlog(machine, firstOffset));
+                backlog(machine, firstOffset, limited),
+                limited.largest(LISTED_MAX));
     }
 
-    private static Progress.Backlog backlog(ClaimMachine machine, long firstKept) {
+    private static Progress.Backlog backlog(ClaimMachine machine, long firstKept, LimitedKeys limited) {
         Window window = machine.state().window;
         List<Job> waiting = Stream.concat(
-                        window.readyLongest(firstKept),
+                        Stream.concat(window.readyLongest(firstKept), limited.oldestOther()),
                         Stream.of(JobCategory.BEHIND_KEY, JobCategory.UNTOUCHED)
                                 .flatMap(category ->
                                         window.all(category, firstKept).limit(AGED_MAX)))
-                .filter(job -> !window.isHeld(job))
+                .filter(job -> !window.isHeld(job) && !limited.waitsForLimit(job))
                 .toList();
         long dueMillis = Long.MAX_VALUE;
         long firstOffset = machine.intake.restIsDelayed()

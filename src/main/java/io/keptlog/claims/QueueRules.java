@@ -153,8 +153,11 @@ final class QueueRules {
             Outcome outcome = check(entry.handle());
             if (outcome == Outcome.DONE) {
                 Job job = Objects.requireNonNull(window.get(entry.handle().offset()));
-                // An ended lease cannot be renewed under max_in_flight, because another job may have taken its slot.
-                if (options.maxInFlight() > 0 && job.phase != Phase.RECEIVED && entry.leaseMillis() > 0) {
+                // An ended lease cannot be renewed under a limit of jobs in flight, because another job may have taken
+                // its slot.
+                boolean hadASlot =
+                        options.maxInFlight() > 0 || (options.maxInFlightPerKey() > 0 && job.key != Job.NO_KEY);
+                if (hadASlot && job.phase != Phase.RECEIVED && entry.leaseMillis() > 0) {
                     outcome = Outcome.STALE;
                 } else {
                     changes.make(new Change.Leased(

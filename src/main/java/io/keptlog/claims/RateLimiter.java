@@ -19,7 +19,7 @@ final class RateLimiter {
      * A delivery counts against the limit for this much longer than the limit's time span, because replies do not all
      * take the same time to reach their workers.
      */
-    private static final long JITTER_MILLIS = 20;
+    static final long JITTER_MILLIS = 20;
     /** The fraction of the limit that may be delivered in one burst. A burst may have one more job than that. */
     private static final double BURST = 0.2;
 

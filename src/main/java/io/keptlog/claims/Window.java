@@ -2,6 +2,8 @@
 package io.keptlog.claims;
 
 import com.google.common.collect.Comparators;
+import com.google.common.collect.HashMultiset;
+import com.google.common.collect.Multiset;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.domain.claims.Progress;
@@ -32,10 +34,6 @@ final class Window {
     private static final Comparator<Job> BY_OFFSET = (a, b) -> Long.compare(a.offset, b.offset);
     private static final long KEY_OF_PARTITION = 1;
     /**
-     * One call adds at most this many jobs to a fair queue, so that the memory budget is checked between the batches.
-     */
-    private static final int LINED_UP_AT_ONCE = 16_384;
-    /**
      * A prefetching claim takes the later jobs of a key only within this many offsets of the key's first job. More
      * distant jobs would each cost a page to unpack and a read of the log.
      */
@@ -47,14 +45,12 @@ final class Window {
      */
     private static final int FEW_KEYS = 256;
 
+    final KeyLines lines = new KeyLines(this);
+
     private final JobPages pages = new JobPages(this::hasManyChainsInTurn);
     private final KeyIndex firstOfKey = new KeyIndex();
     private final Order order;
     private long end;
-    // Both queues are empty unless the group has fair delivery.
-    private final FairQueue freshTurns = new FairQueue(JobCategory.READY_FRESH);
-    private final FairQueue failingTurns = new FairQueue(JobCategory.READY_FAILING);
-    private boolean fair;
 
     Window(Order order, long start) {
         this.order = order;
@@ -97,6 +93,10 @@ final class Window {
 
     int count(JobCategory category) {
         return pages.count(category);
+    }
+
+    boolean isOrdered() {
+        return order != Order.NONE;
     }
 
     long held() {
@@ -252,12 +252,18 @@ final class Window {
         var picked = new ArrayList<Job>();
         var followers = new PriorityQueue<>(BY_OFFSET);
         LongSupplier turns = null;
-        if (fair && wanted.among == JobCategory.READY_FRESH) {
-            boolean unused = lineUp(freshTurns, maxMessages);
-            turns = freshTurns.inTurn();
-        } else if (failingJobsGoByKey()) {
-            turns = failingTurns.inTurn();
+        if (lines.areUsed() && wanted.among == JobCategory.READY_FRESH) {
+            boolean more;
+            do {
+                more = lines.lineUp(lines.fresh, maxMessages);
+            } while (more && lines.limits.areOn());
+            turns = lines.fresh.inTurn();
+        } else if (lines.failingJobsGoByKey()) {
+            turns = lines.failing.inTurn();
         }
+        boolean inRounds = turns != null && (lines.isFair() || wanted.among == JobCategory.READY_FAILING);
+        // The queues know only the first job of a chain, so the later ones are counted against their key's limits here.
+        Multiset<Long> pickedKeys = lines.limits.areOn() && order == Order.KEY ? HashMultiset.create() : null;
         Job head = turns != null ? get(turns.getAsLong()) : next(wanted.among, wanted.fromOffset);
         long bytes = 0;
         long reach = Long.MAX_VALUE;
@@ -267,8 +273,7 @@ final class Window {
             Job next = followers.peek();
             if (head != null
                     && (next == null
-                            || (wanted.kind == PickRequest.Kind.CLAIM
-                                    && (turns != null || head.offset < next.offset)))) {
+                            || (wanted.kind == PickRequest.Kind.CLAIM && (inRounds || head.offset < next.offset)))) {
                 next = head;
                 reach = wanted.kind == PickRequest.Kind.PREFETCH ? head.offset + PREFETCH_REACH : reach;
                 head = picked.size() + 1 == maxMessages
@@ -289,6 +294,9 @@ final class Window {
                 break;
             }
             picked.add(next);
+            if (pickedKeys != null && pickedKeys.add(next.key, 1) + 1 >= lines.limits.room(next.key)) {
+                continue;
+            }
             if (next.after >= reach) {
                 full = true;
                 continue;
@@ -383,13 +391,14 @@ final class Window {
     }
 
     /**
-     * Changes the job at this offset, which must exist, and updates the chain of its key and the fair queues to match.
+     * Changes the job at this offset, which must exist, and updates the chain of its key, the {@link KeyLines} and their limits to match.
      */
     void update(long offset, Consumer<Job> change) {
         Job job = pages.edit(offset);
         long chainBefore = chain(job);
         long keyBefore = job.key;
-        FairQueue lineBefore = lineOf(job);
+        FairQueue lineBefore = lines.lineOf(job);
+        long runningBefore = lines.limits.runningKey(job);
         count(job, chainBefore, -1);
         change.accept(job);
         long chainNow = chain(job);
@@ -402,14 +411,18 @@ final class Window {
             }
         }
         count(job, chainNow, 1);
-        if (lineOf(job) != lineBefore) {
+        if (lines.lineOf(job) != lineBefore) {
             if (lineBefore != null) {
                 lineBefore.remove(keyBefore, offset, job.phase.isRunning());
             }
-            joinLine(job);
+            lines.join(job);
         }
-        limit(freshTurns);
-        limit(failingTurns);
+        long runningNow = lines.limits.runningKey(job);
+        if (runningNow != runningBefore) {
+            lines.limits.addRunning(runningBefore, -1);
+            lines.limits.addRunning(runningNow, 1);
+        }
+        lines.shrink();
         pages.trim();
     }
 
@@ -427,7 +440,7 @@ final class Window {
             if (job == null || job.offset >= to) {
                 break;
             }
-            if (chain(job) != Job.NO_KEY || lineOf(job) != null) {
+            if (chain(job) != Job.NO_KEY || lines.lineOf(job) != null || lines.limits.runningKey(job) != Job.NO_KEY) {
                 update(job.offset, same -> same.read = false);
             }
             pages.remove(job.offset);
@@ -445,89 +458,8 @@ final class Window {
         end = logEnd;
     }
 
-    // --- fair delivery ---
-
-    /**
-     * Switches round-robin delivery among the keys on or off. It stays off with the order {@code partition}, in which
-     * no job may overtake another.
-     */
-    void setFair(boolean on) {
-        if (fair && !on) {
-            freshTurns.clear();
-            failingTurns.clear();
-        }
-        fair = on && order != Order.PARTITION;
-    }
-
-    boolean isFair() {
-        return fair;
-    }
-
     private boolean hasManyChainsInTurn() {
-        return fair && firstOfKey.size() > FEW_KEYS;
-    }
-
-    boolean hasKeysInLine() {
-        return freshTurns.hasSeveralKeysWith(failingTurns);
-    }
-
-    /**
-     * Returns whether failing jobs are served round robin by key, instead of by offset. That requires all of them to be
-     * in their fair queue, because otherwise the queued ones could fail for ever and starve the rest.
-     */
-    boolean failingJobsGoByKey() {
-        return hasKeysInLine() && failingTurns.jobs() == count(JobCategory.READY_FAILING);
-    }
-
-    /**
-     * Returns the number of keys in the fair queue of fresh jobs, divided by the number of keys in the fair queue of
-     * failing jobs. The result is at least 1. A key whose ready jobs are not in a fair queue is not counted.
-     */
-    int freshKeysPerFailingKey() {
-        return Math.max(1, freshTurns.keys() / Math.max(1, failingTurns.keys()));
-    }
-
-    /**
-     * Adds further ready jobs to the fair queues, until each queue has the given number of jobs. Returns true if it
-     * stopped after one batch, and must be called again.
-     */
-    boolean lineUp(int jobs) {
-        return fair && (lineUp(freshTurns, jobs) || lineUp(failingTurns, jobs));
-    }
-
-    private boolean lineUp(FairQueue line, int jobs) {
-        for (int added = 0; line.jobs() < jobs && line.endOffset < end; added++) {
-            if (added == LINED_UP_AT_ONCE) {
-                return true;
-            }
-            Job job = line.jobs() == count(line.category) ? null : next(line.category, line.endOffset);
-            line.endOffset = job == null ? end : job.offset + 1;
-            if (job != null) {
-                line.add(job.key, job.offset);
-            }
-        }
-        return false;
-    }
-
-    private @Nullable FairQueue lineOf(Job job) {
-        return freshTurns.covers(job) ? freshTurns : failingTurns.covers(job) ? failingTurns : null;
-    }
-
-    private void joinLine(Job job) {
-        FairQueue line = lineOf(job);
-        if (line != null) {
-            line.add(job.key, job.offset);
-        }
-    }
-
-    /**
-     * Empties a fair queue that has grown too large, as happens when millions of jobs become due at once. The queue is
-     * later refilled with the oldest jobs.
-     */
-    private static void limit(FairQueue line) {
-        if (line.jobs() > Lookahead.JOBS_MAX + LINED_UP_AT_ONCE) {
-            line.clear();
-        }
+        return lines.isFair() && firstOfKey.size() > FEW_KEYS;
     }
 
     // --- chains ---
@@ -607,7 +539,7 @@ final class Window {
             next.untriedFollowers = job.untriedFollowers;
             count(next, next, -1);
             firstOfKey.replace(chain, job.offset, next.offset);
-            joinLine(next);
+            lines.join(next);
         }
         job.before = Job.NONE;
         job.after = Job.NONE;
@@ -650,6 +582,6 @@ final class Window {
     }
 
     long heapBytes() {
-        return pages.heapBytes() + firstOfKey.heapBytes() + freshTurns.heapBytes() + failingTurns.heapBytes();
+        return pages.heapBytes() + firstOfKey.heapBytes() + lines.heapBytes();
     }
 }

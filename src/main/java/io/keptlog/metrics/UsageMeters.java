@@ -247,10 +247,10 @@ public final class UsageMeters {
                 gauge(
                         "keptlog.group.at.limit",
                         null,
-                        "1 while jobs wait for the rate_limit or max_in_flight of their group",
+                        "1 while jobs wait for the rate_limit or max_in_flight of their group or their key",
                         tags,
                         value,
-                        one -> one.lag().jobs().waitsForLimit() ? 1 : 0),
+                        one -> one.lag().jobs().waitsForAnyLimit() ? 1 : 0),
                 gauge(
                         "keptlog.group.due.retries",
                         null,

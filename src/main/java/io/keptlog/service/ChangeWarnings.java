@@ -68,6 +68,7 @@ public final class ChangeWarnings {
         DEAD_LETTER_QUEUE_NOT_NAMED,
         QUEUES_SHARE_TOPIC,
         RUNS_CAN_OVERLAP,
+        ORDERED_BY_DEFAULT,
         CALENDAR_INTERVAL,
         UNEVEN_STEP,
         SENDERS_STOPPED,
@@ -174,6 +175,7 @@ public final class ChangeWarnings {
         }
         QueueEntry queue = group.options().queue();
         if (queue == null) {
+            found.addAll(ofDefaultOrder(group, named));
             return found;
         }
         if (named.contains("queue") && topic.options().durability() != Durability.PERSISTED) {
@@ -210,15 +212,34 @@ public final class ChangeWarnings {
         return found;
     }
 
+    /** These two options suggest that a key's jobs run side by side, which the default order prevents. */
+    private static List<Notice> ofDefaultOrder(GroupEntry group, Set<String> named) {
+        GroupOptions options = group.options();
+        boolean expectsParallelJobs = (named.contains("fair") && options.fair())
+                || (named.contains("max_in_flight_per_key") && options.maxInFlightPerKey() > 1);
+        return expectsParallelJobs
+                        && options.order() == GroupOptions.Order.KEY
+                        && !options.explicit().contains("order")
+                ? List.of(new Notice(
+                        Code.ORDERED_BY_DEFAULT,
+                        "The group has the default order 'key', so each key's jobs run one at a time, and a failed job holds the later ones. "
+                                + (group.claimed()
+                                        ? "Its order is fixed, so you need a new group with order=none to change that."
+                                        : "To change that, set order=none before the first claim.")))
+                : List.of();
+    }
+
     /** Warns if this group can run the jobs of a schedule side by side, although the schedule has a key. */
     public static List<Notice> ofScheduleKey(GroupEntry group) {
         GroupOptions options = group.options();
-        return options.order() == GroupOptions.Order.NONE && options.maxInFlight() != 1
+        return options.order() == GroupOptions.Order.NONE
+                        && options.maxInFlight() != 1
+                        && options.maxInFlightPerKey() != 1
                 ? List.of(new Notice(
                         Code.RUNS_CAN_OVERLAP,
-                        "A schedule's key keeps its runs from overlapping only in a FIFO queue or in a group that orders by key. "
-                                + (options.queue() == null ? "The group '" : "The standard queue '") + group.name()
-                                + "' keeps no order."))
+                        "The runs of a schedule can overlap despite its key, because "
+                                + (options.queue() == null ? "the group '" : "the standard queue '") + group.name()
+                                + "' keeps no order. Set max_in_flight_per_key=1 there, which limits every key."))
                 : List.of();
     }
 

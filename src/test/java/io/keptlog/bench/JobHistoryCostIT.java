@@ -43,15 +43,8 @@ class JobHistoryCostIT {
     @Test
     @EnabledIfSystemProperty(named = "baseline.jar", matches = ".+")
     void workersKeepTheirRate(@TempDir(factory = TargetDirectory.class) Path data) {
-        List<String> earlier = List.of(
-                ServerProcess.java(),
-                "-jar",
-                System.getProperty("baseline.jar"),
-                ServerProcess.SHOW_PORT,
-                "--server.port=0",
-                "--keptlog.data-dir=" + data.resolve("baseline"));
         try (var now = ServerProcess.startForMeasuring(data.resolve("now"));
-                var before = ServerProcess.spawn(earlier, ServerProcess.ROOT, data.resolve("baseline.log"))) {
+                var before = launchBaseline(data)) {
             before.awaitReady();
             List<WorkGroup> groups = Stream.of(now, before)
                     .map(server ->
@@ -123,7 +116,7 @@ class JobHistoryCostIT {
         return group;
     }
 
-    /** Claims and acknowledges until no job is ready. The offsets of each claim must be consecutive. */
+    /** Claims and acknowledges until no job is ready. With results, the offsets of each claim must be consecutive. */
     private static void drain(WorkGroup group, int claimed, boolean withResults) {
         Reply claim = group.claim("max_messages=" + claimed);
         while (claim.status() == 200) {
@@ -146,9 +139,25 @@ class JobHistoryCostIT {
         return Long.parseLong(reply, member + OFFSET.length(), reply.indexOf(',', member), 10);
     }
 
+    static ServerProcess launchBaseline(Path data) {
+        List<String> earlier = List.of(
+                ServerProcess.java(),
+                "-jar",
+                System.getProperty("baseline.jar"),
+                ServerProcess.SHOW_PORT,
+                "--server.port=0",
+                "--keptlog.data-dir=" + data.resolve("baseline"));
+        return ServerProcess.spawn(earlier, ServerProcess.ROOT, data.resolve("baseline.log"));
+    }
+
     private static double work(WorkGroup group, int claimed, boolean withResults) {
         int jobs = claimed == 1 ? 1_000 : 40_000;
         fill(group.user(), group.topic(), jobs);
+        return rate(group, jobs, claimed, withResults);
+    }
+
+    /** Lets the workers finish the group's backlog of so many jobs, and returns the jobs per second. */
+    static double rate(WorkGroup group, int jobs, int claimed, boolean withResults) {
         long began = System.nanoTime();
         try (var threads = Executors.newFixedThreadPool(WORKERS)) {
             for (int i = 0; i < WORKERS; i++) {
@@ -198,7 +207,7 @@ class JobHistoryCostIT {
     }
 
     /** Prints and returns the median of the ratios between side 0 and side 1. */
-    private static double medianRatio(String what, IntToDoubleFunction measure) {
+    static double medianRatio(String what, IntToDoubleFunction measure) {
         double[][] values = new double[2][ROUNDS];
         for (int round = -WARM_UP_ROUNDS; round < ROUNDS; round++) {
             for (int step = 0; step < 2; step++) {

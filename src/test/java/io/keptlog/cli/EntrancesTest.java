@@ -78,6 +78,8 @@ class EntrancesTest {
             keep_scheduled True 1
             rate_limit 0.5/s 10/M
             max_in_flight 2 many
+            max_in_flight_per_key 1 -1
+            rate_limit_per_key 10/min 1/2h
             fair no maybe
             result_expiry 2h 0s 366d
             """);

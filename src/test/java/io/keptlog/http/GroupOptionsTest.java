@@ -47,7 +47,9 @@ class GroupOptionsTest {
                         "rate_limit=",
                         "max_in_flight=0",
                         "fair=false",
-                        "result_expiry=1d");
+                        "result_expiry=1d",
+                        "max_in_flight_per_key=0",
+                        "rate_limit_per_key=");
         root.put(group.path(), "{'options': {'lease': null}, 'reset': ['backoff']}")
                 .expect(204);
         group.get()

@@ -172,7 +172,7 @@ class ScheduleTest {
         assertThat(root.put(group, "{'options': {'order': 'none'}}").header("Keptlog-Warning"))
                 .contains("runs_can_overlap");
         assertThat(root.put(topic + "/schedules/a", keyed).header("Keptlog-Warning"))
-                .contains("runs_can_overlap", "workers", "FIFO");
+                .contains("runs_can_overlap", "workers", "max_in_flight_per_key=1", "every key");
 
         root.put(group, "{'options': {'max_in_flight': '1'}}").expect(204);
         assertThat(root.put(topic + "/schedules/a", keyed).header("Keptlog-Warning"))

@@ -24,6 +24,8 @@ final class Attention {
         model.groups().forEach(group -> waiting.put(group, Checks.ready(group, null)));
         // Jobs are meant to wait for a rate that is still used up.
         waiting.keySet().removeIf(group -> group.rateSpanMillis() >= PATIENCE.toMillis());
+        // So are the jobs of a key that is at its limit.
+        waiting.values().forEach(ready -> ready.removeIf(KeyLimits::mayWaitLong));
         // A message that is dated ahead ages from the first look, which the gauges take unless the seed turns them off.
         Set<Group> unused = reported(model);
         model.idle(PATIENCE);

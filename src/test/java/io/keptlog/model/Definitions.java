@@ -34,6 +34,7 @@ final class Definitions {
         Group group = dice.pick(model.groups());
         Topic topic = group.topic;
         Map<String, String> ofGroup = Options.choose(Options.OF_GROUPS, false, model, dice, topic.name);
+        KeyLimits.dropIfOrderedByPartition(ofGroup, group.has("order", "partition"));
         Map<String, String> ofTopic = Options.choose(Options.OF_TOPICS, false, model, dice, topic.name);
         ofTopic.remove("max_topic_size");
         send(

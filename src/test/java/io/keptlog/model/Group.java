@@ -127,6 +127,9 @@ final class Group {
 
     /** A null value returns an option to its default. */
     void change(Map<String, @Nullable String> changes) {
+        if (changes.containsKey("rate_limit_per_key")) {
+            jobs().forEach(job -> job.deliveriesOfKey.clear());
+        }
         if (changes.containsKey("rate_limit")) {
             jobs().forEach(job -> job.limitedDeliveries.clear());
         }

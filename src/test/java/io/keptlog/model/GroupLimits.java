@@ -27,6 +27,7 @@ final class GroupLimits {
     static void check(Delivery delivery, long begunMillis) {
         Group group = delivery.group();
         long now = group.topic.model.now();
+        KeyLimits.check(delivery, begunMillis);
         if (group.options.containsKey("rate_limit")) {
             String[] rate = group.options.get("rate_limit").split("/", 2);
             delivery.jobs().forEach(job -> job.limitedDeliveries.add(begunMillis));
@@ -139,7 +140,7 @@ final class GroupLimits {
                 || (!group.options.containsKey("fair") && group.isQueue() && !group.isFifo() && !group.topic.inherited);
     }
 
-    private static Group prepare(Model model, Dice dice, Predicate<Group> wanted) {
+    static Group prepare(Model model, Dice dice, Predicate<Group> wanted) {
         Group group = dice.pick(
                 model.groups().filter(wanted).filter(one -> !one.has("order", "partition") && one.delayMillis() == 0));
         model.calm();
@@ -148,7 +149,7 @@ final class GroupLimits {
     }
 
     /** The key is new, so that nothing holds its jobs. */
-    private static List<Job> send(Group group, String prefix, int count) {
+    static List<Job> send(Group group, String prefix, int count) {
         Model model = group.topic.model;
         String key = prefix + "-" + model.step;
         List<Message> messages = Stream.generate(() -> Sends.create(group.topic, key, 0, false))

@@ -21,6 +21,7 @@ final class Groups {
         if (options.containsKey("queue")) {
             options.remove("order");
         }
+        KeyLimits.dropIfOrderedByPartition(options, "partition".equals(options.get("order")));
         create(topic, "g" + model.step, options);
     }
 
@@ -44,6 +45,7 @@ final class Groups {
         Group group = dice.pick(model.groups());
         Map<String, @Nullable String> options = Options.choose(Options.OF_GROUPS, false, model, dice, group.topic.name);
         options.replaceAll((key, value) -> dice.oneIn(4) ? null : value);
+        KeyLimits.dropIfOrderedByPartition(options, group.has("order", "partition"));
         if (group.protects ? !options.isEmpty() : options.values().stream().anyMatch(Objects::nonNull)) {
             set(group, options);
         }
@@ -100,6 +102,7 @@ final class Groups {
         var options = new TreeMap<String, @Nullable String>(Map.of("paused", "false", "pause_after", "0"));
         options.put("rate_limit", null);
         options.put("max_in_flight", null);
+        KeyLimits.OPTIONS.forEach(option -> options.put(option, null));
         set(group, options);
     }
 

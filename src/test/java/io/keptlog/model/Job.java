@@ -32,6 +32,9 @@ final class Job {
     /** The times of its deliveries that the rate limit must remember. */
     final List<Long> limitedDeliveries = new ArrayList<>();
 
+    /** The same for the rate limit of its key. */
+    final List<Long> deliveriesOfKey = new ArrayList<>();
+
     private final Set<Balance.End> possibleEnds = EnumSet.noneOf(Balance.End.class);
 
     State state = State.IN_DOUBT;
@@ -329,11 +332,17 @@ final class Job {
         setBackMillis += byMillis;
         leasedUntilMillis -= byMillis;
         limitedDeliveries.replaceAll(millis -> millis - byMillis);
+        deliveriesOfKey.replaceAll(millis -> millis - byMillis);
         if (notBeforeMillis <= latestMillis) {
             notBeforeMillis = 0;
         } else if (message.dueMillis == 0) {
             notBeforeMillis -= byMillis;
         }
+    }
+
+    void forgetDeliveries() {
+        limitedDeliveries.clear();
+        deliveriesOfKey.clear();
     }
 
     void endLease() {
@@ -344,7 +353,7 @@ final class Job {
     /** The group has been moved. It begins a new balance, and may have left its letter to the queue that has it. */
     void mayBeMoved() {
         results.mayRunAgain();
-        limitedDeliveries.clear();
+        forgetDeliveries();
         endLease();
         mayLeaveTheBalance();
         if (mayBeLost) {
@@ -476,7 +485,7 @@ final class Job {
     void powerCut() {
         results.powerCut();
         cancelled &= cancellingIsSynced;
-        limitedDeliveries.clear();
+        forgetDeliveries();
         endLease();
         deliveries += unsent;
         if (!synced || !message.synced) {

@@ -103,6 +103,7 @@ enum Operation {
     SUCCEED_LATE(3, 2, Workers::succeedLate),
     SUCCEED_IN_A_CRASH(4, 2, Workers::succeedInACrash),
     PRESS_LIMITS(2, 1, GroupLimits::press),
+    WORK_BEHIND_A_LIMITED_KEY(4, 1, KeyLimits::workBehindALimitedKey),
     WORK_BEHIND_A_BUSY_KEY(4, 1, GroupLimits::workBehindABusyKey),
     FAIL_BESIDE_A_BUSY_KEY(5, 1, GroupLimits::failBesideABusyKey),
     AWAIT_ATTENTION(3, 1, Attention::await),

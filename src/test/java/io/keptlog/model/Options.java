@@ -52,6 +52,8 @@ final class Options {
             new Option("rate_limit", true, sometimes("2/1s", "3/2s", "1/20s", "4/400s")),
             new Option("max_in_flight", true, sometimes("1", "2", "3")),
             new Option("result_expiry", true, seconds(Swarm.LONGEST_SECONDS, "s")),
+            new Option("rate_limit_per_key", true, forKeys("2/1s", "1/20s", "3/400s")),
+            new Option("max_in_flight_per_key", true, forKeys("1", "2")),
             new Option("fair", true, of("true", "true", "false")),
             new Option("pause_after", true, of("0", "2")));
 
@@ -91,6 +93,10 @@ final class Options {
     /** For options that keep a history from getting far. */
     private static Value sometimes(String... values) {
         return (model, dice, topic) -> model.swarm.has("limits") ? dice.of(values) : null;
+    }
+
+    private static Value forKeys(String... values) {
+        return (model, dice, topic) -> model.swarm.has("limits of keys") ? dice.of(values) : null;
     }
 
     private static Value seconds(int max, String unit) {

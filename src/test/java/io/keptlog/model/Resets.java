@@ -116,7 +116,7 @@ final class Resets {
     static void passAll(Group group, boolean keepScheduled, boolean durably) {
         for (Job job : group.jobs().toList()) {
             job.endLease();
-            job.limitedDeliveries.clear();
+            job.forgetDeliveries();
             if (keepScheduled && job.message.mayHaveTime) {
                 job.mayComeAgain();
                 if (job.message.dueMillis <= group.topic.model.now()) {

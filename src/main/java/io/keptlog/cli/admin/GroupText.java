@@ -154,13 +154,16 @@ final class GroupText {
                                     safe(one.path("delivery_count")),
                                     safe(one.path("reason")))));
         }
-        if (!group.path("blocking_keys").isEmpty()) {
-            text.add("\nKeys behind which most messages wait:")
-                    .add(KEYS.text(
-                            group.path("blocking_keys"),
-                            one -> List.of(message(one), key(one), safe(one.path("waiting")))));
-        }
+        addKeys(text, "Keys behind which most messages wait:", group.path("blocking_keys"));
+        addKeys(text, "Keys at their limit:", group.path("limited_keys"));
         return text.toString();
+    }
+
+    private static void addKeys(StringJoiner text, String heading, JsonNode keys) {
+        if (!keys.isEmpty()) {
+            text.add("\n" + heading)
+                    .add(KEYS.text(keys, one -> List.of(message(one), key(one), safe(one.path("waiting")))));
+        }
     }
 
     static String options(JsonNode group) {

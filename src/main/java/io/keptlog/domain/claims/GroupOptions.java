@@ -22,6 +22,8 @@ import org.jspecify.annotations.Nullable;
  * @param maxInFlight 0 for no limit
  * @param fair whether keys take turns
  * @param resultExpiryMillis how long the result of a job is kept after its acknowledgement
+ * @param maxInFlightPerKey 0 for no limit
+ * @param rateLimitPerKey null for none
  */
 public record GroupOptions(
         Order order,
@@ -42,7 +44,9 @@ public record GroupOptions(
         @Nullable RateLimit rateLimit,
         int maxInFlight,
         boolean fair,
-        long resultExpiryMillis) {
+        long resultExpiryMillis,
+        int maxInFlightPerKey,
+        @Nullable RateLimit rateLimitPerKey) {
     public static final long FIRST = 0;
     public static final long LEASE_MIN_MILLIS = 1_000;
     public static final long LEASE_MAX_MILLIS = 3_600_000;
@@ -63,7 +67,8 @@ public record GroupOptions(
     public static final String SUMMARY =
             "order (key, partition or none), start (first, now or a time), lease, backoff, backoff_max, max_deliveries,"
                     + " dead_letter_topic, dead_letter_queue, on_dead_letter (block or skip), delay, paused, pause_after,"
-                    + " rate_limit (such as 10/s), max_in_flight, fair, keep_scheduled, result_expiry, queue. Durations need a unit.";
+                    + " rate_limit (such as 10/s), max_in_flight, rate_limit_per_key, max_in_flight_per_key,"
+                    + " fair, keep_scheduled, result_expiry, queue. Durations need a unit.";
 
     private static final RecordComponents<GroupOptions> COMPONENTS = new RecordComponents<>(GroupOptions.class);
 
@@ -86,7 +91,9 @@ public record GroupOptions(
             null,
             0,
             false,
-            Duration.ofDays(1).toMillis());
+            Duration.ofDays(1).toMillis(),
+            0,
+            null);
     /** A queue makes no dead letters unless it is told to, and has no back-off. */
     public static final GroupOptions QUEUE_DEFAULT = DEFAULT.withUnlimitedDeliveries()
             .with("order", Order.NONE)
@@ -125,6 +132,11 @@ public record GroupOptions(
     /** Whether a claim or a receive needs a {@link Permit}. */
     public boolean hasLimits() {
         return rateLimit != null || maxInFlight > 0;
+    }
+
+    /** Whether each key has limits of its own. The owner of the key's partition enforces them, so they need no permit. */
+    public boolean limitsKeys() {
+        return rateLimitPerKey != null || maxInFlightPerKey > 0;
     }
 
     public GroupOptions pausedBecause(String reason) {

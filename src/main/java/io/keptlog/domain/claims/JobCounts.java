@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param hinderedPartitions those that have a {@link Progress#hindrance}
  * @param atLimit whether jobs wait for the {@code rate_limit} or {@code max_in_flight} of the group. Null means no, as from a broker of an earlier release
  * @param balance null from such a broker
+ * @param limited ready jobs and due retries that wait for the limit of their key; null from a broker before 0.8.0
  */
 public record JobCounts(
         long scheduled,
@@ -22,15 +23,25 @@ public record JobCounts(
         long failed,
         int hinderedPartitions,
         @Nullable Boolean atLimit,
-        @Nullable Balance balance) {
-    public static final JobCounts NONE = new JobCounts(0, 0, 0, 0, 0, 0, false, null);
+        @Nullable Balance balance,
+        @Nullable Long limited) {
+    public static final JobCounts NONE = new JobCounts(0, 0, 0, 0, 0, 0, false, null, 0L);
 
     public boolean waitsForLimit() {
         return Boolean.TRUE.equals(atLimit);
     }
 
+    public long limitedJobs() {
+        return Objects.requireNonNullElse(limited, 0L);
+    }
+
+    /** Returns whether jobs wait for a limit of the group, or of their key. */
+    public boolean waitsForAnyLimit() {
+        return waitsForLimit() || limitedJobs() > 0;
+    }
+
     public JobCounts waitingForLimit() {
-        return new JobCounts(scheduled, held, dead, done, failed, hinderedPartitions, true, balance);
+        return new JobCounts(scheduled, held, dead, done, failed, hinderedPartitions, true, balance, limited);
     }
 
     public Balance balanceOrNone() {
@@ -49,7 +60,8 @@ public record JobCounts(
                         failed,
                         hinderedPartitions,
                         atLimit,
-                        Balance.of(done, lost, lagBesidesDead + scheduled + dead));
+                        Balance.of(done, lost, lagBesidesDead + scheduled + dead),
+                        limited);
     }
 
     public JobCounts plus(JobCounts other) {
@@ -61,6 +73,7 @@ public record JobCounts(
                 failed + other.failed,
                 hinderedPartitions + other.hinderedPartitions,
                 waitsForLimit() || other.waitsForLimit(),
-                balanceOrNone().plus(other.balanceOrNone()));
+                balanceOrNone().plus(other.balanceOrNone()),
+                limitedJobs() + other.limitedJobs());
     }
 }

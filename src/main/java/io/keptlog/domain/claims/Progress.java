@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param oldestDue the oldest message of the lag, or an offset behind the log; null from such a broker
  * @param delayed whether messages wait for the group's delay, and not for a later time of their own; null from such a broker
  * @param backlog null from such a broker
+ * @param limitedKeys the keys at their limit with the most waiting jobs, each as its oldest job; null from a broker before 0.8.0
  */
 public record Progress(
         long nextOffset,
@@ -35,7 +36,8 @@ public record Progress(
         @Nullable JobCounts jobs,
         @Nullable Long oldestDue,
         @Nullable Boolean delayed,
-        @Nullable Backlog backlog) {
+        @Nullable Backlog backlog,
+        @Nullable List<Blocking> limitedKeys) {
 
     /** A broker of an earlier release cannot tell, and then all scheduled jobs count. */
     public boolean waitsForDelay() {

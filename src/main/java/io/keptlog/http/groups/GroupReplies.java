@@ -7,10 +7,12 @@ import io.keptlog.domain.Lag;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.claims.Balance;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.Progress;
 import io.keptlog.http.FindingReply;
 import io.keptlog.http.LagReply;
 import io.keptlog.http.catalog.TopicController.OptionReply;
 import io.keptlog.service.groups.GroupService.GroupView;
+import io.keptlog.service.groups.LagService;
 import io.keptlog.service.groups.LagService.GroupDetails;
 import io.keptlog.service.groups.LagService.GroupLag;
 import io.keptlog.service.groups.PartitionLags.Standing;
@@ -68,7 +70,9 @@ final class GroupReplies {
                                     "Deliveries that ended in a retry, a dead letter or an expired lease, in the same time.")
                     long failed,
             @Schema(description = "Whether there is a hindrance in a partition.") boolean hindered,
-            @Schema(description = "Whether jobs wait for the group's rate_limit or max_in_flight.") boolean atLimit,
+            @Schema(description = "Whether jobs wait for a limit of the group or of their key.") boolean atLimit,
+            @Schema(description = "Those of the ready jobs and due retries that wait for the limit of their key.")
+                    long limited,
             BalanceReply balance) {
         static ClaimCounts of(Lag lag) {
             return new ClaimCounts(
@@ -87,7 +91,8 @@ final class GroupReplies {
                     lag.jobs().done(),
                     lag.jobs().failed(),
                     lag.jobs().hinderedPartitions() > 0,
-                    lag.jobs().waitsForLimit(),
+                    lag.jobs().waitsForAnyLimit(),
+                    lag.jobs().limitedJobs(),
                     BalanceReply.of(lag.jobs().balanceOrNone()));
         }
     }
@@ -138,7 +143,11 @@ final class GroupReplies {
             @Schema(
                             description =
                                     "The messages behind which most others wait: at most 10 of each partition, and 100 in all.")
-                    List<BlockingKey> blockingKeys) {
+                    List<BlockingKey> blockingKeys,
+            @Schema(
+                            description =
+                                    "The keys at their limit, each with its oldest waiting job: at most 10 of each partition, and 100 in all.")
+                    List<BlockingKey> limitedKeys) {
         public record Member(int id, int partitionsCount, List<Integer> partitions) {}
 
         static GroupDetailsReply of(GroupDetails details, Check attention) {
@@ -154,13 +163,8 @@ final class GroupReplies {
                                     one.message().deliveries(),
                                     one.message().reason()))
                             .toList(),
-                    details.blockingKeys().stream()
-                            .map(one -> new BlockingKey(
-                                    one.partitionId(),
-                                    one.message().offset(),
-                                    key(one.key()),
-                                    one.message().waiting()))
-                            .toList());
+                    BlockingKey.ofAll(details.blockingKeys()),
+                    BlockingKey.ofAll(details.limitedKeys()));
         }
     }
 
@@ -228,8 +232,20 @@ final class GroupReplies {
                             types = {"string", "object", "null"})
                     @Nullable
                     Object key,
-            @Schema(description = "Later messages that wait for it, as far as the group has looked ahead.")
-                    int waiting) {}
+            @Schema(
+                            description =
+                                    "The messages that wait for it or for its key's limit, as far as the group has looked ahead.")
+                    int waiting) {
+        static List<BlockingKey> ofAll(List<LagService.Named<Progress.Blocking>> keys) {
+            return keys.stream()
+                    .map(one -> new BlockingKey(
+                            one.partitionId(),
+                            one.message().offset(),
+                            GroupReplies.key(one.key()),
+                            one.message().waiting()))
+                    .toList();
+        }
+    }
 
     public record AllGroupsReply(
             List<GroupOfTopic> groups, @Schema(description = "Whether there are more than these 1,000.") boolean more) {

@@ -80,7 +80,7 @@ public enum GroupOption {
     /** With a {@code start} other than {@code first}: the group also runs the events that were sent before that time and scheduled for after it. */
     KEEP_SCHEDULED("keepScheduled", flag(), Format.QUEUES),
     /** The most deliveries in any span of time, such as {@code 10/s}, {@code 0.5/s} or {@code 500/1h}, including retries. The span is from 1s to 31d. */
-    RATE_LIMIT("rateLimit", rate(), Format.MOVE_TASKS),
+    RATE_LIMIT("rateLimit", rate(RateLimit.SPAN_MAX_MILLIS), Format.MOVE_TASKS),
     /** The most jobs that are under a lease at once; 0 means no limit. */
     MAX_IN_FLIGHT("maxInFlight", number(1_000_000), Format.MOVE_TASKS),
     /** Keys take turns, so that one with a backlog does not delay the others. A new standard queue has this on. */
@@ -89,7 +89,11 @@ public enum GroupOption {
     RESULT_EXPIRY(
             "resultExpiryMillis",
             span(GroupOptions.RESULT_EXPIRY_MIN_MILLIS, GroupOptions.RESULT_EXPIRY_MAX_MILLIS),
-            Format.RESULTS);
+            Format.RESULTS),
+    /** The most jobs of one key that are under a lease at once; 0 means no limit. Jobs without a key have no such limit. */
+    MAX_IN_FLIGHT_PER_KEY("maxInFlightPerKey", number(1_000_000), Format.RESULTS),
+    /** The most deliveries of one key's jobs in any span of time. It is written like {@code rate_limit}, with a span from 1s to 1h. */
+    RATE_LIMIT_PER_KEY("rateLimitPerKey", rate(RateLimit.SPAN_MAX_PER_KEY_MILLIS), Format.RESULTS);
 
     public static final List<String> KEYS =
             Arrays.stream(values()).map(GroupOption::key).toList();
@@ -245,8 +249,8 @@ public enum GroupOption {
         return new Type("string", null, value -> value instanceof QueueEntry queue ? queue.name() : "");
     }
 
-    private static Type rate() {
-        return new Type("string", in -> rateLimit(in.text), limit -> text((RateLimit) limit));
+    private static Type rate(long spanMaxMillis) {
+        return new Type("string", in -> rateLimit(in.text, in.key, spanMaxMillis), limit -> text((RateLimit) limit));
     }
 
     private static String text(RateLimit limit) {
@@ -260,7 +264,7 @@ public enum GroupOption {
      * @return null for no limit
      * @throws KeptlogException INVALID_OPTION_VALUE
      */
-    private static @Nullable RateLimit rateLimit(String text) {
+    private static @Nullable RateLimit rateLimit(String text, String key, long spanMaxMillis) {
         if (List.of("", "0", "none", "off", "unlimited").contains(text.strip().toLowerCase(Locale.ROOT))) {
             return null;
         }
@@ -276,7 +280,7 @@ public enum GroupOption {
                         .or(() -> Quantities.duration("1" + span))
                         .map(Duration::toMillis)
                         .orElse(0L);
-        if (deliveries > 0 && spanMillis <= RateLimit.SPAN_MAX_MILLIS) {
+        if (deliveries > 0 && spanMillis <= spanMaxMillis) {
             // A fraction becomes the next whole number in a longer span, so 0.5/s is 1/2s.
             spanMillis = BigDecimal.valueOf(spanMillis)
                     .multiply(BigDecimal.valueOf(deliveries))
@@ -286,15 +290,15 @@ public enum GroupOption {
         if (deliveries < 1
                 || deliveries > RateLimit.DELIVERIES_MAX
                 || spanMillis < RateLimit.SPAN_MIN_MILLIS
-                || spanMillis > RateLimit.SPAN_MAX_MILLIS) {
+                || spanMillis > spanMaxMillis) {
             throw new KeptlogException(
                     ErrorCode.INVALID_OPTION_VALUE,
-                    "'rate_limit' must be a number up to " + RateLimit.DELIVERIES_MAX
+                    "'" + key + "' must be a number up to " + RateLimit.DELIVERIES_MAX
                             + " without separators of thousands, a slash and a duration from "
                             + duration(RateLimit.SPAN_MIN_MILLIS) + " to "
-                            + duration(RateLimit.SPAN_MAX_MILLIS)
+                            + duration(spanMaxMillis)
                             + ", such as 10/s, 0.5/s, 100/min or 500/1h, or else none.",
-                    RATE_LIMIT.key());
+                    key);
         }
         return new RateLimit((int) deliveries, spanMillis);
     }

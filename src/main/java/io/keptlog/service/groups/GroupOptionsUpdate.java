@@ -95,6 +95,17 @@ final class GroupOptionsUpdate {
                                     + "', but the order of this group is fixed; create another group.",
                     GroupOption.ORDER.key());
         }
+        if (options.order() == GroupOptions.Order.PARTITION && options.limitsKeys()) {
+            String key = (options.maxInFlightPerKey() > 0
+                            ? GroupOption.MAX_IN_FLIGHT_PER_KEY
+                            : GroupOption.RATE_LIMIT_PER_KEY)
+                    .key();
+            throw new KeptlogException(
+                    INVALID,
+                    "'" + key
+                            + "' cannot be combined with the order 'partition', in which a key at its limit would stop all others.",
+                    key);
+        }
         options = GroupOption.BACKOFF_MAX.set(options, backoffMaxMillis(options));
         options = options.withDeadLetterTopic(deadLetterTopic(state, topic, options));
         options = GroupOption.MAX_DELIVERIES.set(options, maxDeliveries(before, options));

@@ -24,6 +24,7 @@ import java.util.Comparator;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -100,12 +101,13 @@ public final class LagService {
     /** @param key null if the message has none, or cannot be read */
     public record Named<T>(int partitionId, T message, byte @Nullable [] key) {}
 
-    /** @param blockingKeys those behind which most messages wait come first */
+    /** In {@code blockingKeys} and {@code limitedKeys}, the keys for which most messages wait come first. */
     public record GroupDetails(
             GroupLag total,
             List<Standing> partitions,
             List<Named<Progress.DeadLetter>> blockedMessages,
-            List<Named<Progress.Blocking>> blockingKeys) {}
+            List<Named<Progress.Blocking>> blockingKeys,
+            List<Named<Progress.Blocking>> limitedKeys) {}
 
     public GroupDetails details(GroupView group) {
         return inSlicesIfLong(List.of(group), () -> detailsOf(group));
@@ -127,12 +129,20 @@ public final class LagService {
                         listed(standings, Progress::blockedMessages),
                         Progress.DeadLetter::offset,
                         deadline),
-                withKeys(
-                        group.topic(),
-                        listed(standings, Progress::blockingKeys)
-                                .sorted(Comparator.comparingInt(one -> -one.message.waiting())),
-                        Progress.Blocking::offset,
+                busiestKeys(group, listed(standings, Progress::blockingKeys), deadline),
+                busiestKeys(
+                        group,
+                        listed(standings, claims -> Objects.requireNonNullElse(claims.limitedKeys(), List.of())),
                         deadline));
+    }
+
+    private List<Named<Progress.Blocking>> busiestKeys(
+            GroupView group, Stream<Named<Progress.Blocking>> keys, Deadline deadline) {
+        return withKeys(
+                group.topic(),
+                keys.sorted(Comparator.comparingInt(one -> -one.message.waiting())),
+                Progress.Blocking::offset,
+                deadline);
     }
 
     private static <T> Stream<Named<T>> listed(List<Standing> standings, Function<Progress, List<T>> list) {

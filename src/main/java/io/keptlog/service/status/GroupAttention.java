@@ -148,8 +148,8 @@ public final class GroupAttention {
         }
 
         private Optional<Finding> ofBacklog(TopicEntry topic, GroupEntry group, Lag lag, int partitions) {
-            long waiting = lag.ready() + lag.dueRetries();
-            if (waiting == 0 || lag.readyAgeMillis() < WITHOUT_WORKER_MAX.toMillis()) {
+            long waiting = lag.ready() + lag.dueRetries() - lag.jobs().limitedJobs();
+            if (waiting <= 0 || lag.readyAgeMillis() < WITHOUT_WORKER_MAX.toMillis()) {
                 return Optional.empty();
             }
             List<GroupView> itsSources =
@@ -192,7 +192,7 @@ public final class GroupAttention {
         long held = lag.jobs().held();
         return held == 0
                         || lag.blocked() > 0
-                        || lag.jobs().waitsForLimit()
+                        || lag.jobs().waitsForAnyLimit()
                         || lag.oldestAgeMillis() < WAIT_MAX.toMillis()
                 ? Optional.empty()
                 : Optional.of(warning(

@@ -108,6 +108,8 @@ class ExportPropertyTest {
             entry("rate_limit", List.of("0.3/s", "500/1h", "none")),
             entry("max_in_flight", List.of("2")),
             entry("result_expiry", List.of("1h", "7d")),
+            entry("max_in_flight_per_key", List.of("3")),
+            entry("rate_limit_per_key", List.of("0.3/s", "none")),
             entry("fair", List.of("true", "false"))));
 
     private static final List<String> QUEUES = List.of("a", "b", "no", "c.fifo", "d.fifo");

@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import com.google.common.collect.Lists;
+import io.keptlog.claims.Change.KeysDelivered.KeySlice;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.RateLimit;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Counts what each key uses of {@code max_in_flight_per_key} and {@code rate_limit_per_key} in one partition. It knows only
+ * the keys that have a running job, or a delivery within the rate's span. The running jobs are derived from the {@link Window}, and
+ * the deliveries are stored as {@link Change.KeysDelivered}. All times are Unix times. Not thread-safe.
+ */
+final class KeyLimits {
+    /** A key's deliveries are summed in this many time slices, so a busy key can get one such part less than its rate. */
+    private static final int SLICES = 20;
+
+    private static final int SLICES_PER_CHANGE = 4_096;
+
+    /** Reports count a key as limited for this long after it has got room again, because a busy key soon uses that room. */
+    private static final long RECENT_MILLIS = 10_000;
+
+    private static final int RECENT_KEYS_MAX = 4_096;
+    private static final int KEY_BYTES = 96;
+
+    /** The heap of a key's empty {@link DeliveryLog}, and of its entry in {@link #byOldestDelivery}. */
+    private static final int LOG_BYTES = 120;
+
+    private static final class Usage {
+        final long key;
+        int running;
+
+        /** Null while the key has no delivery that counts. */
+        @Nullable
+        DeliveryLog delivered;
+
+        /** The time of the key's oldest slice, by which {@link #byOldestDelivery} is sorted. */
+        long oldestMillis;
+
+        Usage(long key) {
+            this.key = key;
+        }
+    }
+
+    private final Map<Long, Usage> keys = new HashMap<>();
+    private final TreeSet<Usage> byOldestDelivery = new TreeSet<>(
+            Comparator.<Usage>comparingLong(usage -> usage.oldestMillis).thenComparingLong(usage -> usage.key));
+
+    /** When each of the keys that were recently at their limit got room again, oldest first. */
+    private final LinkedHashMap<Long, Long> freedMillis = new LinkedHashMap<>();
+
+    private final LongConsumer roomChanged;
+    private int maxInFlight;
+    private @Nullable RateLimit rate;
+    private long nowMillis;
+    private long newestMillis;
+    private long logBytes;
+
+    /** @param roomChanged is told each key whose {@link #room} may have changed, except by {@link #setLimits} */
+    KeyLimits(LongConsumer roomChanged) {
+        this.roomChanged = roomChanged;
+    }
+
+    boolean areOn() {
+        return maxInFlight > 0 || rate != null;
+    }
+
+    /** Returns whether the limits have changed. If so, no job counts as running any more, and the caller must count them again. */
+    boolean setLimits(GroupOptions options) {
+        if (maxInFlight == options.maxInFlightPerKey() && Objects.equals(rate, options.rateLimitPerKey())) {
+            return false;
+        }
+        maxInFlight = options.maxInFlightPerKey();
+        rate = options.rateLimitPerKey();
+        keys.values().removeIf(usage -> usage.delivered == null);
+        keys.values().forEach(usage -> usage.running = 0);
+        freedMillis.clear();
+        return true;
+    }
+
+    /** Returns how many more jobs of this key may be handed out now. */
+    int room(long key) {
+        if (key == Job.NO_KEY || !areOn()) {
+            return Integer.MAX_VALUE;
+        }
+        Usage usage = keys.get(key);
+        long room = maxInFlight == 0 ? Integer.MAX_VALUE : maxInFlight - (usage == null ? 0 : usage.running);
+        if (rate != null) {
+            room = Math.min(
+                    room, rate.deliveries() - (usage == null || usage.delivered == null ? 0 : usage.delivered.total()));
+        }
+        return (int) Math.max(0, room);
+    }
+
+    /** Returns the number of keys that have a running job or a delivery that counts. */
+    int keysAtWork() {
+        return keys.size();
+    }
+
+    boolean isAtWork(long key) {
+        return keys.containsKey(key);
+    }
+
+    /** Returns the key under whose {@code max_in_flight_per_key} this job counts now, or {@link Job#NO_KEY}. */
+    long runningKey(Job job) {
+        return maxInFlight > 0 && job.read && job.phase.isRunning() ? job.key : Job.NO_KEY;
+    }
+
+    /** Adds 1 or -1 to the running jobs of a {@link #runningKey}. */
+    void addRunning(long key, int change) {
+        if (key != Job.NO_KEY) {
+            Usage usage = keys.computeIfAbsent(key, Usage::new);
+            usage.running += change;
+            changed(usage);
+        }
+    }
+
+    private void changed(Usage usage) {
+        if (usage.running == 0 && usage.delivered == null) {
+            keys.remove(usage.key);
+        }
+        roomChanged.accept(usage.key);
+    }
+
+    // --- the rate ---
+
+    /** Returns the change that counts a delivery of these jobs now, or null if it counts against no limit. */
+    Change.@Nullable KeysDelivered delivering(List<Job> jobs) {
+        if (rate == null) {
+            return null;
+        }
+        var counts = new LinkedHashMap<Long, Long>();
+        jobs.stream().filter(job -> job.key != Job.NO_KEY).forEach(job -> counts.merge(job.key, 1L, Long::sum));
+        long sliceMillis = rate.spanMillis() / SLICES;
+        var slices = new ArrayList<KeySlice>(counts.size());
+        counts.forEach((key, count) -> {
+            Usage usage = keys.get(key);
+            DeliveryLog earlier = usage == null ? null : usage.delivered;
+            slices.add(new KeySlice(
+                    key,
+                    earlier == null
+                            ? new Change.Delivered(nowMillis, nowMillis, count)
+                            : earlier.sliceWith(nowMillis, count, sliceMillis)));
+        });
+        return slices.isEmpty() ? null : new Change.KeysDelivered(slices);
+    }
+
+    void apply(Change.KeysDelivered change) {
+        for (KeySlice one : change.slices()) {
+            newestMillis = Math.max(newestMillis, one.slice().lastMillis());
+            edit(keys.computeIfAbsent(one.key(), Usage::new), log -> log.put(one.slice()));
+        }
+    }
+
+    /** Changes the deliveries of a key, and keeps everything that depends on them up to date. */
+    private void edit(Usage usage, Consumer<DeliveryLog> change) {
+        DeliveryLog log = usage.delivered;
+        if (log == null) {
+            log = new DeliveryLog();
+        } else {
+            byOldestDelivery.remove(usage);
+            logBytes -= LOG_BYTES + log.heapBytes();
+        }
+        change.accept(log);
+        usage.delivered = log.total() == 0 ? null : log;
+        if (usage.delivered != null) {
+            usage.oldestMillis = log.oldestMillis();
+            byOldestDelivery.add(usage);
+            logBytes += LOG_BYTES + log.heapBytes();
+        }
+        changed(usage);
+    }
+
+    boolean hasDeliveries() {
+        return !byOldestDelivery.isEmpty();
+    }
+
+    /**
+     * Sets the time, and forgets the deliveries that no longer count.
+     *
+     * @param clockSetByMillis how far somebody has set the wall clock since the last call
+     * @return whether the times of the deliveries were corrected for that, which only a snapshot can store
+     */
+    boolean advance(long wallMillis, long clockSetByMillis) {
+        nowMillis = wallMillis;
+        while (!freedMillis.isEmpty()
+                && Math.abs(wallMillis - freedMillis.firstEntry().getValue()) > RECENT_MILLIS) {
+            freedMillis.pollFirstEntry();
+        }
+        if (!hasDeliveries()) {
+            newestMillis = 0;
+            return false;
+        }
+        // Deliveries can be dated in the future if the clock was set back while the group was not loaded.
+        long shiftMillis = Math.min(clockSetByMillis, wallMillis - newestMillis);
+        boolean shifts = Math.abs(shiftMillis) > ClaimMachine.CLOCK_SET_MILLIS;
+        if (shifts) {
+            newestMillis += shiftMillis;
+            List.copyOf(byOldestDelivery).forEach(usage -> edit(usage, log -> log.shift(shiftMillis)));
+        }
+        long expiredMillis = rate == null ? Long.MAX_VALUE : wallMillis - rate.spanMillis() - RateLimiter.JITTER_MILLIS;
+        while (hasDeliveries() && byOldestDelivery.first().oldestMillis <= expiredMillis) {
+            edit(byOldestDelivery.first(), log -> log.forgetUpTo(expiredMillis));
+        }
+        return shifts;
+    }
+
+    /** Returns the time at which the next delivery stops counting, or 0 if none counts. */
+    long nextRoomMillis() {
+        return rate == null || !hasDeliveries()
+                ? 0
+                : byOldestDelivery.first().oldestMillis + rate.spanMillis() + RateLimiter.JITTER_MILLIS;
+    }
+
+    /** Returns the changes that restate all deliveries. */
+    List<Change> snapshot() {
+        List<KeySlice> all = byOldestDelivery.stream()
+                .flatMap(usage -> Objects.requireNonNull(usage.delivered).slices().stream()
+                        .map(slice -> new KeySlice(usage.key, slice)))
+                .toList();
+        return Lists.partition(all, SLICES_PER_CHANGE).stream()
+                .<Change>map(Change.KeysDelivered::new)
+                .toList();
+    }
+
+    // --- reports ---
+
+    /** Notes that a key whose jobs were waiting for its limit has room again. */
+    void freed(long key) {
+        freedMillis.putLast(key, nowMillis);
+        if (freedMillis.size() > RECENT_KEYS_MAX) {
+            freedMillis.pollFirstEntry();
+        }
+    }
+
+    /** Returns whether the key has no room, or its jobs have waited for room in the last seconds. */
+    boolean isOrWasAtLimit(long key) {
+        return room(key) == 0 || freedMillis.containsKey(key);
+    }
+
+    long heapBytes() {
+        return (long) KEY_BYTES * (keys.size() + freedMillis.size()) + logBytes;
+    }
+}

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.domain.Durability;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
+import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.GroupOptions.Order;
+import io.keptlog.domain.claims.HandleResults;
+import io.keptlog.domain.claims.Progress;
+import io.keptlog.domain.claims.RateLimit;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Each key keeps to its limits, and a key at its limit delays no other. */
+class KeyLimitsTest {
+    private static final long SPAN = 60_000;
+
+    private ClaimsNode node;
+
+    private void start(Object... options) {
+        node = new ClaimsNode(
+                1, Durability.PERSISTED, TestOptions.with(TestOptions.group(options), "backoffMillis", 0L));
+    }
+
+    @AfterEach
+    void close() {
+        node.close();
+    }
+
+    private void produce(String key, int jobs) {
+        node.produce(Collections.nCopies(jobs, key).toArray(String[]::new));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aKeyHasSoManyJobsInFlightWhicheverOfThemEndsAndHoweverItEnds(boolean fair) {
+        start("order", Order.NONE, "maxInFlightPerKey", 2, "fair", fair);
+        node.produce("a", "a", "a", "a", "a", "a", "b", null, null, null);
+
+        Grant first = node.claim(10);
+        assertThat(first.offsets()).containsExactly(0, 1, 6, 7, 8, 9);
+        node.kill();
+        assertThat(node.claim(10).offsets()).isEmpty();
+
+        node.ack(first, 1L);
+        assertThat(node.claim(10).offsets()).containsExactly(2);
+        node.release(first, Outcome.REJECT, 0L);
+        Grant retried = node.claim(10);
+        assertThat(retried.offsets()).containsExactly(3);
+        node.call(new ClaimCall.Release(ClaimsNode.USER, retried.token(), Outcome.RETRY, null, SPAN, null, null));
+        assertThat(node.claim(10).offsets()).containsExactly(4);
+        node.restart(false);
+        assertThat(node.claim(10).offsets()).isEmpty();
+    }
+
+    @Test
+    void withoutFairTurnsTheOldestAllowedJobsComeFirst() {
+        start("order", Order.NONE, "maxInFlightPerKey", 3);
+        node.produce("a", "a", "b", "a", "a", "c", "b");
+
+        assertThat(node.claim(2).offsets()).containsExactly(0, 1);
+        assertThat(node.claim(3).offsets()).containsExactly(2, 3, 5);
+    }
+
+    @ParameterizedTest
+    @EnumSource(
+            value = Order.class,
+            names = {"NONE", "KEY"})
+    void theRateOfAKeyHoldsThroughARestartAndWhenTheClockIsSet(Order order) {
+        start("order", order, "rateLimitPerKey", new RateLimit(3, SPAN));
+        produce("a", 10);
+        Grant first = node.claim(10);
+        assertThat(first.offsets()).containsExactly(0, 1, 2);
+        node.ack(first);
+        node.kill();
+        node.produce("b");
+        node.ack(node.claim(10));
+        node.wallMillis += 10 * SPAN;
+        assertThat(node.claim(10).offsets()).isEmpty();
+        node.restart(false);
+        node.passes(SPAN - 1);
+        assertThat(node.claim(10).offsets()).isEmpty();
+        assertThat(node.progress().limitedKeys()).containsExactly(new Progress.Blocking(3, 7));
+
+        node.passes(1 + RateLimiter.JITTER_MILLIS);
+        assertThat(node.claim(10).offsets()).containsExactly(3, 4, 5);
+        assertThat(node.counts().done()).isEqualTo(4);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aBacklogBeyondTheSightOfFairTurnsDelaysNoOtherKeyAndDoesNotLookStuck(boolean fair) {
+        start("order", Order.NONE, "maxInFlightPerKey", 1, "fair", fair);
+        for (int i = 0; i < 3; i++) {
+            produce("busy", 50_000);
+        }
+        Grant running = node.claim(1);
+        node.produce("quiet");
+        assertThat(node.claim(1).offsets()).containsExactly(150_000);
+
+        node.ack(running);
+        Progress progress = node.progress();
+        assertThat(progress.jobs().limitedJobs()).isEqualTo(149_999);
+        assertThat(progress.backlog().firstOffset())
+                .as("the oldest job that waits for a worker")
+                .isGreaterThan(150_000);
+
+        node.set(node.options().with("maxInFlightPerKey", 3));
+        assertThat(node.claim(10).offsets()).containsExactly(1, 2, 3);
+        node.set(node.options().with("maxInFlightPerKey", 0));
+        assertThat(node.claim(10).offsets()).hasSize(10);
+    }
+
+    @Test
+    void aJobThatKeepsFailingIsNotStarvedByTheFreshJobsOfItsKey() {
+        start("order", Order.NONE, "maxInFlightPerKey", 1);
+        node.produce("a");
+        for (int i = 0; i < 3; i++) {
+            node.release(node.claim(1), Outcome.RETRY);
+        }
+        produce("a", 100);
+        var served = new ArrayList<Long>();
+        for (int i = 0; i < 3; i++) {
+            Grant claim = node.claim(1);
+            served.add(claim.offsets()[0]);
+            assertThat(node.claim(1).offsets()).isEmpty();
+            node.ack(claim);
+        }
+
+        assertThat(served).contains(0L, 1L);
+    }
+
+    @Test
+    void nothingIsPrefetchedAndAnEndedVisibilityTimeoutCannotBeExtended() {
+        start("order", Order.NONE, "maxInFlightPerKey", 1);
+        node.produce("a", "b", "c");
+        assertThat(node.call(new ClaimCall.Claim(ClaimsNode.USER, 1, Long.MAX_VALUE, ClaimsNode.LEASE, 10))
+                        .offsets())
+                .hasSize(1);
+
+        node.set(QueueClient.options(false, "maxInFlightPerKey", 1));
+        var queue = new QueueClient(node);
+        Grant received = queue.receive(1, 1_000);
+        node.passes(1_001);
+        assertThat(queue.changeVisibility(received, 1, 1_000)).isEqualTo(HandleResults.Outcome.STALE);
+    }
+
+    @Test
+    void whenMemoryIsShortNewKeysWaitUntilTheOldOnesAreForgotten() {
+        start("order", Order.NONE, "rateLimitPerKey", new RateLimit(2, SPAN));
+        node.memoryBytes = 1 << 20;
+        node.restart(false);
+        node.produce(IntStream.range(0, 3_000).mapToObj(Integer::toString).toArray(String[]::new));
+        int served = 0;
+        for (Grant claim = node.claim(100); !claim.isEmpty(); claim = node.claim(100)) {
+            served += node.ack(claim).messages();
+        }
+        assertThat(served).isBetween(JobIntake.JOBS_MIN, 2_999);
+        assertThat(node.progress().hindrance()).contains("new keys wait");
+
+        for (int round = 0; round < 3; round++) {
+            node.passes(SPAN + 1_000);
+            for (int i = 0; i < 30; i++) {
+                Grant claim = node.claim(100);
+                served += claim.isEmpty() ? 0 : node.ack(claim).messages();
+            }
+        }
+        assertThat(served).isEqualTo(3_000);
+    }
+}
