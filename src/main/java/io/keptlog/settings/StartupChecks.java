@@ -43,7 +43,7 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
     /** A server-wide setting of Iggy for the durability of offsets, which is a topic option in Keptlog. */
     private static final String REMOVED = "consumeroffsetenforcefsync";
 
-    /** Variables of the commands (cli.ServerCommand) and of bin/keptlog, which may be set in the same environment. */
+    /** Variables of the commands (cli.ServerCommand), of bin/keptlog and of the libraries' test helpers, which may be set in the same environment. */
     private static final Set<String> OF_COMMANDS = Set.of(
             "KEPTLOG_CLIENT_URL",
             "KEPTLOG_CLIENT_USERNAME",
@@ -55,6 +55,8 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
             "KEPTLOG_CLIENT_PROFILE",
             "KEPTLOG_CLIENT_PROMPT",
             "KEPTLOG_CLIENT_STREAM",
+            "KEPTLOG_TEST_COMMAND",
+            "KEPTLOG_TEST_URL",
             "KEPTLOG_JAR");
 
     private static final Logger LOG = LoggerFactory.getLogger("io.keptlog.Keptlog");

@@ -159,6 +159,8 @@ class SettingsTest {
                 "KEPTLOG_DATADIR",
                 "KEPTLOG_ALLOWED_ORIGINS_0",
                 "KEPTLOG_CLIENT_STREAM",
+                "KEPTLOG_TEST_COMMAND",
+                "KEPTLOG_TEST_URL",
                 "KEPTLOG_ALLOWEDORIGINS_0",
                 "IGGY_ROOT_USERNAME",
                 "PATH"
