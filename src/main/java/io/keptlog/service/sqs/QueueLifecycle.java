@@ -117,12 +117,7 @@ public final class QueueLifecycle {
                             + " letters, digits, '-' and '_', and may end in '.fifo'.",
                     "name");
         }
-        if (find(streamId, name) != null) {
-            throw new KeptlogException(
-                    ErrorCode.CONSUMER_GROUP_NAME_ALREADY_EXISTS,
-                    "The stream already has a queue named '" + name + "'.",
-                    "name");
-        }
+        requireNoQueue(streamId, name);
 
         for (String key : options.keySet()) {
             if (!OPTION_KEYS.contains(key)) {
@@ -152,6 +147,15 @@ public final class QueueLifecycle {
                         retentionSeconds + "s"));
     }
 
+    private void requireNoQueue(int streamId, String name) {
+        if (find(streamId, name) != null) {
+            throw new KeptlogException(
+                    ErrorCode.CONSUMER_GROUP_NAME_ALREADY_EXISTS,
+                    "The stream already has a queue named '" + name + "'.",
+                    "name");
+        }
+    }
+
     private TopicEntry unusedTopic(Identifier stream, String name, long retentionSeconds) {
         try {
             return topics.createTopicForQueue(stream, name, topicSettings(retentionSeconds))
@@ -163,6 +167,8 @@ public final class QueueLifecycle {
                 throw e;
             }
             if (!isUnused(topic)) {
+                // Another request may have created the queue since the first look.
+                requireNoQueue(topic.streamId(), name);
                 throw new KeptlogException(
                         ErrorCode.TOPIC_NAME_ALREADY_EXISTS,
                         "The stream has a topic with this name, but no such queue. Choose another"

@@ -8,6 +8,8 @@ import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.SqsClient;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Queues that the server's own API manages, as it and SQS clients see them. */
@@ -59,6 +61,25 @@ class QueueControllerTest extends SqsFixture {
         assertThat(SqsClient.bodies(sqs.receive("mails", ""))).isEmpty();
         assertThat(SqsClient.bodies(sqs.receive("second", "'WaitTimeSeconds': 20")))
                 .containsExactly("fails");
+    }
+
+    @Test
+    void ofSimultaneousCreationsOneWinsAndTheOthersLearnThatTheQueueExists() {
+        for (int round = 0; round < 30; round++) {
+            String json = "{'name': 'q" + round + "'}";
+            List<Reply> replies = Stream.generate(
+                            () -> CompletableFuture.supplyAsync(() -> create(json), Thread::startVirtualThread))
+                    .limit(4)
+                    .toList()
+                    .stream()
+                    .map(CompletableFuture::join)
+                    .toList();
+
+            assertThat(replies)
+                    .filteredOn(reply -> reply.status() != 200)
+                    .hasSize(3)
+                    .allSatisfy(reply -> reply.has("/code", "consumer_group_name_already_exists"));
+        }
     }
 
     @Test
