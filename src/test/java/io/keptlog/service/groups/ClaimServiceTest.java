@@ -22,12 +22,15 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.JobValue;
+import io.keptlog.domain.claims.Settled;
 import io.keptlog.service.Refusal;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService.ClaimRequest;
 import io.keptlog.service.groups.ClaimService.Claimed;
 import io.keptlog.service.groups.ClaimService.GroupName;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.system.harness.Await;
 import java.time.Duration;
@@ -115,6 +118,22 @@ class ClaimServiceTest {
         }
         Await.until("the workers wait", LONG, () -> asleep.get() >= workers);
         return all;
+    }
+
+    @Test
+    void untilEveryBrokerIsUpgradedAJobFinishesWithoutItsResultAndTheWorkerIsTold() {
+        fixture.catalogStore.upgradingFrom(Format.JOB_HISTORY);
+        produce(0, "a");
+        List<JobValue> results = List.of(new JobValue(0, new byte[] {'1'}));
+
+        Settled settled = claims.settle(
+                        GROUP,
+                        claim(Duration.ZERO, null).claimId(),
+                        token -> new ClaimCall.Acknowledge(1, token, null, null, results))
+                .settled();
+
+        assertThat(settled.messages()).isOne();
+        assertThat(settled.notKept()).contains("until every broker of the cluster is upgraded");
     }
 
     @Test
