@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.Iterators;
 import com.google.common.collect.PeekingIterator;
 import java.util.ArrayDeque;
@@ -225,8 +227,10 @@ final class FairQueue {
         return () -> {
             Turn turn;
             if (firstTurns.hasNext()
-                    && (hasRounds || laterTurns.isEmpty() || firstTurns.peek().next < laterTurns.element().offset)) {
-                Key key = firstTurns.next();
+                    && (hasRounds
+                            || laterTurns.isEmpty()
+                            || requireNonNull(firstTurns.peek()).next < laterTurns.element().offset)) {
+                Key key = requireNonNull(firstTurns.next());
                 turn = new Turn(key, 0, key.next);
             } else {
                 turn = laterTurns.poll();

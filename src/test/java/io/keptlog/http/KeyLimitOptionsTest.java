@@ -37,7 +37,7 @@ class KeyLimitOptionsTest {
                     .expect(200);
         }
 
-        Reply first = sqs.receive("exports", "'MaxNumberOfMessages': 10");
+        Reply first = sqs.receive("exports", "");
         assertThat(SqsClient.bodies(first)).containsExactly("acme 1", "bolt 1");
         String group = stream + "/topics/exports/consumer-groups/"
                 + root.get(stream + "/queues/exports").number("/group/id");
@@ -49,8 +49,7 @@ class KeyLimitOptionsTest {
                 .has("/limited_keys/0/key", "acme")
                 .has("/limited_keys/0/waiting", 2);
 
-        var waiting = CompletableFuture.supplyAsync(
-                () -> sqs.receive("exports", "'MaxNumberOfMessages': 10, 'WaitTimeSeconds': 20"));
+        var waiting = CompletableFuture.supplyAsync(() -> sqs.receive("exports", "'WaitTimeSeconds': 20"));
         sqs.on("exports", "DeleteMessage", "'ReceiptHandle': '" + first.text("/Messages/0/ReceiptHandle") + "'")
                 .expect(200);
         assertThat(SqsClient.bodies(waiting.join())).containsExactly("acme 2");
