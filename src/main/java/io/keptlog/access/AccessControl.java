@@ -46,11 +46,6 @@ public class AccessControl {
                         new KeptlogException(ErrorCode.UNAUTHENTICATED, "This request has no valid credentials."));
     }
 
-    /** @throws KeptlogException UNAUTHENTICATED if the caller's user was deleted or deactivated */
-    public Permissions permissionsOf(Caller caller) {
-        return user(caller).effectivePermissions();
-    }
-
     /** The current caller; empty on a public path without valid credentials. */
     public Optional<Caller> current() {
         return Caller.current();

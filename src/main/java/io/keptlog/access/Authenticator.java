@@ -4,6 +4,7 @@ package io.keptlog.access;
 import io.keptlog.domain.DevelopmentMode;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.users.TokenService;
 import io.keptlog.service.users.UserService;
@@ -129,15 +130,10 @@ public final class Authenticator {
                         + " username and password.");
     }
 
-    /**
-     * Authenticates a long-running request again, and runs a permission check as its caller. Since the request began,
-     * its token may have expired or been deleted, and its user may have lost a permission.
-     *
-     * @param header the request's Authorization header
-     * @throws KeptlogException if the authentication or the check fails; the request must then end
-     */
-    public void recheck(@Nullable String header, @Nullable String chosenUser, String address, Runnable check) {
-        authenticate(header, chosenUser, address).run(check);
+    /** Returns the caller's present permissions, or null if its user has been deleted. */
+    public @Nullable Permissions permissionsOf(Caller caller) {
+        UserEntry user = users.find(caller.userId());
+        return user == null ? null : user.effectivePermissions();
     }
 
     /**

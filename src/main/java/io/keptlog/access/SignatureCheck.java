@@ -5,7 +5,6 @@ import io.keptlog.access.TemporaryKeys.TemporaryKey;
 import io.keptlog.domain.DevelopmentMode;
 import io.keptlog.domain.Secrets;
 import io.keptlog.domain.catalog.AccessKeyEntry;
-import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.sqs.SqsError;
@@ -28,7 +27,6 @@ public final class SignatureCheck {
     private final TemporaryKeys temporaryKeys;
     private final Authenticator authenticator;
     private final PasswordCheck logins;
-    private final CatalogLease lease;
     private final @Nullable DevelopmentKeys developmentKeys;
     private final InstantSource clock;
 
@@ -37,11 +35,9 @@ public final class SignatureCheck {
             TemporaryKeys temporaryKeys,
             Authenticator authenticator,
             PasswordCheck logins,
-            CatalogLease lease,
             Optional<DevelopmentKeys> developmentKeys,
             InstantSource clock) {
         this.developmentKeys = developmentKeys.orElse(null);
-        this.lease = lease;
         this.keys = keys;
         this.temporaryKeys = temporaryKeys;
         this.authenticator = authenticator;
@@ -127,12 +123,8 @@ public final class SignatureCheck {
         }
     }
 
-    /**
-     * Throws if the signer's key is no longer valid. Call this for a request that has waited since it was
-     * authenticated.
-     */
+    /** Throws if the signer's key is no longer valid. */
     public void recheck(Signer signer) {
-        long unusedRevision = lease.require();
         TemporaryKey temporary = signer.temporary();
         if (temporary != null) {
             var unused = temporaryKeys.require(temporary.id(), temporary.sessionToken());

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain;
 
+import io.keptlog.domain.catalog.CallerCheck;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -65,7 +66,12 @@ public final class LongComputation {
         }
         var computation = new LongComputation(REQUESTER.get(), staysFirst);
         try {
-            return ScopedValue.where(CURRENT, computation).call(work::get);
+            T result = ScopedValue.where(CURRENT, computation).call(work::get);
+            if (computation.slice != null) {
+                // The last step may have waited for another broker, and the work may have caught an earlier refusal.
+                CallerCheck.current().ifOld();
+            }
+            return result;
         } finally {
             if (computation.slice != null) {
                 computation.requester.places.leave(computation.slice);
@@ -77,7 +83,7 @@ public final class LongComputation {
      * Waits for a place if the current computation has none yet, or if its time slice is over. Otherwise it only reads
      * the clock. Do not call it while you hold a lock that sends or claims need.
      *
-     * @throws KeptlogException SERVER_BUSY if no place became free in time
+     * @throws KeptlogException SERVER_BUSY if no place became free in time, or the error of the request's {@link CallerCheck}
      */
     public static void awaitTimeSlice() {
         if (CURRENT.isBound()) {
@@ -98,6 +104,7 @@ public final class LongComputation {
         }
         slice = requester.places.await(requester.user, slice, staysFirst && slice != null);
         waitedNanos += System.nanoTime() - beganNanos;
+        CallerCheck.current().ifOld();
     }
 
     /** Returns the time that the current computation has spent waiting for its time slices. */

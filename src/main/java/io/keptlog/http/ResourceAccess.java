@@ -2,23 +2,16 @@
 package io.keptlog.http;
 
 import io.keptlog.access.AccessControl;
-import io.keptlog.access.Authenticator;
-import io.keptlog.access.Caller;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.catalog.CatalogLease;
-import io.keptlog.domain.catalog.RequestLookup;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.service.catalog.CatalogService;
 import jakarta.servlet.http.HttpServletRequest;
-import java.nio.charset.StandardCharsets;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import java.util.function.ObjIntConsumer;
-import org.springframework.http.HttpHeaders;
 import org.springframework.stereotype.Component;
 import org.springframework.web.servlet.HandlerMapping;
-import org.springframework.web.util.UriUtils;
 
 /**
  * Finds the stream or topic that a path names, and checks the caller's permission for it. Controllers ask here before they look anything up,
@@ -27,19 +20,13 @@ import org.springframework.web.util.UriUtils;
  */
 @Component
 public class ResourceAccess {
-    /** A request that took no longer has not waited. */
-    private static final long FRESH_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final AccessControl access;
     private final CatalogService catalog;
-    private final Authenticator authenticator;
-    private final CatalogLease lease;
 
-    ResourceAccess(AccessControl access, CatalogService catalog, Authenticator authenticator, CatalogLease lease) {
-        this.lease = lease;
+    ResourceAccess(AccessControl access, CatalogService catalog) {
         this.access = access;
         this.catalog = catalog;
-        this.authenticator = authenticator;
     }
 
     /** A topic that does not exist keeps its name. */
@@ -50,11 +37,18 @@ public class ResourceAccess {
         void check(AccessControl access, int streamId, int topicId);
     }
 
-    /** The variables of the path that Spring has matched are cheaper than converted parameters. */
+    /** Finds the topic that the path names, and checks the permission. The request's {@link CallerCheck} repeats that after waits. */
     public Topic topic(HttpServletRequest request, TopicCheck check) {
-        return topic(named(request), check);
+        return needs(topic(named(request), check), check);
     }
 
+    /** Tells the request's {@link CallerCheck} which permission the request needs on the topic, and returns the topic. */
+    public Topic needs(Topic at, TopicCheck check) {
+        CallerCheck.current().needs(() -> topic(at, check));
+        return at;
+    }
+
+    /** The variables of the path that Spring has matched are cheaper than converted parameters. */
     private static Topic named(HttpServletRequest request) {
         if (request.getAttribute(HandlerMapping.URI_TEMPLATE_VARIABLES_ATTRIBUTE) instanceof Map<?, ?> variables
                 && variables.get("stream_id") instanceof String stream
@@ -85,53 +79,20 @@ public class ResourceAccess {
                 : new Identifier.Numeric(number);
     }
 
-    /**
-     * For a request that has waited: checks its credentials and its permission as if it had just arrived. Meanwhile a token may have been
-     * deleted, a permission withdrawn or a topic deleted.
-     */
-    public void again(HttpServletRequest request, Topic topic, TopicCheck check) {
-        asCallerOf(request, () -> topic(topic, check)).run();
-    }
-
-    /** Returns what authenticates the request again and then runs the check. That works on any thread, also after the request has ended. */
-    public Runnable asCallerOf(HttpServletRequest request, Runnable check) {
-        Caller caller = access.current().orElse(null);
-        Caller.Url url = caller == null ? null : caller.url();
-        if (caller != null && url != null) {
-            return () -> {
-                long unused = lease.require();
-                url.recheck().run();
-                caller.run(check);
-            };
-        }
-        String credentials = request.getHeader(HttpHeaders.AUTHORIZATION);
-        String address = request.getRemoteAddr();
-        // An outside token may match another user by then, who must not inherit this request.
-        String user = caller == null || caller.outside() == null
-                ? null
-                : UriUtils.encode(caller.username(), StandardCharsets.UTF_8);
-        return () -> {
-            long unused = lease.require();
-            authenticator.recheck(credentials, user, address, check);
-        };
-    }
-
-    /**
-     * Finds the topic of a poll and checks the permission, now and whenever the {@link RequestLookup} is repeated. A poll cannot be
-     * checked after its read instead, because it may have stored an offset by then.
-     */
+    /** Works like {@link #topic}, and also has the caller checked while the poll waits for a partition's owner. */
     public Topic topicToPoll(HttpServletRequest request) {
-        Topic at = topic(request, AccessControl::pollMessages);
-        RequestLookup.repeatWith(asCallerOf(request, () -> topic(at, AccessControl::pollMessages)));
-        return at;
+        CallerCheck caller = CallerCheck.current();
+        caller.onNewerCatalog(caller::now);
+        return topic(request, AccessControl::pollMessages);
     }
 
-    /** Finds the topic of a send and checks the permission, now and whenever the {@link RequestLookup} is repeated. */
+    /** Works like {@link #topic}. If a cluster's catalog changes before an append, the caller and the topic's name are checked again. */
     public Topic topicToSendTo(HttpServletRequest request) {
         Topic named = named(request);
-        Topic at = topic(named, AccessControl::sendMessages);
-        RequestLookup.repeatWith(asCallerOf(request, () -> {
-            var unused = topic(at, AccessControl::sendMessages);
+        Topic at = needs(topic(named, AccessControl::sendMessages), AccessControl::sendMessages);
+        CallerCheck caller = CallerCheck.current();
+        caller.onNewerCatalog(() -> {
+            caller.now();
             Topic now = topic(named, (access, streamId, topicId) -> {});
             if (now.topic() instanceof Identifier.Numeric
                     && now.stream() instanceof Identifier.Numeric
@@ -139,25 +100,7 @@ public class ResourceAccess {
                 throw KeptlogException.retryable(
                         ErrorCode.TRANSIENT_NOT_ACCEPTED, "The topic's name has just been given to another topic.", 1);
             }
-        }));
+        });
         return at;
-    }
-
-    /**
-     * For a request that may wait: returns what it must run before it goes on. That calls {@link #again} if the last check is old, and
-     * otherwise only reads the clock. Used by one thread.
-     */
-    public Runnable afterWaits(HttpServletRequest request, Topic topic, TopicCheck check) {
-        return new Runnable() {
-            private long checkedNanos = System.nanoTime();
-
-            @Override
-            public void run() {
-                if (System.nanoTime() - checkedNanos >= FRESH_NANOS) {
-                    again(request, topic, check);
-                    checkedNanos = System.nanoTime();
-                }
-            }
-        };
     }
 }

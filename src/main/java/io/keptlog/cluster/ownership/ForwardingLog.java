@@ -20,8 +20,8 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.SharedBytes;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.catalog.CatalogLease;
-import io.keptlog.domain.catalog.RequestLookup;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.ScheduledJob;
 import io.keptlog.domain.message.Slice;
@@ -115,7 +115,7 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
         // batch was stored.
         StoredFrame.requireFits(batch);
         // Dead letters and other background work have not passed the check at the beginning of a request.
-        long lookedUpAt = RequestLookup.catchUp(lease.require(Duration.ofNanos(deadline.remainingNanos())));
+        long lookedUpAt = CallerCheck.current().catchUp(lease.require(Duration.ofNanos(deadline.remainingNanos())));
         try {
             return append(batch, lookedUpAt, deadline);
         } catch (KeptlogException e) {
@@ -124,7 +124,7 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
             }
         }
         lease.refresh(deadline);
-        long unused = RequestLookup.catchUp(lease.require());
+        long unused = CallerCheck.current().catchUp(lease.require());
         // The lookup is now newer than the request, so further changes must not refuse the send again.
         return append(batch, CatalogLease.NO_REVISION, deadline);
     }

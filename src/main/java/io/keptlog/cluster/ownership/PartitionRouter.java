@@ -10,8 +10,8 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.catalog.CatalogLease;
-import io.keptlog.domain.catalog.RequestLookup;
 import java.time.Duration;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -129,9 +129,10 @@ public final class PartitionRouter {
                 }
                 forgetOtherOwner(PartitionStorage.name(spec));
                 pause(retryMillis, deadline, e);
-                if (RequestLookup.canRepeat() && deadline.remainingNanos() >= ATTEMPT_MIN.toNanos()) {
+                if (CallerCheck.current().canCatchUp() && deadline.remainingNanos() >= ATTEMPT_MIN.toNanos()) {
                     // The request's caller may have lost access during the wait for an owner.
-                    long unused = RequestLookup.catchUp(lease.require(Duration.ofNanos(deadline.remainingNanos())));
+                    long unused =
+                            CallerCheck.current().catchUp(lease.require(Duration.ofNanos(deadline.remainingNanos())));
                 }
                 if (deadline.remainingNanos() < ATTEMPT_MIN.toNanos()) {
                     throw e;

@@ -8,6 +8,7 @@ import io.keptlog.access.SignatureCheck.Signer;
 import io.keptlog.access.SignatureV4;
 import io.keptlog.domain.DevelopmentMode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.http.ServerUrl;
 import io.keptlog.http.edge.Admission;
@@ -244,7 +245,8 @@ class AwsRoute implements SignedRoute {
                         bodyDigest),
                 request.getRemoteAddr());
         // A body may take minutes to arrive.
-        signatures.recheck(signer);
+        CallerCheck.current().isSignedWith(() -> signatures.recheck(signer));
+        CallerCheck.current().now();
     }
 
     /** With the prefix that the server runs below. */

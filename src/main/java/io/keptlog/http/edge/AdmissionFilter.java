@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.edge;
 
-import io.keptlog.access.AccessControl;
-import io.keptlog.access.Authenticator;
 import io.keptlog.access.Caller;
 import io.keptlog.domain.ComputePlaces;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.LongComputation;
-import io.keptlog.domain.catalog.CatalogLease;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.http.edge.BoundedRequest.Bounds;
 import io.keptlog.http.edge.BoundedRequest.LineLength;
 import io.keptlog.http.edge.BoundedRequest.SizeAndSpeed;
@@ -42,24 +40,12 @@ final class AdmissionFilter extends HttpFilter {
     private static final long JOB_VALUES_BODY_BYTES = 2 << 20;
 
     private final HttpSettings settings;
-    private final AccessControl access;
-    private final Authenticator authenticator;
-    private final CatalogLease lease;
     private final RequestBudget budget;
     private final ComputePlaces places;
     private final Semaphore longReplies = new Semaphore(Runtime.getRuntime().availableProcessors());
 
-    AdmissionFilter(
-            HttpSettings settings,
-            AccessControl access,
-            Authenticator authenticator,
-            CatalogLease lease,
-            RequestBudget budget,
-            ComputePlaces places) {
+    AdmissionFilter(HttpSettings settings, RequestBudget budget, ComputePlaces places) {
         this.settings = settings;
-        this.access = access;
-        this.authenticator = authenticator;
-        this.lease = lease;
         this.budget = budget;
         this.places = places;
     }
@@ -67,34 +53,47 @@ final class AdmissionFilter extends HttpFilter {
     @Override
     protected void doFilter(HttpServletRequest request, HttpServletResponse direct, FilterChain chain)
             throws ServletException, IOException {
-        admit(Body.SMALL, request, direct, chain);
+        var check = (RequestCallerCheck) request.getAttribute(RequestCallerCheck.ATTRIBUTE);
+        check.admit(Caller.current().orElse(null));
+        check.rememberPermissions();
+        admit(check, Body.SMALL, request, direct, chain);
     }
 
-    void admit(Body kind, HttpServletRequest request, HttpServletResponse direct, FilterChain chain)
+    void admit(
+            RequestCallerCheck check,
+            Body kind,
+            HttpServletRequest request,
+            HttpServletResponse direct,
+            FilterChain chain)
             throws ServletException, IOException {
         if (kind == Body.MESSAGES || kind == Body.EVENTS) {
             // The reply is short and needs no pacing.
-            count(kind, request, direct, chain);
+            count(check, kind, request, direct, chain);
             return;
         }
         // Otherwise each answer of a shared request could wait for a second behind slow reads.
         Semaphore permits = kind == Body.CALLS ? new Semaphore(1) : longReplies;
         try (var paced = new PacedResponse(direct, permits, System::nanoTime)) {
-            count(kind, request, paced, chain);
+            count(check, kind, request, paced, chain);
         }
     }
 
-    private void count(Body kind, HttpServletRequest request, HttpServletResponse response, FilterChain chain)
+    private void count(
+            RequestCallerCheck check,
+            Body kind,
+            HttpServletRequest request,
+            HttpServletResponse response,
+            FilterChain chain)
             throws ServletException, IOException {
-        Caller caller = access.current().orElse(null);
+        Caller caller = check.caller();
         if (caller == null) {
-            serve(null, kind, request, response, chain);
+            serve(check, kind, request, response, chain);
             return;
         }
         try {
             if (budget.enter(caller.share(), caller.inbox())) {
                 HttpProtocol.countsForUser(true);
-                serveWithPlaces(caller, kind, request, response, chain);
+                serveWithPlaces(caller.share(), check, kind, request, response, chain);
             } else {
                 ErrorWriter.refuse(request, response, budget.tooManyRequests());
             }
@@ -104,15 +103,22 @@ final class AdmissionFilter extends HttpFilter {
         }
     }
 
-    /** Serves the request so that its long computations wait in the caller's line for a place. */
+    /** Serves the request with its check as the current one, and so that its long computations wait in the caller's line for a place. */
     private void serveWithPlaces(
-            Caller caller, Body kind, HttpServletRequest request, HttpServletResponse response, FilterChain chain)
+            int share,
+            RequestCallerCheck check,
+            Body kind,
+            HttpServletRequest request,
+            HttpServletResponse response,
+            FilterChain chain)
             throws ServletException, IOException {
         try {
-            LongComputation.forUser(places, caller.share()).call(() -> {
-                serve(caller, kind, request, response, chain);
-                return true;
-            });
+            LongComputation.forUser(places, share)
+                    .where(CallerCheck.CURRENT, check)
+                    .call(() -> {
+                        serve(check, kind, request, response, chain);
+                        return true;
+                    });
         } catch (ServletException | IOException | RuntimeException e) {
             throw e;
         } catch (Exception e) {
@@ -122,7 +128,7 @@ final class AdmissionFilter extends HttpFilter {
     }
 
     private void serve(
-            @Nullable Caller caller,
+            RequestCallerCheck check,
             Body kind,
             HttpServletRequest request,
             HttpServletResponse response,
@@ -130,7 +136,7 @@ final class AdmissionFilter extends HttpFilter {
             throws ServletException, IOException {
         Admitted admitted;
         try {
-            admitted = checkBody(caller, kind, request, response);
+            admitted = checkBody(check, kind, request, response);
         } catch (KeptlogException e) {
             ErrorWriter.refuse(request, response, e);
             return;
@@ -151,8 +157,9 @@ final class AdmissionFilter extends HttpFilter {
     }
 
     private Admitted checkBody(
-            @Nullable Caller caller, Body kind, HttpServletRequest request, HttpServletResponse response)
+            RequestCallerCheck check, Body kind, HttpServletRequest request, HttpServletResponse response)
             throws IOException {
+        Caller caller = check.caller();
         boolean produce = kind == Body.MESSAGES || kind == Body.EVENTS;
         boolean messages = caller != null && produce;
         ContentCoding coding = hasBody(request) ? coding(request, response, messages) : null;
@@ -204,7 +211,8 @@ final class AdmissionFilter extends HttpFilter {
         var bounded = new BoundedRequest(request, new SizeAndSpeed(bounds, System::nanoTime));
         // The handlers of messages and of secret URLs check their callers again themselves.
         if (!produce && (caller == null || caller.url() == null)) {
-            bounded = new BoundedRequest(bounded, new CallerWatch(request, authenticator, access, lease, caller));
+            check.rememberPermissions();
+            bounded = new BoundedRequest(bounded, check);
         }
         RequestBudget.Share share = caller == null || free ? null : budget.take(caller.share(), held, produce);
         if (share != null && kind == Body.JOB_VALUES) {

@@ -6,7 +6,6 @@ public final class ApiPaths {
     public static final String CALLS = "/calls";
     public static final String DEFINITIONS = "/definitions";
     public static final String SIGN_IN = "/sign-in";
-    public static final String EXPLAIN_TOKEN = "/identities/explain";
     public static final String TOPIC = "/streams/{stream_id}/topics/{topic_id}";
     public static final String GROUP = TOPIC + "/consumer-groups/{group_id}";
     /** The end of the only path by which Iggy's clients poll since 0.10. */

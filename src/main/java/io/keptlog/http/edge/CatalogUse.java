@@ -4,49 +4,71 @@ package io.keptlog.http.edge;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CatalogLease;
 import jakarta.servlet.http.HttpServletRequest;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
 import java.time.Duration;
-import java.util.Set;
+import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
-/**
- * Says how current the catalog must be for a request that no {@link Router} knows. The request's raw path decides,
- * because the firewall later refuses a path that can be read in two ways.
- */
-enum CatalogUse {
+/** Says how current the catalog must be for a request that no {@link Router} knows. */
+public enum CatalogUse {
     /** Probes and static files do not use the catalog. */
     NONE,
     /** An operator needs these in an outage, so an old catalog will do if no current one can be had quickly. */
     IN_OUTAGE,
+    /** The default for GET and HEAD. */
     READ,
+    /** The default for all other methods. The reply waits until all brokers have the change. */
     CHANGE;
 
     private static final Duration OPERATORS_PATIENCE = Duration.ofSeconds(1);
-    private static final Set<String> READING = Set.of("GET", "HEAD");
-    private static final Pattern FOR_OPERATORS =
-            Pattern.compile("/(actuator|cluster|bookies|stats)(/.*)?|/(metrics|attention|durability|archive|users/me)");
-    private static final Set<String> POSTED_BY_OPERATORS =
-            Set.of("/users/login", "/personal-access-tokens/login", "/snapshot");
-    private static final Pattern BESIDE_CATALOG = Pattern.compile(
-            "/streams/[^/]+/topics/[^/]+/(consumer-offsets(/[^/]+)?|partitions/[^/]+/flush|read-links)");
 
-    static CatalogUse of(HttpServletRequest request) {
-        String path = request.getRequestURI();
-        if (request.getMethod().equals("OPTIONS")) {
-            return NONE;
+    /** Marks a controller's method whose use of the catalog is not the default. */
+    @Retention(RetentionPolicy.RUNTIME)
+    public @interface Declared {
+        CatalogUse value();
+
+        /** Limits the declaration to this one of the paths that the method serves. */
+        String onlyFor() default "";
+    }
+
+    /** The declarations of all routes. They are matched against the raw path, because the firewall later refuses an ambiguous one. */
+    static final class Routes {
+        private record Route(String method, Pattern path, CatalogUse use) {}
+
+        private final List<Route> declared;
+
+        Routes(Stream<Class<?>> controllers) {
+            declared = controllers
+                    .flatMap(controller -> Stream.of(controller.getDeclaredMethods()))
+                    .filter(method -> method.isAnnotationPresent(Declared.class))
+                    .map(method -> {
+                        Declared use = method.getAnnotation(Declared.class);
+                        String path = use.onlyFor().isEmpty() ? FastRoutes.patternOf(method) : use.onlyFor();
+                        return new Route(
+                                FastRoutes.httpMethodOf(method),
+                                Pattern.compile(path.replaceAll("\\{\\w+}", "[^/]+")),
+                                use.value());
+                    })
+                    .toList();
         }
-        if (READING.contains(request.getMethod())) {
-            if (SecurityConfiguration.PathAccess.isPublic(request)) {
+
+        CatalogUse of(HttpServletRequest request) {
+            String method = request.getMethod().equals("HEAD") ? "GET" : request.getMethod();
+            boolean reads = method.equals("GET");
+            if (method.equals("OPTIONS") || (reads && SecurityConfiguration.PathAccess.isPublic(request))) {
                 return NONE;
             }
-            return FOR_OPERATORS.matcher(path).matches() ? IN_OUTAGE : READ;
+            for (Route route : declared) {
+                if (route.method.equals(method)
+                        && route.path.matcher(request.getRequestURI()).matches()) {
+                    return route.use;
+                }
+            }
+            // Spring Boot's endpoints have no method of ours that could carry a declaration.
+            return !reads ? CHANGE : (request.getRequestURI() + "/").startsWith("/actuator/") ? IN_OUTAGE : READ;
         }
-        if (POSTED_BY_OPERATORS.contains(path)) {
-            return IN_OUTAGE;
-        }
-        return path.equals(ApiPaths.EXPLAIN_TOKEN)
-                        || BESIDE_CATALOG.matcher(path).matches()
-                ? READ
-                : CHANGE;
     }
 
     /**

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.edge;
 
-import io.keptlog.access.AccessControl;
 import io.keptlog.access.Authenticator;
 import io.keptlog.domain.ComputePlaces;
 import io.keptlog.domain.DevelopmentMode;
@@ -149,14 +148,8 @@ public class EdgeConfiguration implements WebMvcConfigurer {
 
     @Bean
     @FilterRegistration(order = AFTER_SECURITY)
-    AdmissionFilter admissionFilter(
-            HttpSettings settings,
-            AccessControl access,
-            Authenticator authenticator,
-            CatalogLease lease,
-            RequestBudget budget,
-            ComputePlaces places) {
-        return new AdmissionFilter(settings, access, authenticator, lease, budget, places);
+    AdmissionFilter admissionFilter(HttpSettings settings, RequestBudget budget, ComputePlaces places) {
+        return new AdmissionFilter(settings, budget, places);
     }
 
     @Bean
@@ -189,7 +182,8 @@ public class EdgeConfiguration implements WebMvcConfigurer {
             ListableBeanFactory beans,
             @Qualifier("requestInterceptor") HandlerInterceptor interceptor,
             FastRoutes.Times times) {
-        var routes = new FastRoutes(Stream.of(beans.getBeanNamesForAnnotation(RestController.class))
+        String[] controllers = beans.getBeanNamesForAnnotation(RestController.class);
+        var routes = new FastRoutes(Stream.of(controllers)
                 .filter(name -> hasFastRoute(beans.getType(name)))
                 .map(beans::getBean)
                 .toList());
@@ -199,7 +193,8 @@ public class EdgeConfiguration implements WebMvcConfigurer {
         beans.getBeanProvider(SecretRoute.class).forEach(route -> routers.add(new SecretUrlRouter(route)));
         beans.getBeanProvider(SignedRoute.class).forEach(route -> routers.add(new SignedRequestRouter(route)));
         development.ifPresent(mode -> routers.addFirst(new DevelopmentGuard(mode, routers)));
-        return new EdgeFilter(routers, lease, origins, admission, errors, times);
+        var catalogUses = new CatalogUse.Routes(Stream.of(controllers).map(beans::getType));
+        return new EdgeFilter(routers, catalogUses, lease, authenticator, origins, admission, errors, times);
     }
 
     /** Filters are made early, and the other controllers need not be. */

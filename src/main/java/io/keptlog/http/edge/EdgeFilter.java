@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.edge;
 
+import io.keptlog.access.Authenticator;
 import io.keptlog.access.Caller;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CatalogLease;
-import io.keptlog.domain.catalog.RequestLookup;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpFilter;
@@ -13,6 +13,7 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.util.List;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
 import org.springframework.security.core.context.SecurityContextHolder;
@@ -23,7 +24,8 @@ import org.springframework.security.web.header.writers.HstsHeaderWriter;
  * The first filter of every request. If a {@link Router} knows the request, this class admits it, answers its errors and measures it. Any other request
  * goes on to Spring's filters.
  *
- * <p>In a cluster, a request begins only while the broker has its {@link CatalogLease}. That is checked here, before the login and any lookup.
+ * <p>In a cluster, a request begins only while the broker has its {@link CatalogLease}. That is checked here, before the login and any lookup,
+ * by creating the request's {@link RequestCallerCheck}.
  *
  * <p>A rule for all requests belongs in {@link #applyCommonRules}, or in {@link AdmissionFilter#admit} if it needs the caller. No request reaches a
  * handler without passing both.
@@ -32,7 +34,10 @@ final class EdgeFilter extends HttpFilter implements CallDispatcher {
     private static final HeaderWriter HSTS = new HstsHeaderWriter();
 
     private final List<Router> routers;
+    private final CatalogUse.Routes catalogUses;
     private final CatalogLease lease;
+    private final LongSupplier currentCatalog;
+    private final Authenticator authenticator;
     private final CrossOrigin origins;
     private final AdmissionFilter limits;
     private final ErrorAdvice errors;
@@ -41,13 +46,18 @@ final class EdgeFilter extends HttpFilter implements CallDispatcher {
     /** @param routers in the order in which they are asked */
     EdgeFilter(
             List<Router> routers,
+            CatalogUse.Routes catalogUses,
             CatalogLease lease,
+            Authenticator authenticator,
             CrossOrigin origins,
             AdmissionFilter limits,
             ErrorAdvice errors,
             FastRoutes.Times times) {
         this.routers = List.copyOf(routers);
+        this.catalogUses = catalogUses;
         this.lease = lease;
+        this.currentCatalog = lease::require;
+        this.authenticator = authenticator;
         this.origins = origins;
         this.limits = limits;
         this.errors = errors;
@@ -65,9 +75,11 @@ final class EdgeFilter extends HttpFilter implements CallDispatcher {
                 return;
             }
         }
-        CatalogUse use = CatalogUse.of(request);
+        CatalogUse use = catalogUses.of(request);
         try {
-            long unused = use.require(lease, request);
+            request.setAttribute(
+                    RequestCallerCheck.ATTRIBUTE,
+                    new RequestCallerCheck(request, authenticator, () -> use.require(lease, request)));
         } catch (KeptlogException e) {
             if (origins.allow(request, response)) {
                 ErrorWriter.refuse(request, response, e);
@@ -113,18 +125,18 @@ final class EdgeFilter extends HttpFilter implements CallDispatcher {
         long startNanos = System.nanoTime();
         Throwable failure = null;
         try {
-            Admission admission = (caller, body, handler) -> admit(caller, body, handler, request, response);
-            answer(
-                    (same, reply) -> {
-                        if (router.begin(same, reply)) {
-                            RequestLookup.at(lease.require()).call(() -> {
-                                match.endpoint().serve(same, reply, admission);
-                                return true;
-                            });
-                        }
-                    },
-                    request,
-                    response);
+            try {
+                if (router.begin(request, response)) {
+                    var check = new RequestCallerCheck(request, authenticator, currentCatalog);
+                    match.endpoint()
+                            .serve(
+                                    request,
+                                    response,
+                                    (caller, body, handler) -> admit(caller, check, body, handler, request, response));
+                }
+            } catch (Exception | Error e) {
+                answerError(e, request, response);
+            }
         } catch (Throwable e) {
             failure = e;
             throw e;
@@ -142,33 +154,34 @@ final class EdgeFilter extends HttpFilter implements CallDispatcher {
 
     private void admit(
             @Nullable Caller caller,
+            RequestCallerCheck check,
             FastRoute.Body body,
             Admission.Handler handler,
             HttpServletRequest request,
             HttpServletResponse response)
             throws IOException {
+        check.admit(caller);
         if (caller != null) {
             caller.enter();
         }
         try {
-            limits.admit(
-                    body,
-                    request,
-                    response,
-                    (admitted, reply) -> answer(handler, (HttpServletRequest) admitted, (HttpServletResponse) reply));
+            limits.admit(check, body, request, response, (admitted, reply) -> {
+                try {
+                    handler.handle((HttpServletRequest) admitted, (HttpServletResponse) reply);
+                } catch (Exception | Error e) {
+                    answerError(e, (HttpServletRequest) admitted, (HttpServletResponse) reply);
+                }
+            });
         } catch (ServletException e) {
             errors.answer(e, request, response);
         }
     }
 
-    private void answer(Admission.Handler handler, HttpServletRequest request, HttpServletResponse response)
+    private void answerError(Throwable failure, HttpServletRequest request, HttpServletResponse response)
             throws IOException {
-        try {
-            handler.handle(request, response);
-        } catch (Exception e) {
-            errors.answer(e, request, response);
-        } catch (Error e) {
-            errors.answer(new ServletException("The request failed.", e), request, response);
-        }
+        errors.answer(
+                failure instanceof Exception e ? e : new ServletException("The request failed.", failure),
+                request,
+                response);
     }
 }

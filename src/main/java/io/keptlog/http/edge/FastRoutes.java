@@ -3,6 +3,7 @@ package io.keptlog.http.edge;
 
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
+import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.nio.charset.StandardCharsets;
@@ -53,6 +54,21 @@ public final class FastRoutes {
         return null;
     }
 
+    static String httpMethodOf(Method route) {
+        return Objects.requireNonNull(AnnotatedElementUtils.findMergedAnnotation(route, RequestMapping.class))
+                .method()[0]
+                .name();
+    }
+
+    static String patternOf(Method route) {
+        return path(route.getDeclaringClass()) + path(route);
+    }
+
+    private static String path(AnnotatedElement element) {
+        RequestMapping mapping = AnnotatedElementUtils.findMergedAnnotation(element, RequestMapping.class);
+        return mapping == null || mapping.path().length == 0 ? "" : mapping.path()[0];
+    }
+
     static final class Route {
         private final Object controller;
         private final Method method;
@@ -66,26 +82,19 @@ public final class FastRoutes {
         private final String[] names;
 
         private Route(Object controller, Method method) {
-            RequestMapping mapping = Objects.requireNonNull(
-                    AnnotatedElementUtils.findMergedAnnotation(method, RequestMapping.class), method::toString);
             method.setAccessible(true);
             this.controller = controller;
             this.method = method;
             this.body = method.getAnnotation(FastRoute.class).body();
             this.shareable = method.getAnnotation(FastRoute.class).shareable();
-            this.httpMethod = mapping.method()[0].name();
-            this.pattern = path(AnnotatedElementUtils.findMergedAnnotation(controller.getClass(), RequestMapping.class))
-                    + path(mapping);
+            this.httpMethod = httpMethodOf(method);
+            this.pattern = patternOf(method);
             String[] parts = pattern.split("[{}]", -1);
             this.texts = new String[parts.length / 2 + 1];
             this.names = new String[parts.length / 2];
             for (int i = 0; i < parts.length; i++) {
                 (i % 2 == 0 ? texts : names)[i / 2] = parts[i];
             }
-        }
-
-        private static String path(@Nullable RequestMapping mapping) {
-            return mapping == null || mapping.path().length == 0 ? "" : mapping.path()[0];
         }
 
         String pattern() {

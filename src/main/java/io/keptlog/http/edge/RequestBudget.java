@@ -6,6 +6,7 @@ import static io.keptlog.access.Caller.NO_INBOX;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
 import jakarta.servlet.http.HttpServletRequest;
@@ -144,6 +145,7 @@ public final class RequestBudget {
 
     /**
      * Runs a wait without counting the request in the meantime, and without its buffers; waiting polls have their own limit.
+     * Afterwards it checks the request's caller again.
      *
      * @throws KeptlogException TOO_MANY_REQUESTS after the wait, when the user now has too many other requests in progress
      */
@@ -158,6 +160,7 @@ public final class RequestBudget {
         if (!allowed) {
             throw tooManyRequests();
         }
+        CallerCheck.current().now();
     }
 
     /** What one user or inbox has taken. */

@@ -10,6 +10,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Quantities;
 import io.keptlog.domain.ServiceObserver;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.JobValue;
@@ -17,8 +18,6 @@ import io.keptlog.domain.claims.Worker;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
-import io.keptlog.http.ResourceAccess;
-import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.codec.BinaryForm;
 import io.keptlog.http.codec.EventWriter;
@@ -91,7 +90,6 @@ class ClaimHandler {
     private final WorkerService workers;
     private final WorkerRegistry registry;
     private final AccessControl access;
-    private final ResourceAccess resources;
     private final RequestBudget budget;
     private final EventWriter writer;
     private final RecordsWriter records;
@@ -103,7 +101,6 @@ class ClaimHandler {
             WorkerService workers,
             WorkerRegistry registry,
             AccessControl access,
-            ResourceAccess resources,
             RequestBudget budget,
             EventWriter writer,
             RecordsWriter records,
@@ -115,7 +112,6 @@ class ClaimHandler {
         this.workers = workers;
         this.registry = registry;
         this.access = access;
-        this.resources = resources;
         this.budget = budget;
         this.writer = writer;
         this.records = records;
@@ -151,8 +147,6 @@ class ClaimHandler {
         boolean waitOnly = WireValues.flag(request.getParameter(WAIT_ONLY), WAIT_ONLY);
 
         Worker worker = worker(wanted.userId(), request);
-        Runnable check =
-                resources.afterWaits(request, new Topic(group.stream(), group.topic()), AccessControl::pollMessages);
         acknowledge(wanted, worker, request.getParameter("ack"), results.getAndSet(null), response);
         RequestBudget.releaseBody(request);
         Claimed claimed = workers.claiming(group, worker, () -> await(wanted, waitOnly, request, response));
@@ -173,7 +167,7 @@ class ClaimHandler {
         boolean written = false;
         try {
             // The claim may have waited for the owner of a partition.
-            check.run();
+            CallerCheck.current().ifOld();
             if (raw) {
                 replyRaw(claimed, response);
             } else {
@@ -236,8 +230,6 @@ class ClaimHandler {
             ClaimRequest wanted, boolean waitOnly, HttpServletRequest request, HttpServletResponse response) {
         Consumer<Runnable> sleepWrapper = sleep -> {
             budget.whileWaiting(wanted.userId(), sleep);
-            resources.again(
-                    request, new Topic(wanted.name().stream(), wanted.name().topic()), AccessControl::pollMessages);
             if (ClosedByClient.test(request)) {
                 throw new Gone();
             }

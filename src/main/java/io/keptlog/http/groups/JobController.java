@@ -7,6 +7,7 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.claims.ClaimCall.Decide.Action;
 import io.keptlog.domain.claims.JobState;
 import io.keptlog.http.ResourceAccess;
@@ -145,6 +146,7 @@ public class JobController {
         Extras.refuseAll(request, JobAddresses.ONLY_ID);
         FoundJob job = cancellation.cancel(JobAddresses.of(request, name, partitionId, offset));
         request.setAttribute(DECISION, "the job is " + job.stateName());
+        CallerCheck.current().ifOld();
         replies.one(job, false, response);
     }
 

@@ -156,10 +156,7 @@ class JobQueryController {
                 JobAddresses.of(request, name, partitionId, offset),
                 ClaimHandler.waitFor(parameter(request, WAIT)),
                 userId,
-                wait -> {
-                    budget.whileWaiting(userId, wait);
-                    resources.again(request, new Topic(name.stream(), name.topic()), AccessControl::pollMessages);
-                });
+                wait -> budget.whileWaiting(userId, wait));
         replies.one(job, exactBytes, response);
     }
 

@@ -7,8 +7,8 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.access.InboxAccess;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.Secrets;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.catalog.InboxEntry.Settings;
-import io.keptlog.domain.catalog.RequestLookup;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.EventAttributes.Header;
 import io.keptlog.http.ResourceAccess;
@@ -100,8 +100,9 @@ class InboxRoute implements SecretRoute {
             added.add(header(PATH_HEADER, below, response));
         }
         // It costs little here, so each batch is checked, and a revoked inbox stores nothing more.
-        Runnable check = resources.asCallerOf(request, () -> resources.topic(at, AccessControl::sendMessages));
-        RequestLookup.repeatWith(check);
+        Runnable check = CallerCheck.current()::now;
+        CallerCheck.current().onNewerCatalog(check);
+        resources.needs(at, AccessControl::sendMessages);
         sender.serveInbox(at, inbox.entry().name(), rules(inbox.entry().settings()), added, check, request, response);
     }
 

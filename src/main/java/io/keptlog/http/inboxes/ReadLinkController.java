@@ -10,6 +10,7 @@ import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.ServerUrl;
 import io.keptlog.http.WireValues.OptionText;
 import io.keptlog.http.edge.ApiPaths;
+import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.http.edge.SecretRoute;
 import io.keptlog.service.catalog.CatalogService;
 import io.swagger.v3.oas.annotations.Operation;
@@ -44,6 +45,7 @@ public class ReadLinkController {
                     "Needs poll_messages. A GET of the link reads this topic's events, with the same parameters and"
                             + " formats, without credentials and from any origin. Nothing is stored. The link ends when it"
                             + " expires, when you lose the permission, or with the token or password that made it.")
+    @CatalogUse.Declared(CatalogUse.READ)
     @PostMapping(ApiPaths.TOPIC + "/read-links")
     ReadLink createReadLink(HttpServletRequest http, @RequestBody(required = false) @Nullable CreateReadLink request) {
         Topic at = resources.topic(http, AccessControl::pollMessages);

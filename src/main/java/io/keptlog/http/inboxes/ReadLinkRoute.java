@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.inboxes;
 
+import io.keptlog.access.AccessControl;
 import io.keptlog.access.Caller;
 import io.keptlog.access.ReadLinks;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.edge.Admission;
 import io.keptlog.http.edge.FastRoute;
@@ -22,10 +24,12 @@ import org.springframework.stereotype.Component;
 class ReadLinkRoute implements SecretRoute {
     private final ReadLinks links;
     private final ReadEventsHandler reader;
+    private final ResourceAccess resources;
 
-    ReadLinkRoute(ReadLinks links, ReadEventsHandler reader) {
+    ReadLinkRoute(ReadLinks links, ReadEventsHandler reader, ResourceAccess resources) {
         this.links = links;
         this.reader = reader;
+        this.resources = resources;
     }
 
     @Override
@@ -51,6 +55,9 @@ class ReadLinkRoute implements SecretRoute {
         }
         Caller.Url link = Objects.requireNonNull(creator.url());
         var at = new Topic(new Identifier.Numeric(link.streamId()), new Identifier.Numeric(link.topicId()));
-        admission.admit(creator, FastRoute.Body.SMALL, (admitted, reply) -> reader.serve(at, admitted, reply));
+        admission.admit(
+                creator,
+                FastRoute.Body.SMALL,
+                (admitted, reply) -> reader.serve(resources.needs(at, AccessControl::pollMessages), admitted, reply));
     }
 }

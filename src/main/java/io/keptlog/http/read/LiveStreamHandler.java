@@ -6,7 +6,7 @@ import io.keptlog.access.Caller;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
-import io.keptlog.http.ResourceAccess;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.http.codec.PollWriter;
 import io.keptlog.http.edge.ErrorWriter;
 import io.keptlog.http.edge.HttpProtocol;
@@ -39,21 +39,15 @@ public class LiveStreamHandler {
     private static final long RECHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(LIVE_RECHECK_MILLIS);
 
     private final HttpSettings settings;
-    private final ResourceAccess resources;
     private final AccessControl access;
 
-    LiveStreamHandler(HttpSettings settings, ResourceAccess resources, AccessControl access) {
+    LiveStreamHandler(HttpSettings settings, AccessControl access) {
         this.settings = settings;
-        this.resources = resources;
         this.access = access;
     }
 
-    /**
-     * @param feed is closed when the stream ends
-     * @param check throws when the caller may no longer poll this topic; runs again while the stream lasts
-     */
-    void serve(LiveFeed feed, Runnable check, HttpServletRequest request, HttpServletResponse response)
-            throws IOException {
+    /** @param feed is closed when the stream ends */
+    void serve(LiveFeed feed, HttpServletRequest request, HttpServletResponse response) throws IOException {
 
         boolean begun = false;
         try {
@@ -66,10 +60,10 @@ public class LiveStreamHandler {
             var connection = new LiveConnection();
             HttpProtocol.handOver(connection);
             connection.whenGone(feed::wake);
-            Runnable recheck = resources.asCallerOf(request, check);
+            CallerCheck caller = CallerCheck.current();
             Caller.Url link = access.caller().url();
             LongSupplier nanosLeft = link == null ? () -> Long.MAX_VALUE : link.nanosLeft();
-            var unused = Thread.ofVirtual().name("live-stream").start(() -> run(feed, connection, recheck, nanosLeft));
+            var unused = Thread.ofVirtual().name("live-stream").start(() -> run(feed, connection, caller, nanosLeft));
             begun = true;
         } finally {
             if (!begun) {
@@ -92,17 +86,16 @@ public class LiveStreamHandler {
      * with the reason when the server stops, the partition is deleted, the credentials are no longer valid, or a read fails. A reader
      * resumes after the last event that it has.
      *
-     * @param recheck throws when the reader may no longer read
      * @param nanosLeft until a read link expires
      */
-    private void run(LiveFeed feed, LiveConnection connection, Runnable recheck, LongSupplier nanosLeft) {
+    private void run(LiveFeed feed, LiveConnection connection, CallerCheck caller, LongSupplier nanosLeft) {
         try (feed) {
             if (!connection.awaitTaken(TAKEN_WITHIN_MILLIS)) {
                 return;
             }
             KeptlogException end;
             try {
-                sendUntilGone(feed, connection, recheck, nanosLeft);
+                sendUntilGone(feed, connection, caller, nanosLeft);
                 return;
             } catch (KeptlogException e) {
                 end = e;
@@ -122,7 +115,7 @@ public class LiveStreamHandler {
     }
 
     /** Sends what is there, then sleeps until there is more. */
-    private void sendUntilGone(LiveFeed feed, LiveConnection connection, Runnable recheck, LongSupplier nanosLeft)
+    private void sendUntilGone(LiveFeed feed, LiveConnection connection, CallerCheck caller, LongSupplier nanosLeft)
             throws IOException {
         long heartbeatNanos = settings.liveHeartbeat().toNanos();
         long heartbeatAt = System.nanoTime() + heartbeatNanos;
@@ -133,7 +126,7 @@ public class LiveStreamHandler {
                 throw WaitingClients.stopped();
             }
             if (System.nanoTime() - recheckAt >= 0) {
-                recheck.run();
+                caller.now();
                 recheckAt = System.nanoTime() + RECHECK_NANOS;
             }
             if (feed.send(

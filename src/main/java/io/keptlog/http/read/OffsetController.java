@@ -17,6 +17,7 @@ import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.WireValues.U64;
 import io.keptlog.http.catalog.PartitionController.ContextBody;
+import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.RouteExtras;
 import io.keptlog.http.extras.Setting;
@@ -92,6 +93,7 @@ public class OffsetController {
                     "Needs poll_messages. 204 means that the offset is stored as the topic's"
                             + " consumer_offset_durability promises. A lower offset rewinds the consumer."
                             + " For a group, it ends the open claims of the partition, and needs manage_topic if the group has options.")
+    @CatalogUse.Declared(CatalogUse.READ)
     @PutMapping("/consumer-offsets")
     @ResponseStatus(HttpStatus.NO_CONTENT)
     @ChecksExtras
@@ -146,6 +148,7 @@ public class OffsetController {
                     "Needs poll_messages. 204 means that the deletion is as durable as the topic's"
                             + " consumer_offset_durability promises."
                             + " For a group, it ends the open claims of the partition, and needs manage_topic if the group has options.")
+    @CatalogUse.Declared(CatalogUse.READ)
     @DeleteMapping("/consumer-offsets/{consumer_id}")
     @ResponseStatus(HttpStatus.NO_CONTENT)
     @ChecksExtras

@@ -11,7 +11,6 @@ import io.keptlog.domain.Limits;
 import io.keptlog.domain.Quantities;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
-import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.UnitWarnings;
 import io.keptlog.http.WireValues;
@@ -37,7 +36,6 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.MediaType;
 import org.springframework.stereotype.Component;
@@ -74,7 +72,6 @@ public class PollHandler {
     private final PollService polls;
     private final LiveStreamHandler live;
     private final AccessControl access;
-    private final ResourceAccess resources;
     private final RequestBudget budget;
     private final PollWriter writer;
 
@@ -83,14 +80,12 @@ public class PollHandler {
             PollService polls,
             LiveStreamHandler live,
             AccessControl access,
-            ResourceAccess resources,
             RequestBudget budget,
             PollWriter writer) {
         this.readers = readers;
         this.polls = polls;
         this.live = live;
         this.access = access;
-        this.resources = resources;
         this.budget = budget;
         this.writer = writer;
     }
@@ -108,7 +103,6 @@ public class PollHandler {
             boolean withEpoch = idsWithEpoch(request);
             live.serve(
                     new MessageFeed(readers.open(wanted, access.caller().userId()), writer, withEpoch),
-                    () -> resources.topic(at, AccessControl::pollMessages),
                     request,
                     response);
             return;
@@ -116,7 +110,7 @@ public class PollHandler {
         Duration wait = maxWait(request.getParameter("wait"));
         boolean withEvent = WireValues.flag(request.getParameter("with_event"), "with_event");
         examine(PollExtras.PLAIN, wanted, wait, request, response);
-        try (Polled polled = await(wanted, wait, at, request, response)) {
+        try (Polled polled = await(wanted, wait, request, response)) {
             response.setStatus(HttpServletResponse.SC_OK);
             if (raw) {
                 replyRaw(polled, response);
@@ -143,7 +137,7 @@ public class PollHandler {
         }
         Duration wait = deferredWait(request);
         examine(PollExtras.DEFERRED, wanted, wait, request, response);
-        try (Polled polled = await(wanted, wait, at, request, response)) {
+        try (Polled polled = await(wanted, wait, request, response)) {
             response.setStatus(HttpServletResponse.SC_OK);
             response.setContentType(MediaType.APPLICATION_JSON_VALUE);
             writer.writeJson(polled, response.getOutputStream());
@@ -155,13 +149,8 @@ public class PollHandler {
         }
     }
 
-    private Polled await(
-            PollRequest wanted, Duration wait, Topic at, HttpServletRequest request, HttpServletResponse response) {
+    private Polled await(PollRequest wanted, Duration wait, HttpServletRequest request, HttpServletResponse response) {
         int userId = wait.isZero() ? 0 : access.caller().userId();
-        Consumer<Runnable> aroundWait = sleep -> {
-            budget.whileWaiting(userId, sleep);
-            resources.again(request, at, AccessControl::pollMessages);
-        };
         BooleanSupplier gone = () -> {
             boolean closed = ClosedByClient.test(request);
             if (closed) {
@@ -171,7 +160,7 @@ public class PollHandler {
             }
             return closed;
         };
-        return readers.poll(wanted, wait, userId, aroundWait, gone);
+        return readers.poll(wanted, wait, userId, sleep -> budget.whileWaiting(userId, sleep), gone);
     }
 
     /** Refuses or warns where the poll would not do what its sender probably means. */

@@ -11,9 +11,9 @@ import io.keptlog.domain.Limits;
 import io.keptlog.domain.Quantities;
 import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.Times;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
-import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.codec.BinaryForm;
@@ -83,7 +83,6 @@ public class ReadEventsHandler {
     private final EventReadService events;
     private final LiveStreamHandler live;
     private final AccessControl access;
-    private final ResourceAccess resources;
     private final RequestBudget budget;
     private final EventWriter writer;
     private final RecordsWriter records;
@@ -92,14 +91,12 @@ public class ReadEventsHandler {
             EventReadService events,
             LiveStreamHandler live,
             AccessControl access,
-            ResourceAccess resources,
             RequestBudget budget,
             EventWriter writer,
             RecordsWriter records) {
         this.events = events;
         this.live = live;
         this.access = access;
-        this.resources = resources;
         this.budget = budget;
         this.writer = writer;
         this.records = records;
@@ -123,22 +120,19 @@ public class ReadEventsHandler {
         if (form.equals(MediaType.TEXT_EVENT_STREAM)) {
             int batchEvents = Math.clamp(wanted.limit(), 1, Limits.LIVE_BATCH_MESSAGES);
             var feed = new EventFeed(events.follow(wanted, userId), writer, batchEvents, exactBytes);
-            live.serve(feed, () -> resources.topic(at, AccessControl::pollMessages), request, response);
+            live.serve(feed, request, response);
             return;
         }
-        Consumer<Runnable> aroundWait = sleep -> {
-            budget.whileWaiting(userId, sleep);
-            resources.again(request, at, AccessControl::pollMessages);
-        };
+        Consumer<Runnable> aroundWait = sleep -> budget.whileWaiting(userId, sleep);
         // The read itself may wait for the owner of a partition.
-        Runnable check = resources.afterWaits(request, at, AccessControl::pollMessages);
+        CallerCheck caller = CallerCheck.current();
         if (form.equals(BinaryForm.MEDIA_TYPE)) {
             int maxPages =
                     (int) Math.min(Integer.MAX_VALUE, WireValues.u32(accept.parameter(form, "pages"), "pages", 1));
             Set<StoredCompression> codecs = codecs(accept.parameter(form, "codecs"));
             List<EventPage> pages = events.readPages(wanted, maxPages, wait, userId, aroundWait);
             try {
-                check.run();
+                caller.ifOld();
                 response.setContentType(BinaryForm.TYPE);
                 EventPage last = pages.getLast();
                 if (pages.size() > 1
@@ -154,7 +148,7 @@ public class ReadEventsHandler {
             return;
         }
         try (EventPage page = events.read(wanted, wait, userId, aroundWait)) {
-            check.run();
+            caller.ifOld();
             boolean lines = !form.getSubtype().equals("json") && form.getSubtypeSuffix() == null;
             response.setContentType(form.toString());
             if (lines) {

@@ -7,6 +7,7 @@ import io.keptlog.domain.Durability;
 import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.http.headers.Warning;
@@ -74,20 +75,18 @@ public final class Confirmations {
     }
 
     /**
-     * Flushes, and waits for the archive if the request asks for that.
+     * Flushes, waits for the archive if the request asks for that, and then checks the caller again.
      *
      * @param level the header {@code Keptlog-Durability}
-     * @param check runs after the waits; throws when the caller may no longer be told
      */
-    public ProduceService.Flushed flush(
-            @Nullable String level, Supplier<ProduceService.Flushed> flush, Runnable check) {
+    public ProduceService.Flushed flush(@Nullable String level, Supplier<ProduceService.Flushed> flush) {
         boolean archived = WriteHeaders.wantsArchived(level);
         if (archived) {
             archive.require();
         }
         ProduceService.Flushed reached = flush.get();
         boolean late = archived && !archive.await(reached);
-        check.run();
+        CallerCheck.current().ifOld();
         if (late) {
             PartitionSpec partition = reached.partition();
             throw ArchiveService.timedOut()

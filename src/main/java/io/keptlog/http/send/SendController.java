@@ -4,6 +4,7 @@ package io.keptlog.http.send;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
@@ -65,9 +66,7 @@ class SendController {
     @PostMapping("/messages")
     void send(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotSupportedException {
-        Topic at = resources.topicToSendTo(request);
-        Runnable check = resources.afterWaits(request, at, AccessControl::sendMessages);
-        produce.serve(at, check, request, response);
+        produce.serve(resources.topicToSendTo(request), CallerCheck.current()::ifOld, request, response);
     }
 
     @Operation(hidden = true)
@@ -78,7 +77,7 @@ class SendController {
         Topic at = resources.topicToSendTo(request);
         // A client that computes partitions needs their number, also if it may not read the topic.
         ReplyHeader.PARTITIONS_COUNT.set(response, Integer.toString(events.partitionsCount(at.stream(), at.topic())));
-        Runnable check = resources.afterWaits(request, at, AccessControl::sendMessages);
+        Runnable check = CallerCheck.current()::ifOld;
         if (SendBatchesHandler.handles(request)) {
             batches.serve(at, check, request, response);
         } else {
@@ -106,14 +105,13 @@ class SendController {
                     @Nullable
                     String level) {
         Topic at = resources.topic(http, AccessControl::sendMessages);
-        Runnable check = resources.afterWaits(http, at, AccessControl::sendMessages);
         long partitionId = WireValues.u32(partition, "partition_id");
         switch (fsync) {
             case "true", "fsync=true" ->
-                confirmations.flush(level, () -> messages.flush(at.stream(), at.topic(), partitionId), check);
+                confirmations.flush(level, () -> messages.flush(at.stream(), at.topic(), partitionId));
             case "false", "fsync=false" -> messages.requirePartition(at.stream(), at.topic(), partitionId);
             default -> throw new KeptlogException(ErrorCode.INVALID_COMMAND, "'fsync' must be true or false.", "fsync");
         }
-        check.run();
+        CallerCheck.current().ifOld();
     }
 }

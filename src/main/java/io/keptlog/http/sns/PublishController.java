@@ -7,6 +7,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.catalog.SnsTopicEntry;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ServerUrl;
@@ -139,9 +140,8 @@ class PublishController {
                     ErrorCode.PAYLOAD_TOO_LARGE, "A request to publish can have at most " + BODY_MAX_BYTES + " bytes.");
         }
         PublishMessage body = StrictBody.readLarge(request, mapper, PublishMessage.class, MEMBERS);
-        resources
-                .asCallerOf(request, () -> access.sendMessages(streamId, CatalogService.ABSENT))
-                .run();
+        CallerCheck.current().needs(() -> access.sendMessages(streamId, CatalogService.ABSENT));
+        CallerCheck.current().now();
         Extras.refuseAll(request, new Extras.Known(Set.of(), List.of()));
         topics.requireAvailable();
         String name = variable(request, "name");

@@ -5,6 +5,7 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.access.SignatureV4;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.http.aws.AuditedChanges;
 import io.keptlog.http.aws.AwsCall;
 import io.keptlog.http.aws.AwsError;
@@ -96,6 +97,7 @@ class SnsEndpoint implements AwsService {
         int streamId = call.account().streamId();
         if (action.kind() == SnsAction.Kind.SEND) {
             access.sendMessages(streamId, CatalogService.ABSENT);
+            CallerCheck.current().needs(() -> access.sendMessages(streamId, CatalogService.ABSENT));
             call.replyXml(act(action, call));
         } else if (action.kind() == SnsAction.Kind.DESCRIBE) {
             access.sendOrPoll(streamId, CatalogService.ABSENT);

@@ -2,10 +2,9 @@
 package io.keptlog.http.sqs;
 
 import io.keptlog.access.AccessControl;
-import io.keptlog.access.SignatureCheck;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.catalog.RequestLookup;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.groups.Queue;
 import io.keptlog.service.sqs.QueueAdmin;
@@ -19,12 +18,10 @@ import org.springframework.stereotype.Component;
 class QueueAccess {
     private final QueueAdmin queues;
     private final AccessControl access;
-    private final SignatureCheck signatures;
 
-    QueueAccess(QueueAdmin queues, AccessControl access, SignatureCheck signatures) {
+    QueueAccess(QueueAdmin queues, AccessControl access) {
         this.queues = queues;
         this.access = access;
-        this.signatures = signatures;
     }
 
     Queue queue(SqsCall call) {
@@ -41,25 +38,29 @@ class QueueAccess {
         return queue;
     }
 
-    /** For a request that has waited. Meanwhile its key may have been deleted, or a permission withdrawn. */
-    void again(SqsCall call, Queue queue) {
-        signatures.recheck(call.signer());
-        require(call, call.action().kind(), queue.topic().id());
+    /** Finds the queue of a receive, and checks the permission. The request's {@link CallerCheck} repeats that after waits. */
+    Queue queueToReceiveFrom(SqsCall call) {
+        Queue queue = queue(call);
+        CallerCheck.current()
+                .needs(() -> require(call, Action.Kind.POLL, queue.topic().id()));
+        return queue;
     }
 
-    /** Finds the queue of a send and checks the permission, now and whenever the {@link RequestLookup} is repeated. */
+    /** Finds the queue of a send, and checks the permission. Both are repeated if a cluster's catalog changes before the append. */
     Queue queueToSendTo(SqsCall call) {
         String name = call.queueName();
         Queue queue = queue(call);
-        RequestLookup.repeatWith(() -> call.signer().caller().run(() -> {
-            again(call, queue);
+        CallerCheck caller = CallerCheck.current();
+        caller.needs(() -> {
+            require(call, Action.Kind.SEND, queue.topic().id());
             Queue now = queue(call, name, Action.Kind.SEND, SqsError.QUEUE_DOES_NOT_EXIST);
             if (now.topic().id() != queue.topic().id()
                     || now.group().id() != queue.group().id()) {
                 throw KeptlogException.retryable(
                         ErrorCode.TRANSIENT_NOT_ACCEPTED, "The queue has just been deleted and created again.", 1);
             }
-        }));
+        });
+        caller.onNewerCatalog(caller::now);
         return queue;
     }
 

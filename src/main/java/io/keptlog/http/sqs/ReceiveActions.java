@@ -4,6 +4,7 @@ package io.keptlog.http.sqs;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.ServiceObserver;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.claims.Worker;
 import io.keptlog.http.aws.Parameters;
 import io.keptlog.http.edge.ClosedByClient;
@@ -80,7 +81,7 @@ class ReceiveActions {
     }
 
     void receive(SqsCall call) throws IOException {
-        Queue queue = access.queue(call);
+        Queue queue = access.queueToReceiveFrom(call);
         var writer = new MessageWriter(call, queue, admin, clock);
         Received received = await(call, queue);
         if (received == null || received.isEmpty()) {
@@ -90,7 +91,7 @@ class ReceiveActions {
         boolean written = false;
         try {
             // The receive may have waited for the owner of a partition.
-            access.again(call, queue);
+            CallerCheck.current().now();
             writer.write(received);
             written = true;
             observer.claimed(received.handles().size());
@@ -117,7 +118,6 @@ class ReceiveActions {
         MessageBody.of(call.request()).releaseIfSmall();
         Consumer<Runnable> sleepWrapper = sleep -> {
             budget.whileWaiting(userId, sleep);
-            access.again(call, queue);
             if (ClosedByClient.test(call.request())) {
                 throw new Gone();
             }

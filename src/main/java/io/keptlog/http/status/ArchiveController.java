@@ -2,6 +2,7 @@
 package io.keptlog.http.status;
 
 import io.keptlog.access.AccessControl;
+import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.service.archive.ArchiveOverview;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.media.Schema;
@@ -37,6 +38,7 @@ class ArchiveController {
     @Operation(
             summary = "Show the archive's state, and the moments that can be restored",
             description = "Needs read_servers. The oldest moment is read from the archive, at most once a minute.")
+    @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @GetMapping("/archive")
     OverviewReply getArchive() {
         access.readServers();

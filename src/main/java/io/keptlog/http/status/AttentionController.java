@@ -6,6 +6,7 @@ import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.http.FindingReply;
+import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.status.AttentionService;
 import io.swagger.v3.oas.annotations.Operation;
@@ -32,6 +33,7 @@ class AttentionController {
             summary = "List what needs attention",
             description =
                     "Needs read_servers. Covers the storage of the server that answers, the archive, the cluster, and the groups for which the caller has read_topic.")
+    @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @GetMapping("/attention")
     AttentionReply getAttention() {
         access.readServers();

@@ -10,6 +10,7 @@ import io.keptlog.domain.ClusterView.DecommissionReport.LastCopies;
 import io.keptlog.domain.ClusterView.DecommissionReport.StrandedStream;
 import io.keptlog.domain.ClusterView.Removal;
 import io.keptlog.http.WireValues;
+import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.http.headers.Warning;
 import io.keptlog.service.status.ClusterService;
 import io.swagger.v3.oas.annotations.Operation;
@@ -49,6 +50,7 @@ class BookieController {
             summary = "List the bookies",
             description =
                     "Needs read_servers. The metrics are a few seconds old. Without ZooKeeper, the broker answers with the list that it knew last, and with the warning bookies_outdated.")
+    @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @GetMapping
     List<BookieReply> listBookies(HttpServletResponse response) {
         access.readServers();
@@ -79,6 +81,7 @@ class BookieController {
             summary = "Check whether a bookie can be removed",
             description =
                     "Needs read_servers. Based on the metadata of all ledgers and the bookies that are alive now.")
+    @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @GetMapping("/{bookie_id}/decommission-check")
     DecommissionReply checkDecommission(@PathVariable("bookie_id") String bookie) {
         access.readServers();

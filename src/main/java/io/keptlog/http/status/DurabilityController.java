@@ -14,6 +14,7 @@ import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.WireValues.U64;
+import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.http.send.Confirmations;
 import io.keptlog.http.send.WriteHeaders;
 import io.keptlog.service.archive.ArchiveService;
@@ -78,6 +79,7 @@ class DurabilityController {
             summary = "Wait until everything appended so far is on stable storage",
             description =
                     "A barrier for one partition. Needs send_messages. Works for replicated and persisted topics.")
+    @CatalogUse.Declared(CatalogUse.READ)
     @PostMapping(TOPIC_PATH + "/partitions/{partition_id}/flush")
     BarrierReply flushPartition(
             HttpServletRequest http,
@@ -92,9 +94,8 @@ class DurabilityController {
                     @Nullable
                     String level) {
         Topic at = resources.topic(http, AccessControl::sendMessages);
-        Runnable check = resources.afterWaits(http, at, AccessControl::sendMessages);
         var reached = confirmations.flush(
-                level, () -> produce.flush(at.stream(), at.topic(), WireValues.u32(partition, "partition_id")), check);
+                level, () -> produce.flush(at.stream(), at.topic(), WireValues.u32(partition, "partition_id")));
         Long archivedEnd = archive.archivedEnd(
                 reached.partition().ref(), reached.partition().incarnation());
         return BarrierReply.of(reached, archivedEnd);
@@ -144,6 +145,7 @@ class DurabilityController {
     @Operation(
             summary = "Show whether the disk honours fsync, and what is at risk on the whole server",
             description = "Needs read_servers. Probes the disk again when the last probe is more than a minute old.")
+    @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @GetMapping("/durability")
     DurabilityReply getServerDurability() {
         access.readServers();

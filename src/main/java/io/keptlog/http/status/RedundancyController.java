@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.Redundancy;
 import io.keptlog.http.WireValues;
+import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.service.status.ClusterService;
 import io.keptlog.service.status.RedundancyService;
 import io.swagger.v3.oas.annotations.Operation;
@@ -31,6 +32,7 @@ class RedundancyController {
             summary = "Check whether the cluster could lose a node",
             description =
                     "Needs read_servers. Asks all brokers, and lists every configured node, also one that is down.")
+    @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @GetMapping("/cluster/status")
     ClusterStatusReply getClusterStatus() {
         access.readServers();

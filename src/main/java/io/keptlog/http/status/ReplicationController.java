@@ -21,6 +21,7 @@ import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
+import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.http.headers.Warning;
 import io.keptlog.service.status.ClusterService;
 import io.swagger.v3.oas.annotations.Operation;
@@ -74,6 +75,7 @@ class ReplicationController {
             summary = "List the ZooKeeper servers",
             description =
                     "Needs read_servers. The servers in this broker's metadata-uri, as they answered it a few seconds ago.")
+    @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @GetMapping("/cluster/zookeeper")
     List<ZooKeeperReply> listZooKeeperServers() {
         access.readServers();
@@ -96,6 +98,7 @@ class ReplicationController {
             summary = "List the partitions and their owners",
             description = "Needs read_servers. Counts all partitions of the cluster by broker, and lists up to 1000 of"
                     + " them.")
+    @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @GetMapping("/cluster/partitions")
     OwnersReply listPartitionOwners(
             @Parameter(description = "List only the partitions of this broker.", example = "broker-1")

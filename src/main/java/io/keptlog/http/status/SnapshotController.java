@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.service.status.SnapshotService;
 import io.swagger.v3.oas.annotations.Operation;
@@ -57,6 +58,7 @@ class SnapshotController {
                             responseCode = "200",
                             description = "The snapshot.",
                             content = @Content(mediaType = ZIP, schema = @Schema(type = "string", format = "binary"))))
+    @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @PostMapping("/snapshot")
     void takeSnapshot(@Valid @RequestBody SnapshotRequest request, HttpServletResponse response) throws IOException {
         access.readServers();

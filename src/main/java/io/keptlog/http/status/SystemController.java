@@ -12,6 +12,7 @@ import io.keptlog.domain.StatsHistory.Latency;
 import io.keptlog.domain.StatsHistory.Point;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.WireValues.U64;
+import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.http.edge.ErrorWriter;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.catalog.TopicOption.OptionSpec;
@@ -95,6 +96,7 @@ class SystemController {
     }
 
     @Operation(summary = "Get server statistics", description = "Needs read_servers.")
+    @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @GetMapping("/stats")
     StatsReply getStats() {
         access.readServers();
@@ -105,6 +107,7 @@ class SystemController {
             summary = "Get the server's throughput and latencies of the last hour",
             description = "Needs read_servers. One value for every five seconds, oldest first. The values are in memory"
                     + " only, so they begin with the server's start. In a cluster, each broker has its own.")
+    @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @GetMapping("/stats/history")
     StatsHistoryReply getStatsHistory(
             @Parameter(description = "Only values after this time, in seconds since 1970.", example = "0")
@@ -123,6 +126,7 @@ class SystemController {
                             responseCode = "200",
                             description = "OK",
                             content = @Content(mediaType = OPEN_METRICS, schema = @Schema(type = "string"))))
+    @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @GetMapping("/metrics")
     ResponseEntity<String> getMetrics(HttpServletRequest request) {
         StatsService.Counts counts = stats.countsWithoutLogs();
@@ -178,6 +182,7 @@ class SystemController {
     }
 
     @Operation(summary = "List the nodes of the cluster", description = "Available to every user.")
+    @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @GetMapping("/cluster/metadata")
     ClusterReply getClusterMetadata(HttpServletRequest request) {
         List<BrokerView> brokers = cluster.brokers();

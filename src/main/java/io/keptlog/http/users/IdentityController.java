@@ -4,6 +4,7 @@ package io.keptlog.http.users;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.DevelopmentMode;
 import io.keptlog.http.edge.ApiPaths;
+import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.service.identity.IdentityService;
 import io.keptlog.service.identity.VerifiedToken;
@@ -63,7 +64,8 @@ class IdentityController {
     @Operation(
             summary = "Explain why the token of an outside issuer is accepted or refused",
             description = "Needs read_users. Changes nothing.")
-    @PostMapping(ApiPaths.EXPLAIN_TOKEN)
+    @CatalogUse.Declared(CatalogUse.READ)
+    @PostMapping("/identities/explain")
     TokenExplanation explainToken(@Valid @RequestBody LoginController.TokenRequest request) {
         access.readUsers();
         IdentityService.Explanation found = identities.explain(request.token().strip());

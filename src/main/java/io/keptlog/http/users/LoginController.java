@@ -7,6 +7,7 @@ import io.keptlog.access.Sessions;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.service.users.TokenService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.media.Schema;
@@ -43,6 +44,7 @@ public class LoginController {
                     + " and address. In the example, replace the username and password with your own. If you did not"
                     + " configure a root user, they are in the log of the first start.")
     @SecurityRequirements
+    @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @PostMapping("/users/login")
     IdentityInfo login(@Valid @RequestBody LoginRequest request, HttpServletRequest http) {
         UserEntry user = authenticator.logIn(request.username(), request.password(), http.getRemoteAddr());
@@ -78,6 +80,7 @@ public class LoginController {
                     + " expires earlier. Deleting the personal access token revokes it. In the example, replace"
                     + " YOUR_TOKEN with the token that POST /personal-access-tokens returned.")
     @SecurityRequirements
+    @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @PostMapping("/personal-access-tokens/login")
     IdentityInfo loginWithPersonalAccessToken(@Valid @RequestBody TokenRequest request) {
         TokenService.Owner owner = authenticator.ownerOf(request.token());

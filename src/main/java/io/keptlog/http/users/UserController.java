@@ -14,6 +14,7 @@ import io.keptlog.domain.catalog.Identity;
 import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.http.WireValues.OptionText;
+import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.http.extras.FlatUpdate;
 import io.keptlog.http.extras.RouteExtras;
 import io.keptlog.http.extras.SentByIggy;
@@ -105,6 +106,7 @@ public class UserController {
     @Operation(
             summary = "Get a user by id or name, or yourself as 'me'",
             description = "Needs read_users, except for your own user.")
+    @CatalogUse.Declared(value = CatalogUse.IN_OUTAGE, onlyFor = "/users/me")
     @GetMapping("/{user_id}")
     UserDetails getUser(@PathVariable(FIELD) String text) {
         UserEntry user = lookup.find(text);

@@ -9,6 +9,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.service.CatalogLookup;
@@ -189,9 +190,12 @@ public final class GroupReset {
     /** The scheduled events that a group passes because of its option {@code start}, if it has not begun yet. */
     public ScheduledEvents.Count passedAtStart(GroupView group) {
         GroupOptions options = group.entry().options();
+        // The change is already stored, and a definitions file may have replaced its sender's own token, so the count
+        // must not refuse the request.
         return options.keepScheduled() || group.entry().claimed()
                 ? ScheduledEvents.Count.NONE
-                : scheduled.beforeStart(group.topic(), group.entry());
+                : ScopedValue.where(CallerCheck.CURRENT, CallerCheck.NONE)
+                        .call(() -> scheduled.beforeStart(group.topic(), group.entry()));
     }
 
     /** Whether a change of the options has named a start that the group has not taken. */

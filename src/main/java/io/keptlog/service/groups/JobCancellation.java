@@ -4,6 +4,7 @@ package io.keptlog.service.groups;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Decided;
 import io.keptlog.service.FormatGate;
@@ -11,7 +12,7 @@ import io.keptlog.storage.Catalog;
 import io.keptlog.storage.Format;
 import java.util.Objects;
 
-/** Cancels single jobs. This class checks no permission. Thread-safe. */
+/** Cancels single jobs. The caller checks the permission first, and a long call repeats that check. Thread-safe. */
 public final class JobCancellation {
     /** The group gets this long to read its backlog up to the job. It keeps what it has read, so a repeated call gets further. */
     private static final int READING_MAX_MILLIS = 20_000;
@@ -42,6 +43,7 @@ public final class JobCancellation {
         var enough = Deadline.inMillis(READING_MAX_MILLIS);
         Decided decided;
         do {
+            CallerCheck.current().ifOld();
             decided = lookup.call(job.partition(), job.group(), new ClaimCall.Cancel(job.offset()));
         } while (decided.nextOffset() != null && !enough.passed());
         if (decided.nextOffset() != null || decided.limit() != null) {

@@ -9,6 +9,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
@@ -190,6 +191,8 @@ public final class ScheduledEvents {
                     return true;
                 });
             } catch (KeptlogException e) {
+                // A caller who has lost access during the count must not go on to move the group.
+                CallerCheck.current().ifOld();
                 LOG.debug("Scheduled events are not counted: partition={}: {}", partition.ref(), e.reason());
                 complete = false;
             }

@@ -2,7 +2,7 @@
 package io.keptlog.service.send;
 
 import io.keptlog.domain.Deadline;
-import io.keptlog.domain.catalog.RequestLookup;
+import io.keptlog.domain.catalog.CallerCheck;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,7 +56,7 @@ public final class ParallelTasks<T> implements AutoCloseable {
 
     private void startSpare() {
         if (!hasSpare.get() && hasSpare.compareAndSet(false, true)) {
-            Thread.startVirtualThread(RequestLookup.inherited(this::work));
+            Thread.startVirtualThread(CallerCheck.inherited(this::work));
         }
     }
 

@@ -7,8 +7,8 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.catalog.CatalogState;
-import io.keptlog.domain.catalog.RequestLookup;
 import io.keptlog.domain.catalog.SnsTopicEntry;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -92,7 +92,7 @@ public final class SnsPublisher {
         SnsTopicEntry topic = topicOf(publication);
         SnsMessage.requireFit(topic, publication.messages());
         // A failure during an append would count against its queue, so the lookup is repeated after the appends.
-        RequestLookup.repeatWith(() -> {});
+        CallerCheck.current().onNewerCatalog(() -> {});
         try {
             if (!topic.fifo()) {
                 return publishHere(publication, topic, invocation);

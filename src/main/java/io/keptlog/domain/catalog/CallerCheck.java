@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.domain.catalog;
+
+/**
+ * Checks a request's credentials and permission again after a wait, because its caller may have lost them meanwhile.
+ * Each request has one instance, and a failed check throws the error that must end the request. The default methods do
+ * nothing. They are for threads that serve no request, such as those of the background work.
+ */
+public interface CallerCheck {
+    ScopedValue<CallerCheck> CURRENT = ScopedValue.newInstance();
+    CallerCheck NONE = new CallerCheck() {};
+
+    static CallerCheck current() {
+        return CURRENT.orElse(NONE);
+    }
+
+    /** Returns a task that has the current request's check, on whichever thread it runs. */
+    static Runnable inherited(Runnable task) {
+        ScopedValue.Carrier scope = ScopedValue.where(CURRENT, current());
+        return () -> scope.run(task);
+    }
+
+    /** Sets the test of the permission that the request needs. It does not run yet; each later check runs it. */
+    default void needs(Runnable permission) {}
+
+    /** Replaces the check of the Authorization header, for a request whose header has a signature instead of a login. */
+    default void isSignedWith(Runnable keyCheck) {}
+
+    /** Checks the caller against a current catalog. This works on any thread, also after the request has ended. */
+    default void now() {}
+
+    /** Calls {@link #now} at most every 100 ms, so a quick request only reads the clock. Use it on the request's thread. */
+    default void ifOld() {}
+
+    /**
+     * Sets what {@link #catchUp} runs, which is usually {@link #now}. Sends and polls need this, because they have
+     * stored a message or an offset by the time that their wait for a partition's owner returns.
+     */
+    default void onNewerCatalog(Runnable check) {}
+
+    /**
+     * Runs the action of {@link #onNewerCatalog} if the request was last checked against a revision of the catalog
+     * before {@code latest}. Thread-safe.
+     *
+     * @return the revision of the last check, or {@link CatalogLease#NO_REVISION} if the request has set no action
+     */
+    default long catchUp(long latest) {
+        return CatalogLease.NO_REVISION;
+    }
+
+    default boolean canCatchUp() {
+        return catchUp(CatalogLease.NO_REVISION) != CatalogLease.NO_REVISION;
+    }
+}

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.edge;
+
+import io.keptlog.access.Authenticator;
+import io.keptlog.access.Caller;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CallerCheck;
+import io.keptlog.domain.catalog.CatalogLease;
+import io.keptlog.domain.catalog.Permissions;
+import jakarta.servlet.http.HttpServletRequest;
+import java.nio.charset.StandardCharsets;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.springframework.http.HttpHeaders;
+import org.springframework.web.util.UriUtils;
+
+/**
+ * The {@link CallerCheck} of an HTTP request. It also checks the caller while a body without messages arrives. A request
+ * without a caller, such as a login, only waits for a current catalog.
+ */
+final class RequestCallerCheck implements CallerCheck, BoundedRequest.Watch {
+    /** The request attribute in which this object passes through Spring's filters. */
+    static final String ATTRIBUTE = RequestCallerCheck.class.getName();
+
+    private static final long FRESH_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    private final Authenticator authenticator;
+    private final LongSupplier catalog;
+    private final @Nullable String credentials;
+    private final String address;
+    private @Nullable Caller caller;
+    private @Nullable Runnable secretCheck;
+    private @Nullable Runnable permission;
+    private @Nullable Permissions earlierPermissions;
+    private @Nullable Runnable onNewerCatalog;
+    private long checkedNanos;
+    private long checkedRevision;
+
+    /**
+     * Waits for a current catalog, so create it before the request is authenticated.
+     *
+     * @param catalog waits until the catalog is current enough for the request, and returns its revision
+     */
+    RequestCallerCheck(HttpServletRequest request, Authenticator authenticator, LongSupplier catalog) {
+        this.authenticator = authenticator;
+        this.catalog = catalog;
+        credentials = request.getHeader(HttpHeaders.AUTHORIZATION);
+        address = request.getRemoteAddr();
+        checkedRevision = catalog.getAsLong();
+    }
+
+    void admit(@Nullable Caller authenticated) {
+        caller = authenticated;
+        secretCheck =
+                caller == null || caller.url() == null ? null : caller.url().recheck();
+        checkedNanos = System.nanoTime();
+    }
+
+    @Nullable
+    Caller caller() {
+        return caller;
+    }
+
+    /** Until the handler names the permission that it needs, a check then refuses any change of the caller's permissions. */
+    void rememberPermissions() {
+        if (caller != null && earlierPermissions == null) {
+            earlierPermissions = authenticator.permissionsOf(caller);
+        }
+    }
+
+    @Override
+    public void needs(Runnable permission) {
+        this.permission = permission;
+    }
+
+    @Override
+    public void isSignedWith(Runnable keyCheck) {
+        secretCheck = keyCheck;
+    }
+
+    @Override
+    public void onNewerCatalog(Runnable check) {
+        onNewerCatalog = check;
+    }
+
+    @Override
+    public void now() {
+        long unusedRevision = catalog.getAsLong();
+        check(permission);
+    }
+
+    @Override
+    public void ifOld() {
+        if (isOld()) {
+            now();
+            checkedNanos = System.nanoTime();
+        }
+    }
+
+    @Override
+    public synchronized long catchUp(long latest) {
+        if (onNewerCatalog == null) {
+            return CatalogLease.NO_REVISION;
+        }
+        if (checkedRevision < latest) {
+            onNewerCatalog.run();
+            checkedRevision = latest;
+        }
+        return checkedRevision;
+    }
+
+    @Override
+    public void arrived(byte[] buffer, int offset, int length) {
+        ended();
+    }
+
+    /** The empty last chunk of a body can come long after its last byte. */
+    @Override
+    public void ended() {
+        // This broker may have been paused, or cut off from ZooKeeper, since the request began.
+        long revision = catalog.getAsLong();
+        if (revision != checkedRevision || isOld()) {
+            // The handler may have checked several permissions before it read the body, so all of them are compared.
+            check(null);
+            checkedNanos = System.nanoTime();
+            checkedRevision = revision;
+        }
+    }
+
+    private boolean isOld() {
+        return System.nanoTime() - checkedNanos >= FRESH_NANOS;
+    }
+
+    private void check(@Nullable Runnable needed) {
+        if (caller == null) {
+            return;
+        }
+        Caller now = caller;
+        if (secretCheck != null) {
+            secretCheck.run();
+        } else {
+            // An outside token may match another user by now, who must not inherit this request.
+            String user = caller.outside() == null ? null : UriUtils.encode(caller.username(), StandardCharsets.UTF_8);
+            now = authenticator.authenticate(credentials, user, address);
+        }
+        boolean compares = needed == null && earlierPermissions != null;
+        if (now.userId() != caller.userId()
+                || (compares && !Objects.equals(earlierPermissions, authenticator.permissionsOf(now)))) {
+            throw KeptlogException.retryable(
+                    ErrorCode.TRANSIENT_NOT_ACCEPTED,
+                    "Your permissions changed while the request was in progress. Send the request again.",
+                    1);
+        }
+        if (needed != null) {
+            now.run(needed);
+        }
+    }
+}
