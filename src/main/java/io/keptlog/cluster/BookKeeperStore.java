@@ -28,6 +28,7 @@ import io.keptlog.cluster.ownership.ClusterLogs;
 import io.keptlog.cluster.ownership.ClusterOffsets;
 import io.keptlog.cluster.ownership.ClusterOwners;
 import io.keptlog.cluster.ownership.FitnessCheck;
+import io.keptlog.cluster.ownership.FormatUpgrade;
 import io.keptlog.cluster.ownership.OwnershipBalancer;
 import io.keptlog.cluster.ownership.PartitionHandover;
 import io.keptlog.cluster.ownership.PartitionLocks;
@@ -125,6 +126,7 @@ public final class BookKeeperStore implements AutoCloseable {
     private final Brokers brokers;
     private final ClusterCatalog catalog;
     private final ClusterCatalogLease catalogLease;
+    private final FormatUpgrade upgrade;
     private final ClusterReports reports;
     private final QuorumPolicy defaultPolicy;
     private final List<NodeAddress> nodes;
@@ -175,6 +177,8 @@ public final class BookKeeperStore implements AutoCloseable {
                 peer.host() + ":" + peerServer.port(),
                 CatalogValues.FORMAT);
         brokers = new Brokers(metadata, self, (int) settings.sessionTimeout().toMillis(), peers::abandon);
+        brokers.requireFormat(catalog::format);
+        upgrade = new FormatUpgrade(catalog, brokers, client.bookies(), settings.nodes());
         catalogLease = new ClusterCatalogLease(metadata, catalog, keys, brokers, machineClock, this::tellOfCatalog);
         queries = new BrokerQueries(peers, this::otherBrokers, executor);
         brokerClocks = new BrokerClocks(peers, self.peerAddress(), machineClock, this::brokersWithClocks);
@@ -187,6 +191,7 @@ public final class BookKeeperStore implements AutoCloseable {
                         "Node " + self.name()))
                 .orElseGet(() -> new FitnessCheck(brokers, clock, brokerClocks, "Broker " + self.name()));
 
+        fitness.watchFormat(upgrade::findings);
         bookieMonitor = new BookieMonitor(client.bookies(), executor);
         pendingBytes = new SharedBytes(settings.pendingBytesMax());
         ReadMemory readMemory = ReadMemory.ofHeap();
@@ -249,6 +254,7 @@ public final class BookKeeperStore implements AutoCloseable {
         replication = new ClusterReplication(
                 catalog,
                 brokers,
+                upgrade,
                 new ZooKeeperServers(
                         settings.nodes().isEmpty()
                                 ? settings.metadataUri()
@@ -345,7 +351,8 @@ public final class BookKeeperStore implements AutoCloseable {
         fitness.start();
         metadata.onChange(this::changed);
         // Before the first request, so that a new cluster or the last upgraded broker refuses none.
-        StartRetry.run(() -> catalog.raiseFormat(brokers.catalogFormat()), ErrorCode.SYNC_FAILED);
+        StartRetry.run(upgrade::raiseIfAllAreReady, ErrorCode.SYNC_FAILED);
+        upgrade.start();
         balancer.start();
         auditor.start();
     }
@@ -396,12 +403,6 @@ public final class BookKeeperStore implements AutoCloseable {
         return brokers.partitionsMax();
     }
 
-    private void useNewestFormat() {
-        if (catalog.format() < CatalogValues.FORMAT) {
-            executor.execute(() -> catalog.raiseFormat(brokers.catalogFormat()));
-        }
-    }
-
     private void changed(String path) {
         if (executor.isShutdown()) {
             return;
@@ -412,7 +413,7 @@ public final class BookKeeperStore implements AutoCloseable {
         if (Brokers.concerns(path)) {
             var unused = catalogLease.refreshSoon();
             balancer.wake();
-            useNewestFormat();
+            upgrade.wake();
         }
         if (path.equals(BookieRacks.PATH)) {
             executor.execute(client.bookies().racks()::reload);
@@ -591,6 +592,7 @@ public final class BookKeeperStore implements AutoCloseable {
     @Override
     public void close() {
         handOver();
+        upgrade.close();
         auditor.close();
         balancer.close();
         fitness.close();

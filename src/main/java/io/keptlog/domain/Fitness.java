@@ -44,6 +44,10 @@ public record Fitness(List<Finding> findings) {
         DISK_SLOW("disk"),
         /** Its open connections still work, and the others may have the same fault. */
         CERTIFICATE_INVALID("certificate"),
+        /** The catalog has a format that its release does not know. */
+        CATALOG_UNREADABLE("catalog", Duty.OWN, Duty.STAND_IN, Duty.DELETE, Duty.SERVE),
+        /** Another broker runs a release that does not know the catalog's format. */
+        PEER_TOO_OLD("catalog"),
         PEER_SILENT("network"),
         /** Most of the others cannot call it. It can still pass requests on to them. */
         UNREACHABLE("network", Duty.OWN),

@@ -9,18 +9,16 @@ import org.jspecify.annotations.Nullable;
  * Whether a cluster could lose any one machine now, without losing a message or the service.
  *
  * @param nodes empty if ZooKeeper and the bookies run separately
- * @param reasons sentences that say why it could not
+ * @param reasons sentences that say why it could not, and then which absent nodes an upgrade waits for
  * @param oldestCheck how long ago the copy was read that has waited longest; null if that is not known
  * @param healing null unless copies are being restored
  */
 public record Redundancy(
+        boolean canLoseOne,
         List<NodeRoles> nodes,
         List<String> reasons,
         @Nullable Duration oldestCheck,
         ClusterView.@Nullable Healing healing) {
-    public boolean canLoseOne() {
-        return reasons.isEmpty();
-    }
 
     public record NodeRoles(String name, RoleState zooKeeper, RoleState bookie, RoleState broker) {}
 

@@ -46,6 +46,9 @@ public interface Replication {
     /** The ZooKeeper servers in this broker's settings. Works without a session. */
     List<ZooKeeperView> zooKeeperServers();
 
+    /** The absent nodes that keep the cluster from using this release's format of the catalog. */
+    List<String> nodesAwaitedByUpgrade();
+
     /** Whether the loss of one bookie would leave too few for a new ledger. Makes no calls; false until the bookies are known. */
     boolean lacksSpareBookie(QuorumPolicy policy);
 

@@ -35,6 +35,7 @@ import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -67,6 +68,7 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
     private final QuorumPolicy defaultPolicy;
     private volatile Consumer<Set<Tombstone>> afterDeletion = deleted -> {};
     private volatile CatalogLease lease = CatalogLease.OF_ONE_NODE;
+    private volatile @Nullable String whyUnreadable;
     private final int newestFormat;
     private final LongSupplier partitionsMax;
     /** The changes of this broker wait for each other here, so that only those of other brokers can come in between. */
@@ -175,7 +177,7 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         SharedValue sessions = read(SESSIONS, known.sessions());
         var streams = new HashMap<>(known.streams());
         for (int i = 0; i < ATTEMPTS_MAX; i++) {
-            SharedValue head = read(HEAD, known.head());
+            SharedValue head = readHead(known.head());
             if (head.version() == SharedValue.MISSING.version()) {
                 break;
             }
@@ -204,6 +206,24 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         }
         throw new KeptlogException(
                 ErrorCode.CATALOG_FENCED, "The catalog, or a part of it, is missing from the metadata store.");
+    }
+
+    private SharedValue readHead(SharedValue known) {
+        try {
+            SharedValue head = read(HEAD, known);
+            whyUnreadable = null;
+            return head;
+        } catch (KeptlogException e) {
+            if (e.code() == ErrorCode.INVALID_CONFIGURATION) {
+                whyUnreadable = e.reason();
+            }
+            throw e;
+        }
+    }
+
+    /** Returns why this release cannot use the stored catalog, such as a newer format, or null if it can. Makes no calls. */
+    public @Nullable String whyUnreadable() {
+        return whyUnreadable;
     }
 
     /** Returns the known value if it has not changed. */
@@ -463,6 +483,11 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
     @Override
     public boolean uses(Format format) {
         return format() >= format.catalogVersion();
+    }
+
+    /** Whether nothing has changed the catalog yet, not even the choice of its format. */
+    public boolean isNew() {
+        return revision() == 0;
     }
 
     /** The format in use. What a newer format adds must not be stored. */

@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import java.util.function.Supplier;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -67,8 +68,12 @@ public final class Brokers {
     private volatile boolean paused = true;
     private volatile boolean unfit;
     private boolean unfitIsStored = true;
+    private IntSupplier formatInUse = () -> 0;
+    /** The format of the catalog for which {@link #active} was computed. */
+    private int formatOfActive;
+
     private volatile List<Broker> live = List.of();
-    /** The live brokers that are not paused. */
+    /** The live brokers that are neither paused nor too old for the catalog. */
     private volatile List<Broker> active = List.of();
 
     private volatile long unchangedSinceNanos = System.nanoTime();
@@ -149,7 +154,15 @@ public final class Brokers {
             reportShortSession(granted);
         }
         changes.readIfChanged(this::refresh);
+        if (formatInUse.getAsInt() != formatOfActive) {
+            refresh();
+        }
         return !sessionLost;
+    }
+
+    /** Gives no share to brokers that do not know the catalog's format. Call this before the first {@link #keepAlive}. */
+    public void requireFormat(IntSupplier inUse) {
+        formatInUse = inUse;
     }
 
     private void reportShortSession(int granted) {
@@ -345,15 +358,12 @@ public final class Brokers {
         // in this order it is never mistaken for an active broker.
         List<String> pausedIds = metadata.children(PAUSED);
         now.removeIf(broker -> broker.equals(self) ? paused || unfit : pausedIds.contains(broker.id()));
+        formatOfActive = formatInUse.getAsInt();
+        now.removeIf(broker -> broker.catalogFormat() < formatOfActive);
         if (!now.equals(active)) {
             active = List.copyOf(now);
             unchangedSinceNanos = System.nanoTime();
         }
-    }
-
-    /** The newest format of the catalog that every registered broker knows. */
-    public int catalogFormat() {
-        return registered().stream().mapToInt(Broker::catalogFormat).reduce(self.catalogFormat(), Math::min);
     }
 
     /**
@@ -361,9 +371,10 @@ public final class Brokers {
      * broker that has just registered.
      */
     List<Broker> registered() {
+        metadata.sync();
         var all = new ArrayList<Broker>();
         for (String id : metadata.children(PATH)) {
-            ClusterMetadata.Value value = metadata.getLatest(PATH + "/" + id);
+            ClusterMetadata.Value value = metadata.get(PATH + "/" + id);
             if (value != null) {
                 all.add(JSON.readValue(value.text(), Broker.class));
             }

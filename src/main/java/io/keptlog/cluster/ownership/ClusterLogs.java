@@ -192,6 +192,9 @@ public final class ClusterLogs implements PartitionLogs {
         fitness()
                 .against(Duty.SERVE)
                 .ifPresent(finding -> faults.add(new Fault(finding.cause().component(), finding.text(), true)));
+        fitness().findings().stream()
+                .filter(finding -> finding.cause() == Fitness.Cause.PEER_TOO_OLD)
+                .forEach(finding -> faults.add(new Fault(finding.cause().component(), finding.text(), false)));
         String lockShortage = ownership.lockShortage();
         if (lockShortage != null) {
             faults.add(new Fault("metadata store", lockShortage, false));

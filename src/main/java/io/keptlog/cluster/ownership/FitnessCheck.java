@@ -63,6 +63,7 @@ public final class FitnessCheck implements AutoCloseable {
     private final Map<String, Reading> readings = new ConcurrentHashMap<>();
 
     private volatile Supplier<List<Finding>> ofMachine = List::of;
+    private volatile Supplier<List<Finding>> ofFormat = List::of;
     private volatile List<Finding> ofLastRound = List.of();
 
     /** @param subject how messages name this node or broker at the start of a sentence, such as "Broker b1" */
@@ -80,6 +81,10 @@ public final class FitnessCheck implements AutoCloseable {
 
     public void watchMachine(Supplier<List<Finding>> findings) {
         ofMachine = findings;
+    }
+
+    public void watchFormat(Supplier<List<Finding>> findings) {
+        ofFormat = findings;
     }
 
     /**
@@ -125,6 +130,7 @@ public final class FitnessCheck implements AutoCloseable {
     void round() {
         askClocks();
         var found = new ArrayList<>(ofMachine.get());
+        found.addAll(ofFormat.get());
         found.addAll(ofNetwork());
         ofLastRound = List.copyOf(found);
         logChanges();

@@ -236,7 +236,7 @@ public final class OwnershipBalancer implements AutoCloseable {
         Collections.shuffle(missing);
         missing.forEach(this::openInBackground);
         Fitness own = fitness.fitness();
-        if (own.has(Cause.ISOLATED) || own.has(Cause.CLOCK_DOUBTED)) {
+        if (own.has(Cause.ISOLATED) || own.has(Cause.CLOCK_DOUBTED) || own.has(Cause.CATALOG_UNREADABLE)) {
             // Just close the partitions, because the calls of a handover would fail or be refused. The next owners take
             // the partitions once the locks are released.
             others.forEach(ownership::drop);

@@ -6,6 +6,7 @@ import io.keptlog.cluster.ledgers.PartitionStorage;
 import io.keptlog.cluster.metadata.ClusterCatalog;
 import io.keptlog.cluster.metadata.ZooKeeperServers;
 import io.keptlog.cluster.ownership.Brokers;
+import io.keptlog.cluster.ownership.FormatUpgrade;
 import io.keptlog.domain.ClusterView.BookieView;
 import io.keptlog.domain.ClusterView.BrokerCopies;
 import io.keptlog.domain.ClusterView.BrokerView;
@@ -36,6 +37,7 @@ public final class ClusterReplication implements Replication {
 
     private final ClusterCatalog catalog;
     private final Brokers brokers;
+    private final FormatUpgrade upgrade;
     private final ZooKeeperServers zooKeeper;
     private final boolean hasNodes;
     private final BookieViews bookies;
@@ -47,6 +49,7 @@ public final class ClusterReplication implements Replication {
     public ClusterReplication(
             ClusterCatalog catalog,
             Brokers brokers,
+            FormatUpgrade upgrade,
             ZooKeeperServers zooKeeper,
             boolean hasNodes,
             BookieViews bookies,
@@ -55,6 +58,7 @@ public final class ClusterReplication implements Replication {
             BookieRetirement retirement) {
         this.catalog = catalog;
         this.brokers = brokers;
+        this.upgrade = upgrade;
         this.zooKeeper = zooKeeper;
         this.hasNodes = hasNodes;
         this.bookies = bookies;
@@ -91,6 +95,11 @@ public final class ClusterReplication implements Replication {
     @Override
     public KnownBookies knownBookies() {
         return bookies.knownBookies();
+    }
+
+    @Override
+    public List<String> nodesAwaitedByUpgrade() {
+        return upgrade.awaitedNodes();
     }
 
     @Override

@@ -40,7 +40,7 @@ public final class RedundancyService {
     private static final Duration ANSWER = Duration.ofSeconds(2);
     private static final Duration FRESH = Duration.ofSeconds(15);
     private static final Redundancy NOT_CHECKED =
-            new Redundancy(List.of(), List.of("The cluster was not checked in the last seconds."), null, null);
+            new Redundancy(false, List.of(), List.of("The cluster was not checked in the last seconds."), null, null);
 
     private final Catalog catalog;
     private final Replication cluster;
@@ -72,7 +72,7 @@ public final class RedundancyService {
         return !layout.nodes().isEmpty();
     }
 
-    /** The result of the latest check. Makes no calls, so that anybody may ask. */
+    /** The result of the latest check, without the nodes that an upgrade waits for. Makes no calls, so that anybody may ask. */
     public Redundancy last() {
         Checked checked = last;
         return checked.freshUntil().passed() ? NOT_CHECKED : checked.result();
@@ -85,6 +85,7 @@ public final class RedundancyService {
         List<NodeRoles> nodes;
         Duration oldestCheck = null;
         Healing healing = null;
+        List<String> awaited = List.of();
         try {
             AllBrokers.Replies<BrokerCopies> replies = copies.ask("", Deadline.in(ANSWER));
             List<BookieView> bookies = cluster.bookies();
@@ -100,6 +101,7 @@ public final class RedundancyService {
             } else if (brokers.size() < 2) {
                 reasons.add("There is no second broker.");
             }
+            awaited = cluster.nodesAwaitedByUpgrade();
             reasons.addAll(ofPolicies(bookies));
             reasons.addAll(ofCopies(replies.replies(), bookies));
             var risks = new CopyRisks(replies.replies().stream()
@@ -127,9 +129,15 @@ public final class RedundancyService {
                     .map(node -> new NodeRoles(node, zooKeeper(node, zooKeepers), RoleState.UNKNOWN, RoleState.UNKNOWN))
                     .toList();
         }
-        var result = new Redundancy(nodes, List.copyOf(reasons), oldestCheck, healing);
-        last = new Checked(result, Deadline.in(FRESH));
-        return result;
+        // An upgrade that waits puts no message at risk, so health and the alert do not learn of it.
+        boolean canLoseOne = reasons.isEmpty();
+        last = new Checked(
+                new Redundancy(canLoseOne, nodes, List.copyOf(reasons), oldestCheck, healing), Deadline.in(FRESH));
+        awaited.forEach(node -> reasons.add("The upgrade waits for node " + node + ". Start it with the new release"
+                + (layout.nodes().contains(node)
+                        ? ", and with an empty directory if its disk is lost."
+                        : ", or remove it.")));
+        return new Redundancy(canLoseOne, nodes, List.copyOf(reasons), oldestCheck, healing);
     }
 
     private List<NodeRoles> nodes(List<ZooKeeperView> zooKeepers, List<BookieView> bookies, Set<String> brokers) {

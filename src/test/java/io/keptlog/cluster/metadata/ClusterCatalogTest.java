@@ -3,9 +3,11 @@ package io.keptlog.cluster.metadata;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.mockito.Mockito.mock;
 
 import io.keptlog.cluster.ownership.Brokers;
 import io.keptlog.cluster.ownership.Brokers.Broker;
+import io.keptlog.cluster.ownership.FormatUpgrade;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
@@ -394,13 +396,14 @@ class ClusterCatalogTest {
                         .getBytes(StandardCharsets.UTF_8));
         ClusterCatalog older = catalog(metadata, 2);
         ClusterCatalog catalog = catalog(metadata, 3);
-        catalog.raiseFormat(newer.catalogFormat());
+        var upgrade = new FormatUpgrade(catalog, newer, mock(), List.of());
+        upgrade.raiseIfAllAreReady();
         assertThat(catalog.format()).isEqualTo(2);
         catalog.change(s -> stream(s, "for both"));
         assertThat(older.refresh().streams()).hasSize(1);
 
         metadata.delete("/keptlog/brokers/2");
-        catalog.raiseFormat(newer.catalogFormat());
+        upgrade.raiseIfAllAreReady();
         assertThat(catalog.format()).isEqualTo(3);
         assertThat(catalog(metadata, 3).state().streams()).hasSize(1);
         for (ThrowingCallable start : List.<ThrowingCallable>of(
@@ -437,6 +440,6 @@ class ClusterCatalogTest {
         var brokers = new Brokers(metadata, new Broker("2", "new", "a:1", "a:2", 2), 10_000, address -> {});
         brokers.keepAlive();
         assertThat(brokers.live()).extracting(Broker::name).containsExactly("new", "old");
-        assertThat(brokers.catalogFormat()).isZero();
+        assertThat(brokers.live()).extracting(Broker::catalogFormat).containsExactly(2, 0);
     }
 }

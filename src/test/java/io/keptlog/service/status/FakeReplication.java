@@ -68,6 +68,11 @@ public final class FakeReplication implements Replication {
     }
 
     @Override
+    public List<String> nodesAwaitedByUpgrade() {
+        return List.of();
+    }
+
+    @Override
     public List<ZooKeeperView> zooKeeperServers() {
         return List.of();
     }

@@ -73,6 +73,18 @@ class RedundancyServiceTest {
                 catalog, cluster, brokers, new RedundancyService.Layout(NODES, id -> id, () -> slowDisks));
     }
 
+    @Test
+    void anUpgradeThatWaitsForAFurtherNodeNamesItAndLeavesTheStatusGreen() {
+        bookies.add(bookie("four", Status.DOWN));
+        when(cluster.nodesAwaitedByUpgrade()).thenReturn(List.of("four"));
+
+        var status = service.check();
+        assertThat(status.canLoseOne()).isTrue();
+        assertThat(service.last().reasons()).as("what health reports").isEmpty();
+        assertThat(status.reasons())
+                .containsExactly("The upgrade waits for node four. Start it with the new release, or remove it.");
+    }
+
     private static BookieView bookie(String id, Status status) {
         return new BookieView(
                 id, status == Status.UP, JournalSync.SYNCED, BookieSignals.of(status), null, 0, List.of(), null, false);
