@@ -494,9 +494,10 @@ public final class BookKeeperStore implements AutoCloseable {
     }
 
     /** Returns whether all of them have read it. */
-    private boolean tellOfCatalog(List<String> addresses, Deadline deadline) {
+    private boolean tellOfCatalog(List<String> addresses, List<Long> versions, Deadline deadline) {
         var told = CompletableFuture.allOf(addresses.stream()
-                .map(address -> CompletableFuture.runAsync(() -> peers.catalogChanged(address, deadline), executor))
+                .map(address ->
+                        CompletableFuture.runAsync(() -> peers.catalogChanged(address, versions, deadline), executor))
                 .toArray(CompletableFuture[]::new));
         try {
             deadline.get(told);

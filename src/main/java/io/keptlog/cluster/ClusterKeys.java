@@ -7,6 +7,7 @@ import io.keptlog.cluster.metadata.LocalCopy;
 import io.keptlog.cluster.metadata.SharedSecrets;
 import io.keptlog.cluster.peer.ClusterSecret;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.function.Consumer;
 import javax.crypto.SecretKey;
 import javax.crypto.spec.SecretKeySpec;
@@ -69,8 +70,8 @@ public final class ClusterKeys implements LocalCopy {
     }
 
     @Override
-    public long version() {
-        return followedSigning.version;
+    public List<Long> versions() {
+        return List.of(followedSigning.version, followedPeer.version);
     }
 
     /** Passes on only newer values, because threads that have read a key can overtake each other. */

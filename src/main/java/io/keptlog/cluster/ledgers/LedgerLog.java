@@ -422,7 +422,7 @@ public final class LedgerLog extends OwnedLog {
 
     /**
      * Call this after {@link #drain} has returned true, so that the next owner has no frame to replay. A snapshot that is
-     * finished late does no harm, because it never replaces a newer one.
+     * finished late does no harm, because it never replaces a newer one, and deletes no blocks of keys.
      */
     public void snapshotAtEnd() {
         Thread writing = Thread.ofVirtual().name("last-snapshot").start(() -> producers.snapshotAtEnd(appender));

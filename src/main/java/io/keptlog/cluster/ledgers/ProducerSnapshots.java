@@ -16,6 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -286,13 +287,26 @@ final class ProducerSnapshots {
         long bytes = appender.confirmedBytes();
         Snapshot now = appender.producers();
         if (now.endOffset() > snapshotEnd) {
-            store(now);
+            store(now, () -> takesAppends(appender));
             bytesAtSnapshot = bytes;
         }
     }
 
+    private static boolean takesAppends(LedgerAppender appender) {
+        LedgerAppender.State state = appender.state();
+        return state != LedgerAppender.State.CLOSED && state != LedgerAppender.State.FENCED;
+    }
+
     /** Does nothing if there is a snapshot that reaches as far. */
     void store(Snapshot snapshot) {
+        store(snapshot, () -> true);
+    }
+
+    /**
+     * @param stillOwns is asked after the snapshot is stored. If it returns false, no blocks of keys are deleted, because
+     *     the next owner may have loaded them, and would name them in its own snapshots. That rarely leaves a block unused
+     */
+    private void store(Snapshot snapshot, BooleanSupplier stillOwns) {
         long ledgerId = snapshot.producers().isEmpty() ? NO_LEDGER : ledgers.write(snapshot.producers());
         var next =
                 new Pointer(snapshot.endOffset(), ledgerId, snapshot.producers().blockIds(), -1);
@@ -300,13 +314,13 @@ final class ProducerSnapshots {
             Pointer before = Pointer.read(metadata, path);
             if (before != null && before.endOffset() >= snapshot.endOffset()) {
                 // Another broker has opened the partition meanwhile and stored a newer one.
-                snapshot.producers().blocksDeleted(deleteLedgersOf(next, before));
+                snapshot.producers().blocksDeleted(deleteLedgersOf(next, before, stillOwns.getAsBoolean()));
                 break;
             }
             if (metadata.replaceByUnique(path, next.encode(), before == null ? -1 : before.version())
                     .isPresent()) {
                 if (before != null) {
-                    deleteLedgersOf(before, next);
+                    deleteLedgersOf(before, next, stillOwns.getAsBoolean());
                 }
                 break;
             }
@@ -317,9 +331,12 @@ final class ProducerSnapshots {
     }
 
     /** Deletes the ledgers that the valid snapshot does not share with the other one, and returns them. */
-    private Set<Long> deleteLedgersOf(Pointer outdated, Pointer valid) {
+    private Set<Long> deleteLedgersOf(Pointer outdated, Pointer valid, boolean withBlocks) {
         Set<Long> unused = new HashSet<>(outdated.ledgers());
         valid.ledgers().forEach(unused::remove);
+        if (!withBlocks) {
+            outdated.blocks().forEach(unused::remove);
+        }
         for (long ledgerId : unused) {
             var ignored = client.deleteLedger(ledgerId);
         }

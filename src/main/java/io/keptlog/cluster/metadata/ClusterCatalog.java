@@ -160,9 +160,9 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
     }
 
     @Override
-    public long version() {
+    public List<Long> versions() {
         Snapshot now = current;
-        return now.head().version() + now.sessions().version();
+        return List.of(now.head().version(), now.sessions().version());
     }
 
     /** Grows with each change, except the end of a session. All brokers have the same number for the same state. */

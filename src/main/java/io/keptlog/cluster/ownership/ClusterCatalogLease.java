@@ -17,14 +17,19 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.BiPredicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Limits how stale a broker's copies of the catalog and the keys can be (docs/adr/0300). One thread refreshes them
- * twice a second and on demand, and the broker trusts them for a short time from the beginning of each refresh. So if
+ * twice a second and on demand, and the broker trusts them for a short time from the beginning of a refresh. So if
  * some broker does not confirm a change, the writer only has to wait for that time to pass. Thread-safe.
+ *
+ * <p>Only a refresh that includes a write to ZooKeeper extends the trust. A leader of ZooKeeper that was cut off or
+ * replaced still answers a sync, but no majority confirms its writes. A broker that does not use its copies makes no
+ * writes, and lets the trust end.
  */
 public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
     /** No later release may raise this, because brokers of this release would not wait long enough for its brokers. */
@@ -33,8 +38,11 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
     /** A change waits a little longer than the trust lasts, because two clocks do not run at exactly the same rate. */
     public static final Duration AWAITED = Duration.ofMillis(TRUSTED_MILLIS + 200);
 
-    /** ZooKeeper cannot replace its leader in less time than this. */
-    private static final int SAME_LEADER_MILLIS = 1_000;
+    /**
+     * A refresh makes no write if the last one is younger than this. It is less than the pause between two refreshes, and
+     * less than ZooKeeper needs to replace its leader.
+     */
+    private static final int WRITE_AFTER_MILLIS = 400;
 
     private static final int RETRY_MILLIS = 50;
 
@@ -44,7 +52,7 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
     private final Brokers brokers;
     private final ChangeWatch registrations;
     private final InstantSource wallClock;
-    private final BiPredicate<List<String>, Deadline> tell;
+    private final OtherBrokers otherBrokers;
     private final PeriodicTask task = new PeriodicTask("catalog-lease", Duration.ofMillis(500), this::round);
 
     /** Completes when a refresh has succeeded that has not begun yet. */
@@ -55,6 +63,11 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
     private volatile @Nullable Trust trust;
     private volatile List<Broker> others = List.of();
     private boolean registered;
+
+    /** Whether somebody has relied on the copies, or asked for a refresh, since the last refresh began. */
+    private final AtomicBoolean used = new AtomicBoolean(true);
+    /** Whether the copies were used since the trust was last extended. Only the refreshing thread uses this field. */
+    private boolean isExtensionDue;
 
     /** Once this has passed without a refresh, requests are refused at once. It is null while no request waits. */
     private final AtomicReference<@Nullable Deadline> outageBegins = new AtomicReference<>();
@@ -68,21 +81,27 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
     /** @param everywhere when no broker trusts a copy any more that is older than this version */
     private record Change(long version, Deadline everywhere) {}
 
-    /** @param tell makes the brokers at the given peer addresses {@link #refresh}, and returns whether all of them did */
+    /** The calls that tell other brokers of a change. */
+    @FunctionalInterface
+    public interface OtherBrokers {
+        /** Asks the brokers at these peer addresses to {@link ClusterCatalogLease#confirm} the versions, and returns whether all of them did. */
+        boolean confirm(List<String> addresses, List<Long> versions, Deadline deadline);
+    }
+
     public ClusterCatalogLease(
             ClusterMetadata metadata,
             ClusterCatalog catalog,
             LocalCopy keys,
             Brokers brokers,
             InstantSource wallClock,
-            BiPredicate<List<String>, Deadline> tell) {
+            OtherBrokers otherBrokers) {
         this.metadata = metadata;
         this.catalog = catalog;
         this.keys = keys;
         this.brokers = brokers;
         this.registrations = brokers.watchRegistrations();
         this.wallClock = wallClock;
-        this.tell = tell;
+        this.otherBrokers = otherBrokers;
     }
 
     public void start() {
@@ -94,6 +113,9 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
         Trust last = trust;
         if (last == null || ageMillis(last) >= last.lastsMillis) {
             refresh(Deadline.in(patience));
+        } else if (!used.get()) {
+            // Every request comes here, so it writes the shared flag only if that changes it.
+            used.set(true);
         }
         return catalog.revision();
     }
@@ -120,8 +142,32 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
         }
     }
 
+    /**
+     * Refreshes the copies for a broker that has changed them. The refresh alone proves nothing, because a ZooKeeper
+     * server that is cut off may have answered it.
+     *
+     * @param wanted the versions that the other broker has; empty if it does not tell them
+     * @throws KeptlogException QUORUM_UNAVAILABLE: this broker lacks one of the versions
+     */
+    void confirm(List<Long> wanted, Deadline deadline) {
+        refresh(deadline);
+        List<Long> own = versions();
+        for (int i = 0; i < Math.min(own.size(), wanted.size()); i++) {
+            if (own.get(i) < wanted.get(i)) {
+                throw ClusterErrors.unavailable("This broker's ZooKeeper server does not have the change yet.");
+            }
+        }
+    }
+
+    private List<Long> versions() {
+        return Stream.concat(catalog.versions().stream(), keys.versions().stream())
+                .toList();
+    }
+
     /** Asks for a refresh that begins after this call. The future never fails, but it may never complete. */
     public CompletableFuture<Void> refreshSoon() {
+        // The flag comes first, so that the refresh of this future, or an earlier one, sees it.
+        used.set(true);
         CompletableFuture<Void> refreshed = Objects.requireNonNull(nextRefresh.get());
         task.wake();
         return refreshed;
@@ -145,7 +191,7 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
         // The refresh finds the brokers that have registered before the change. Later ones read it when they register.
         if (!trustEnds.passed()
                 && isRefreshedBy(trustEnds)
-                && tell.test(others.stream().map(Broker::peerAddress).toList(), trustEnds)) {
+                && otherBrokers.confirm(others.stream().map(Broker::peerAddress).toList(), versions(), trustEnds)) {
             newest.compareAndSet(change, new Change(change.version, Deadline.inMillis(0)));
         } else {
             trustEnds.parkUntil(() -> false);
@@ -153,7 +199,7 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
     }
 
     private Change noteChange() {
-        long version = catalog.version() + keys.version();
+        long version = versions().stream().mapToLong(Long::longValue).sum();
         return newest.updateAndGet(last -> last.version < version ? new Change(version, Deadline.in(AWAITED)) : last);
     }
 
@@ -174,13 +220,14 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
     }
 
     private void renew() {
+        isExtensionDue |= used.getAndSet(false);
         long beganNanos = System.nanoTime();
         long beganMillis = wallClock.millis();
         int sessionMillis = brokers.grantedSessionMillis();
         metadata.sync();
         Trust last = trust;
-        if (last == null || ageMillis(last) > SAME_LEADER_MILLIS) {
-            // A leader that was replaced during a pause still answers a sync, but no majority confirms its writes.
+        boolean writes = isExtensionDue && (last == null || ageMillis(last) > WRITE_AFTER_MILLIS);
+        if (writes) {
             var unused = metadata.time();
         }
         registrations.readIfChanged(() -> {
@@ -194,7 +241,13 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
         Change unused = noteChange();
         // Changes wait only for registered brokers, and those of an earlier release do not wait at all.
         boolean isAwaited = registered && others.stream().allMatch(Broker::awaitsBrokers);
-        trust = new Trust(beganNanos, beganMillis, isAwaited ? Math.min(TRUSTED_MILLIS, sessionMillis / 2) : 0);
+        int lastsMillis = isAwaited ? Math.min(TRUSTED_MILLIS, sessionMillis / 2) : 0;
+        if (writes) {
+            trust = new Trust(beganNanos, beganMillis, lastsMillis);
+            isExtensionDue = false;
+        } else if (last != null) {
+            trust = new Trust(last.beganNanos, last.beganMillis, lastsMillis);
+        }
     }
 
     @Override

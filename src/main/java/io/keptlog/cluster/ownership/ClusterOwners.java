@@ -8,7 +8,10 @@ import java.util.function.Function;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Routes the calls of services to the broker that owns a partition. Thread-safe. */
+/**
+ * Routes the calls of services to the broker that owns a partition. The owner checks its lease before and after a call,
+ * because it answers from its memory, which is outdated if another broker has taken over during a pause. Thread-safe.
+ */
 public final class ClusterOwners implements PartitionOwners {
     private static final JsonMapper JSON = JsonMapper.shared();
 
@@ -29,9 +32,9 @@ public final class ClusterOwners implements PartitionOwners {
         queries.serve(name, Addressed.class, asked -> {
             // The log is not needed. Asking for it throws unless this broker owns the partition.
             var unused = served.readableLog(asked.partition, asked.incarnation);
-            return here.apply(JSON.treeToValue(asked.request, request));
+            return served.current(here.apply(JSON.treeToValue(asked.request, request)));
         });
-        return (partition, asked, deadline) -> router.callOwner(
+        return (partition, asked, deadline) -> router.readFromOwner(
                 partition,
                 deadline,
                 owned -> here.apply(asked),

@@ -70,8 +70,8 @@ public final class ServedPartitions implements LocalPartitions {
     }
 
     @Override
-    public void catalogChanged(Deadline deadline) {
-        lease.refresh(deadline);
+    public void catalogChanged(List<Long> versions, Deadline deadline) {
+        lease.confirm(versions, deadline);
     }
 
     @Override

@@ -34,8 +34,8 @@ public interface LocalPartitions {
     @Nullable
     Slice readFromMemory(PartitionRef ref, long incarnation, long fromOffset, int maxMessages, long maxBytes);
 
-    /** Returns when this broker has every change of the catalog and the keys that was made before this call. */
-    void catalogChanged(Deadline deadline);
+    /** Refreshes the catalog and the keys, and throws unless this broker then has at least the caller's versions of them. */
+    void catalogChanged(List<Long> versions, Deadline deadline);
 
     /** Refreshes the catalog if it is older than the caller's revision. Returns this broker's revision. */
     long catchUp(long revision);

@@ -21,13 +21,13 @@ import io.keptlog.cluster.peer.proto.ConsumerRequest;
 import io.keptlog.cluster.peer.proto.DeleteSegmentsRequest;
 import io.keptlog.cluster.peer.proto.ManyReply;
 import io.keptlog.cluster.peer.proto.ManyRequest;
-import io.keptlog.cluster.peer.proto.Nothing;
 import io.keptlog.cluster.peer.proto.OffsetAtRequest;
 import io.keptlog.cluster.peer.proto.OffsetRequest;
 import io.keptlog.cluster.peer.proto.Partition;
 import io.keptlog.cluster.peer.proto.PeerGrpc;
 import io.keptlog.cluster.peer.proto.ReadRequest;
 import io.keptlog.cluster.peer.proto.Report;
+import io.keptlog.cluster.peer.proto.Versions;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
@@ -193,7 +193,16 @@ public final class PeerClient implements AutoCloseable {
      * @throws KeptlogException if the broker has not confirmed it
      */
     public void catalogChanged(String address, Deadline deadline) {
-        ask(address, PeerGrpc.getCatalogChangedMethod(), Nothing.getDefaultInstance(), deadline);
+        catalogChanged(address, List.of(), deadline);
+    }
+
+    /** Makes the broker refresh its catalog and keys, and throws unless it then has at least these versions. */
+    public void catalogChanged(String address, List<Long> versions, Deadline deadline) {
+        ask(
+                address,
+                PeerGrpc.getCatalogChangedMethod(),
+                Versions.newBuilder().addAllVersions(versions).build(),
+                deadline);
     }
 
     /** The owner's answer to an append, after the ack quorum has confirmed it. */

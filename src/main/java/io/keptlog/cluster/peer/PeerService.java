@@ -30,6 +30,7 @@ import io.keptlog.cluster.peer.proto.ReadRequest;
 import io.keptlog.cluster.peer.proto.Report;
 import io.keptlog.cluster.peer.proto.Segments;
 import io.keptlog.cluster.peer.proto.Slice;
+import io.keptlog.cluster.peer.proto.Versions;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.DepthReport.KeptDepth;
 import io.keptlog.domain.Durability.Visibility;
@@ -131,11 +132,11 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
     }
 
     @Override
-    public void catalogChanged(Nothing request, StreamObserver<Nothing> reply) {
+    public void catalogChanged(Versions request, StreamObserver<Nothing> reply) {
         Deadline deadline = deadline();
         answer(reply, () -> {
-            partitions.catalogChanged(deadline);
-            return request;
+            partitions.catalogChanged(request.getVersionsList(), deadline);
+            return Nothing.getDefaultInstance();
         });
     }
 

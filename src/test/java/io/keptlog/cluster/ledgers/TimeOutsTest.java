@@ -6,9 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.mockito.AdditionalAnswers.delegatesTo;
 import static org.mockito.ArgumentMatchers.anyLong;
+import static org.mockito.Mockito.RETURNS_DEEP_STUBS;
 import static org.mockito.Mockito.doAnswer;
 import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.never;
 import static org.mockito.Mockito.spy;
+import static org.mockito.Mockito.verify;
+import static org.mockito.Mockito.when;
 
 import io.keptlog.cluster.LocalCluster;
 import io.keptlog.cluster.bookies.RackPolicy;
@@ -25,6 +29,7 @@ import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.IdempotentAppendContract;
 import io.keptlog.storage.frame.FrameHeader;
+import io.keptlog.storage.producer.ProducerSnapshot;
 import io.keptlog.storage.producer.ProducerStates;
 import io.keptlog.system.harness.Await;
 import io.netty.channel.EventLoopGroup;
@@ -148,8 +153,7 @@ class TimeOutsTest {
         }
     }
 
-    @Test
-    void aBlockOfKeysThatHasTimedOutIsReadAgainWithoutTheEarlierOnes() {
+    private static ProducerSnapshot snapshotWithThreeBlocks() {
         var states = new ProducerStates();
         states.keys().open();
         long now = TimeUnit.MILLISECONDS.toMicros(System.currentTimeMillis());
@@ -171,8 +175,37 @@ class TimeOutsTest {
                     batch.compression(),
                     null));
         }
-        long ledger = new SnapshotLedgers(broker.client, () -> POLICY, "keys").write(states.snapshot());
+        ProducerSnapshot snapshot = states.snapshot();
         states.keys().close();
+        return snapshot;
+    }
+
+    @Test
+    void aLastSnapshotThatEndsAfterTheNextOwnerHasOpenedKeepsTheBlocksThatThisOwnerHasLoaded() {
+        String name = PartitionStorage.name(spec);
+        LedgerClient client = spy(broker.client);
+        var former = new ProducerSnapshots(client, broker.metadata, () -> POLICY, name);
+        former.store(new ProducerSnapshots.Snapshot(1, snapshotWithThreeBlocks()));
+        StoredFrame frame = mock(StoredFrame.class, RETURNS_DEEP_STUBS);
+        IntStream.range(0, 20).forEach(unused -> former.passed(frame));
+        var next = new ProducerSnapshots(broker.client, broker.metadata, () -> POLICY, name);
+        ProducerSnapshot loaded = next.read().producers();
+
+        // The former owner has dropped its keys since its last snapshot.
+        LedgerAppender closed = mock();
+        when(closed.state()).thenReturn(LedgerAppender.State.CLOSED);
+        when(closed.producers()).thenReturn(new ProducerSnapshots.Snapshot(2, ProducerSnapshot.EMPTY));
+        former.snapshotAtEnd(closed);
+        assertThat(next.read().endOffset()).isEqualTo(2);
+        loaded.blockIds().forEach(block -> verify(client, never()).deleteLedger(block));
+
+        next.store(new ProducerSnapshots.Snapshot(3, loaded));
+        assertThat(next.read().producers().blockIds()).hasSize(3);
+    }
+
+    @Test
+    void aBlockOfKeysThatHasTimedOutIsReadAgainWithoutTheEarlierOnes() {
+        long ledger = new SnapshotLedgers(broker.client, () -> POLICY, "keys").write(snapshotWithThreeBlocks());
         var reads = new AtomicInteger();
         LedgerClient slow = withReads(entries -> reads.incrementAndGet() % 3 == 0, failure(Code.TimeoutException));
         assertThat(new SnapshotLedgers(slow, () -> POLICY, "keys").read(ledger).blockIds())

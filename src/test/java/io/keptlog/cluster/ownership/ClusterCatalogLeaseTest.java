@@ -10,6 +10,7 @@ import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.spy;
 import static org.mockito.Mockito.times;
 import static org.mockito.Mockito.verify;
+import static org.mockito.Mockito.when;
 
 import io.keptlog.cluster.LocalCluster;
 import io.keptlog.cluster.metadata.CatalogValues;
@@ -17,6 +18,7 @@ import io.keptlog.cluster.metadata.ClusterCatalog;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.metadata.LocalCopy;
 import io.keptlog.cluster.ownership.Brokers.Broker;
+import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.QuorumPolicy;
@@ -52,6 +54,7 @@ class ClusterCatalogLeaseTest {
 
     private final List<Member> members = new ArrayList<>();
     private final AtomicInteger tellings = new AtomicInteger();
+    private volatile List<Long> told = List.of();
     private volatile Duration clockAhead = Duration.ZERO;
 
     @BeforeAll
@@ -78,6 +81,9 @@ class ClusterCatalogLeaseTest {
         final LossyLink link = new LossyLink(cluster.zooKeeperPort());
         final ClusterMetadata metadata = spy(new ClusterMetadata(link.uri(), SESSION_MILLIS));
         final LocalCopy keys = mock();
+        final AtomicInteger writes = new AtomicInteger();
+        volatile boolean hasMajority = true;
+        volatile List<Long> keyVersions = List.of(0L, 0L);
         volatile Runnable afterReading = () -> {};
         final Brokers brokers;
         final ClusterCatalog catalog;
@@ -95,8 +101,24 @@ class ClusterCatalogLeaseTest {
                     })
                     .when(keys)
                     .refreshIfChanged();
+            doAnswer(call -> {
+                        writes.incrementAndGet();
+                        if (!hasMajority) {
+                            throw ClusterErrors.unavailable("No majority has confirmed the write.");
+                        }
+                        return call.callRealMethod();
+                    })
+                    .when(metadata)
+                    .time();
+            when(keys.versions()).thenAnswer(call -> keyVersions);
             lease = new ClusterCatalogLease(
-                    metadata, catalog, keys, brokers, () -> Instant.now().plus(clockAhead), (addresses, deadline) -> {
+                    metadata,
+                    catalog,
+                    keys,
+                    brokers,
+                    () -> Instant.now().plus(clockAhead),
+                    (addresses, versions, deadline) -> {
+                        told = versions;
                         tellings.incrementAndGet();
                         return false;
                     });
@@ -130,6 +152,12 @@ class ClusterCatalogLeaseTest {
             var unused = lease.refreshSoon();
             assertThat(reached).succeedsWithin(Duration.ofMinutes(1));
             return released;
+        }
+
+        void awaitRefreshes(int count) {
+            var done = new AtomicInteger();
+            afterReading = done::incrementAndGet;
+            Await.until(count + " refreshes", Duration.ofMinutes(1), () -> done.get() >= count);
         }
 
         void refuses() {
@@ -241,6 +269,48 @@ class ClusterCatalogLeaseTest {
         expired.refreshAndCutOff();
 
         expired.refuses();
+    }
+
+    /** ZooKeeper's leader answers syncs from its memory until it notices that it has no followers. */
+    @Test
+    void syncsAloneDoNotExtendTheTrust() throws IOException {
+        var changer = new Member("changer");
+        var cutOff = new Member("cut-off");
+        cutOff.lease.refresh(soon());
+        cutOff.hasMajority = false;
+
+        changer.createStream();
+        changer.lease.awaitBrokers();
+        cutOff.refuses();
+    }
+
+    @Test
+    void aBrokerConfirmsAChangeOnlyIfItHasItsVersions() throws IOException {
+        var changer = new Member("changer");
+        var behind = new Member("behind");
+        changer.keyVersions = List.of(1L, 0L);
+        behind.keyVersions = List.of(0L, 1L);
+        changer.createStream();
+        changer.lease.awaitBrokers();
+        refused(ErrorCode.QUORUM_UNAVAILABLE, () -> behind.lease.confirm(told, soon()));
+
+        assertThat(told).startsWith(changer.metadata.get(HEAD).version()).endsWith(1L, 0L);
+        changer.lease.confirm(told, soon());
+        // A broker of 0.7.0 sends no versions.
+        behind.lease.confirm(List.of(), soon());
+    }
+
+    @Test
+    void anIdleBrokerMakesNoWritesUntilARequestNeedsItsCatalog() throws IOException {
+        var idle = new Member("idle");
+        idle.lease.refresh(soon());
+        idle.awaitRefreshes(2);
+        int writes = idle.writes.get();
+        idle.awaitRefreshes(5);
+        assertThat(idle.writes).hasValue(writes);
+
+        assertThat(idle.lease.require()).isEqualTo(idle.catalog.revision());
+        assertThat(idle.writes).hasValueGreaterThan(writes);
     }
 
     @Test

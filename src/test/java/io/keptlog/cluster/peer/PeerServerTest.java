@@ -15,6 +15,7 @@ import static org.mockito.ArgumentMatchers.anyLong;
 import static org.mockito.ArgumentMatchers.eq;
 import static org.mockito.ArgumentMatchers.nullable;
 import static org.mockito.Mockito.doReturn;
+import static org.mockito.Mockito.doThrow;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.when;
 
@@ -101,6 +102,17 @@ class PeerServerTest {
 
     private void deleteSegments(PeerClient from, long millis) {
         from.deleteSegments(address, partition, 5, Gap.Reason.RETENTION, Deadline.inMillis(millis));
+    }
+
+    @Test
+    void aBrokerThatLacksTheVersionsOfAChangeDoesNotConfirmIt() {
+        List<Long> versions = List.of(7L, -1L, 0L, 0L);
+        doThrow(new KeptlogException(ErrorCode.QUORUM_UNAVAILABLE, "behind"))
+                .when(partitions)
+                .catalogChanged(eq(versions), any());
+        start();
+        client.catalogChanged(address, soon());
+        assertRefused(ErrorCode.QUORUM_UNAVAILABLE, () -> client.catalogChanged(address, versions, soon()));
     }
 
     @Test
