@@ -410,6 +410,21 @@ public final class LedgerLog extends OwnedLog {
         producers.restoreCopies(deadline);
     }
 
+    /** See {@link ReplayCost#total}. */
+    public long writtenCost() {
+        return producers.cost().total();
+    }
+
+    /** What the next owner would have to read to learn the state of the producers; see {@link ReplayCost}. */
+    public long replayCost() {
+        return producers.exist() ? producers.cost().sinceSnapshot() : 0;
+    }
+
+    /** Saves the state of the producers if that saves the next owner more than it costs. */
+    public void shortenReplay() {
+        producers.shortenReplay(appender);
+    }
+
     /** Prepares for the next owner, then refuses new appends. Returns whether those in flight were answered in time. */
     public boolean drain(Deadline deadline) {
         producers.snapshotBeforeHandover(appender);

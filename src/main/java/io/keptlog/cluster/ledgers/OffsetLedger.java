@@ -37,6 +37,7 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.LongStream;
@@ -74,6 +75,9 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
 
     private static final int SHORTEN_MAX_MILLIS = 1_000;
     private static final int SMALL_SNAPSHOT_MAX_BYTES = 1 << 20;
+    /** A quiet broker also rewrites larger snapshots. One with pending results of jobs can have more than 2 MiB. */
+    private static final int QUIET_SNAPSHOT_MAX_BYTES = 4 << 20;
+
     private static final int BUSY_MILLIS = 60_000;
 
     private static final int OPEN_WAIT_MILLIS = 20_000;
@@ -89,6 +93,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     private final long firstNumber;
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
+    private final ReplayCost cost = new ReplayCost();
 
     // Guarded by the lock.
     private final Map<ConsumerKey, ConsumerOffset> offsets = new HashMap<>();
@@ -141,6 +146,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
      *
      * @param numbers gives every write of this broker a different number
      * @param highWaterMark the last entry that an earlier owner has seen confirmed
+     * @param sharesEntries see {@link #shareEntries}. It also packs the snapshot that this opening writes
      * @param replay is given to the next attempt if this one fails, and must not be used again otherwise
      * @param lost is told the ledger if its bookies have lost entries, or have only bad copies of them. The offsets
      *     then go back to the state before the first of those
@@ -154,8 +160,10 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
             ConsumerLimit limit,
             AtomicLong numbers,
             EntryPosition highWaterMark,
+            boolean sharesEntries,
             OffsetReplay replay,
             LongConsumer lost) {
+        this.sharesEntries = sharesEntries;
         this.limit = limit;
         this.client = client;
         this.metadata = metadata;
@@ -191,6 +199,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
                 limit,
                 numbers,
                 EntryPosition.NONE,
+                /* sharesEntries= */ false,
                 new OffsetReplay(client),
                 lost);
     }
@@ -280,6 +289,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         waiting.clear();
         waitingBytes = 0;
         lastOfSnapshot = snapshotEnd;
+        cost.snapshotTaken();
         lastConfirmed = new EntryPosition(fresh.getId(), snapshotEnd);
         if (former != null) {
             // A crash before this leaves a small ledger that nothing refers to.
@@ -343,15 +353,33 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
      * long, the present ledger stays. If the metadata store fails at the last step, the offsets are {@link #broken}.
      */
     public void shorten(BooleanSupplier enoughBookies) {
-        if (lastConfirmed.entryId() <= FEW_ENTRIES || !enoughBookies.getAsBoolean()) {
-            return;
+        if (lastConfirmed.entryId() > FEW_ENTRIES && enoughBookies.getAsBoolean()) {
+            shortenIf(snapshotBytes -> snapshotBytes <= SMALL_SNAPSHOT_MAX_BYTES);
         }
+    }
+
+    public ReplayCost cost() {
+        return cost;
+    }
+
+    /**
+     * Starts a new ledger if that saves the next owner more than writing its snapshot costs. It fails as {@link #shorten} does.
+     */
+    public void shortenReplay() {
+        long saved = cost.sinceSnapshot();
+        if (saved >= ReplayCost.WORTH_A_SNAPSHOT) {
+            shortenIf(snapshotBytes ->
+                    snapshotBytes <= QUIET_SNAPSHOT_MAX_BYTES && ReplayCost.ofEntry(snapshotBytes) <= saved);
+        }
+    }
+
+    private void shortenIf(LongPredicate acceptsSnapshotBytes) {
         var deadline = Deadline.inMillis(SHORTEN_MAX_MILLIS);
         if (!deadline.tryLock(lock)) {
             return;
         }
         try {
-            if (!closing && !broken && snapshotBytes() <= SMALL_SNAPSHOT_MAX_BYTES) {
+            if (!closing && !broken && acceptsSnapshotBytes.test(snapshotBytes())) {
                 startLedger(deadline);
             }
         } catch (KeptlogException e) {
@@ -632,6 +660,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         waiting.clear();
         waitingBytes = 0;
         entriesInFlight++;
+        cost.addEntry(entry.length);
         var ignored = to.appendAsync(entry)
                 .whenComplete((entryId, failure) -> runWithoutBlocking(() -> answered(to, number, entryId, failure)));
     }

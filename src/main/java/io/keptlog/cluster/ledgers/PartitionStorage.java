@@ -439,8 +439,17 @@ public final class PartitionStorage {
         }
     }
 
-    /** Fences the former owner's ledger of consumer offsets, and reads it. */
+    /** Opens the consumer offsets without sharing entries, so that every release can read what they write. */
     public OffsetLedger openOffsets(PartitionSpec spec, QuorumPolicy policy) {
+        return openOffsets(spec, policy, /* sharesEntries= */ false);
+    }
+
+    /**
+     * Fences the former owner's ledger of consumer offsets, and reads it.
+     *
+     * @param sharesEntries see {@link OffsetLedger#shareEntries}
+     */
+    public OffsetLedger openOffsets(PartitionSpec spec, QuorumPolicy policy, boolean sharesEntries) {
         PartitionRecord record = records.find(spec);
         OffsetReplay replay = Objects.requireNonNullElseGet(
                 unfinishedReplays.asMap().remove(name(spec)), () -> new OffsetReplay(client));
@@ -454,6 +463,7 @@ public final class PartitionStorage {
                     consumerLimit,
                     offsetWrites,
                     record == null ? EntryPosition.NONE : record.mark().offsets(),
+                    sharesEntries,
                     replay,
                     losses(spec)::consumerOffsets);
         } catch (KeptlogException e) {

@@ -70,6 +70,7 @@ final class ProducerSnapshots {
     private final AtomicLong framesSinceSnapshot = new AtomicLong();
     private final AtomicLong frames = new AtomicLong();
     private volatile Deadline shortenDue = Deadline.inMillis(SHORTEN_EVERY_MILLIS);
+    private final ReplayCost cost = new ReplayCost();
     private long bytesAtSnapshot;
 
     ProducerSnapshots(LedgerClient client, ClusterMetadata metadata, Supplier<QuorumPolicy> policy, String partition) {
@@ -191,6 +192,7 @@ final class ProducerSnapshots {
     void passed(StoredFrame frame) {
         framesSinceSnapshot.incrementAndGet();
         frames.incrementAndGet();
+        cost.addEntry(frame.lengthBytes());
         long ledger = frame.position().ledgerId();
         if (newestLedger.getAndAccumulate(ledger, Math::max) < ledger) {
             ledgersSinceSnapshot.incrementAndGet();
@@ -237,6 +239,22 @@ final class ProducerSnapshots {
                 appender,
                 Limits.PRODUCER_SNAPSHOT_EVERY_BYTES,
                 shortenDue.passed() ? SHORT_FRAMES : PRODUCER_SNAPSHOT_EVERY_FRAMES);
+    }
+
+    ReplayCost cost() {
+        return cost;
+    }
+
+    /** Whether a producer has ever written. Otherwise the next owner replays nothing. */
+    boolean exist() {
+        return snapshotEnd >= 0;
+    }
+
+    /** Takes a snapshot if that saves the next owner more than it costs. A failure is not reported. */
+    void shortenReplay(LedgerAppender appender) {
+        if (cost.sinceSnapshot() >= ReplayCost.WORTH_A_SNAPSHOT && takesAppends(appender)) {
+            snapshotAfter(appender, 0, 0);
+        }
     }
 
     /** As {@link #snapshotWhenDue}, but earlier, so that the next owner has little to read. */
@@ -328,6 +346,7 @@ final class ProducerSnapshots {
         snapshotEnd = snapshot.endOffset();
         ledgersSinceSnapshot.set(0);
         framesSinceSnapshot.set(0);
+        cost.snapshotTaken();
     }
 
     /** Deletes the ledgers that the valid snapshot does not share with the other one, and returns them. */

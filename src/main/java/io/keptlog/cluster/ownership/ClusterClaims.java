@@ -67,6 +67,7 @@ public final class ClusterClaims implements ClaimRouter {
         OwnedPartition owned = ownership.acquireForRead(partition);
         OffsetLedger offsets = owned.offsets();
         if (catalog.uses(Format.MOVE_TASKS)) {
+            // The offsets may have been opened before the format was raised.
             offsets.shareEntries();
         }
         R reply = here.call(owned.log(), offsets.claims(groupId), groupId, call, deadline);

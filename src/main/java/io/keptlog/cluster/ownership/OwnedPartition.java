@@ -5,6 +5,7 @@ import io.keptlog.cluster.ledgers.LedgerLog;
 import io.keptlog.cluster.ledgers.OffsetLedger;
 import io.keptlog.cluster.ledgers.OwnedLog;
 import io.keptlog.cluster.ledgers.PartitionStorage;
+import io.keptlog.cluster.ledgers.ReplayCost;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
@@ -106,6 +107,32 @@ public final class OwnedPartition {
         } catch (KeptlogException e) {
             LOG.debug("the high-water mark of partition {} was not saved: {}", spec().ref(), e.reason());
             return true;
+        }
+    }
+
+    /** Returns the {@link ReplayCost#total} of the messages and the consumer offsets together. It never waits. */
+    long writtenCost() {
+        OffsetLedger open = offsets;
+        return (log instanceof LedgerLog writable ? writable.writtenCost() : 0)
+                + (open == null ? 0 : open.cost().total());
+    }
+
+    /** Returns the longer of the two replays that the next owner would make after a kill. It never waits. */
+    long replayCost() {
+        OffsetLedger open = offsets;
+        return log instanceof LedgerLog writable
+                ? Math.max(writable.replayCost(), open == null ? 0 : open.cost().sinceSnapshot())
+                : 0;
+    }
+
+    /** Takes snapshots of the producers and of the consumer offsets, where the next owner would gain from them. */
+    void shortenReplay() {
+        if (log instanceof LedgerLog writable && !closed && writable.canCreateLedger()) {
+            writable.shortenReplay();
+            OffsetLedger open = offsets;
+            if (open != null) {
+                open.shortenReplay();
+            }
         }
     }
 

@@ -70,6 +70,7 @@ public final class OwnershipBalancer implements AutoCloseable {
     private final Executor executor;
     private final Semaphore openings = new Semaphore(OPENINGS_AT_ONCE);
     private final HighWaterMarkWriter marks;
+    private final ReplayShortener shortener;
     private final AtomicBoolean handingOver = new AtomicBoolean();
     private volatile boolean resumed;
     private final AtomicLong incarnationSum = new AtomicLong();
@@ -100,11 +101,13 @@ public final class OwnershipBalancer implements AutoCloseable {
         this.client = client;
         this.executor = executor;
         this.marks = new HighWaterMarkWriter(ownership);
+        this.shortener = new ReplayShortener(ownership);
     }
 
     public void start() {
         task.start(Duration.ZERO);
         marks.start();
+        shortener.start();
     }
 
     /**
@@ -301,6 +304,7 @@ public final class OwnershipBalancer implements AutoCloseable {
     @Override
     public void close() {
         marks.close();
+        shortener.close();
         task.close();
     }
 }
