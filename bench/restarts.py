@@ -7,12 +7,13 @@
 A build is an unpacked tar.gz or a jar. The first build's Java client is used for both. JAVA_OPTS reaches all servers.
 
   restart   the longest wait for a handler on twenty queues with 50 jobs a second, while ZooKeeper's leader or a follower stops and starts
-  kill      the same while a follower is killed and starts
+  kill      the same while a follower is killed. It stays down, because its start would take the cores from the others
   stop      the time from SIGTERM to the exit of a follower, with 1,000 quiet queues
   memory    what the three nodes keep after a busy past and a quiet minute
 
 Each figure gets a new cluster, and the builds take turns. Queues with a busy past have had 64 senders. For those with none, the senders have
 used other queues, so that the nodes are just as warm. What the stopped node has logged about its stop goes to standard error.
+With --result-bytes, the workers use plain HTTP, and store a result for each job. That needs 0.8.0 or later.
 """
 import argparse
 import concurrent.futures
@@ -81,7 +82,7 @@ class Cluster:
 
 def waits(how: signal.Signals, role: str, has_past: bool, cluster: Cluster, options: argparse.Namespace) -> queues.Figures:
     load = cluster.load()
-    load.ask(queues.QUEUES, queues.SENDERS, options.past)
+    jobs, took, *_ = load.ask(queues.QUEUES, queues.SENDERS, options.past)
     if not has_past:
         load.close()
         zookeeper.call(cluster.servers.ports[0], "DELETE", "/streams/s")
@@ -93,9 +94,11 @@ def waits(how: signal.Signals, role: str, has_past: bool, cluster: Cluster, opti
         answer = thread.submit(load.ask, queues.QUEUES, queues.QUEUES, options.seconds, queues.FIRST_RATE)
         time.sleep(SECONDS_BEFORE_SIGNAL)
         cluster.stop(node, how)
-        cluster.start(node)
+        if how != signal.SIGKILL:
+            cluster.start(node)
         *_, longest, outages = answer.result()
-    return {"longest wait in s": longest / 1000, "replies with 504": cluster.timeouts(node) - before, "outages of workers": outages}
+    return {"longest wait in s": longest / 1000, "replies with 504": cluster.timeouts(node) - before, "outages of workers": outages,
+            "jobs a second under full load": jobs / took}
 
 
 def quiet_stop(cluster: Cluster, options: argparse.Namespace) -> queues.Figures:
@@ -132,6 +135,7 @@ def main() -> None:
     parser.add_argument("--past", type=int, default=120, help="seconds of full load")
     parser.add_argument("--calm", type=int, default=30, help="seconds between the preparation and the measurement")
     parser.add_argument("--seconds", type=int, default=90, help="of the load during which the node stops and comes back")
+    parser.add_argument("--result-bytes", type=int, default=0, help="of each job's result, at most 60,000")
     parser.add_argument("--quiet", type=int, default=queues.QUIET_QUEUES, help="queues for the stop")
     parser.add_argument("--setting", action="append", default=[], help="for the nodes")
     parser.add_argument("--first-port", type=int, default=14410, help="of the 30 ports between the nodes")
@@ -141,7 +145,7 @@ def main() -> None:
     measured: dict[str, dict[str, list[float]]] = {name: {} for name in builds}
     kafka.TARGET.mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory() as directory:
-        options.java = [run.JAVA, "-Xmx1g", "-cp", queues.client_class_path(builds["this build"], pathlib.Path(directory))]
+        options.java = [run.JAVA, "-Xmx1g", f"-Dresult.bytes={options.result_bytes}", "-cp", queues.client_class_path(builds["this build"], pathlib.Path(directory))]
         for title, row in rows(options).items():
             for number in range(options.rounds):
                 for name in sorted(builds, reverse=number % 2 == 1):

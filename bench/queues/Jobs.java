@@ -15,10 +15,17 @@ import io.nats.client.api.AckPolicy;
 import io.nats.client.api.ConsumerConfiguration;
 import io.nats.client.api.StorageType;
 import io.nats.client.api.StreamConfiguration;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Base64;
 import java.util.Collections;
 import java.util.Locale;
 import java.util.Map;
@@ -35,6 +42,8 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * The load of bench/queues.py: whole jobs of 1 KB. A sender waits until its job is synced, and a worker gets the job and
@@ -43,7 +52,7 @@ import java.util.concurrent.locks.LockSupport;
  * <p>Each line of the input asks for a round: {@code QUEUES THREADS SECONDS JOBS_A_SECOND}, where a rate of 0 means as
  * many as possible. The answer is the jobs, the seconds, the median, p99 and longest time to the handler in milliseconds,
  * and the outages that workers have reported. The line {@code quiet QUEUES} creates that many queues with one job and no
- * worker, and its answer is the seconds.
+ * worker, and its answer is the seconds. With {@code -Dresult.bytes=N}, Keptlog's workers store a result of that size for each job.
  */
 public class Jobs {
     /** So many jobs may wait for a worker. */
@@ -54,6 +63,7 @@ public class Jobs {
     private static final Queue<Long> DELAYS = new ConcurrentLinkedQueue<>();
     private static final LongAdder OUTAGES = new LongAdder();
     private static final byte[] JOB = new byte[1024];
+    private static final int RESULT_BYTES = Integer.getInteger("result.bytes", 0);
 
     private interface Creator {
         void create(String queue, boolean withWorker) throws Exception;
@@ -87,9 +97,81 @@ public class Jobs {
                         client.admin().createGroup("s", queue, "g", Map.of());
                         return;
                     }
+                    if (RESULT_BYTES > 0) {
+                        client.admin().createGroup("s", queue, "g", Map.of());
+                        Thread.startVirtualThread(new ResultWorker(addresses, queue));
+                        return;
+                    }
                     client.newWorker("s", queue, "g").concurrency(4).listener(listener).start(event -> handle(event.payload()));
                 },
                 (queue, job) -> producer.send("s", queue, Message.of(job)).join());
+    }
+
+    /** Works on one queue over plain HTTP, because the Java client stores no results. */
+    private static final class ResultWorker implements Runnable {
+        private static final HttpClient HTTP =
+                HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+        private static final JsonMapper JSON = new JsonMapper();
+        private static final String LOGIN =
+                "Basic " + Base64.getEncoder().encodeToString("root:root-pass-1".getBytes(StandardCharsets.UTF_8));
+        private static final String RESULT = "r".repeat(RESULT_BYTES);
+
+        private final String[] addresses;
+        private final String claims;
+        private int node;
+
+        ResultWorker(String[] addresses, String queue) {
+            this.addresses = addresses;
+            this.claims = "/streams/s/topics/" + queue + "/consumer-groups/g/claims";
+            this.node = Math.floorMod(queue.hashCode(), addresses.length);
+        }
+
+        @Override
+        public void run() {
+            try {
+                while (true) {
+                    workOnOneClaim();
+                }
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        }
+
+        private void workOnOneClaim() throws InterruptedException {
+            // If the reply to a claim is lost with a node, its jobs wait for the lease. A long one would hide the take-over.
+            JsonNode claim = JSON.readTree(post("?wait=20s&lease=3s&max_messages=25&payload=base64", ""));
+            var results = new ArrayList<Map<String, Object>>();
+            for (JsonNode job : claim.path("events")) {
+                handle(Base64.getDecoder().decode(job.path("base64").asString()));
+                results.add(Map.of("offset", job.path("offset").asLong(), "result", RESULT));
+            }
+            if (!results.isEmpty()) {
+                post("/" + claim.path("claim_id").asString() + "/ack", JSON.writeValueAsString(Map.of("results", results)));
+            }
+        }
+
+        /** Repeats the request at the next node for as long as it fails for a passing reason. */
+        private String post(String rest, String body) throws InterruptedException {
+            while (true) {
+                var request = HttpRequest.newBuilder(URI.create("http://" + addresses[node] + claims + rest))
+                        .headers("Authorization", LOGIN, "Content-Type", "application/json")
+                        .timeout(Duration.ofSeconds(30))
+                        .POST(HttpRequest.BodyPublishers.ofString(body));
+                try {
+                    var reply = HTTP.send(request.build(), HttpResponse.BodyHandlers.ofString());
+                    if (reply.statusCode() < 300) {
+                        return reply.body();
+                    }
+                    if (reply.statusCode() < 500 && reply.statusCode() != 429) {
+                        throw new IllegalStateException("A worker's request was refused: " + reply.body());
+                    }
+                } catch (IOException e) {
+                    System.err.println("A worker goes to the next node: " + e);
+                }
+                node = (node + 1) % addresses.length;
+                Thread.sleep(100);
+            }
+        }
     }
 
     /** All senders share a channel with asynchronous confirms, so that RabbitMQ can batch as Keptlog's producer does. */
