@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Runs shellcheck, ruff, ESLint and phpcs on shell, Python, JavaScript and PHP, and mypy on Python that is not a test. Maven runs Error Prone on Java.
+# Runs shellcheck, ruff, ESLint and phpcs on shell, Python, JavaScript, TypeScript and PHP, and mypy on Python that is not a test. Maven runs Error Prone on Java.
 #
 # Prettier checks the layout of the console's modules. With the argument "format", it first corrects that layout.
 # The files that checks/lint/exempt.properties names are left out.
@@ -43,7 +43,7 @@ while IFS= read -r -d '' file; do
         py | python)
             python+=("$file")
             case /$file in
-                /checks/* | /src/test/* | /clients/python/* | /examples/python/* | */test_*.py | *_test.py) ;;
+                /checks/* | /src/test/* | /clients/python/* | /examples/python/* | /clients/typescript/test/* | */test_*.py | *_test.py) ;;
                 *) typed+=("$file") ;;
             esac
             ;;
@@ -73,6 +73,8 @@ for file in "${typed[@]}"; do
 done
 # The library and its example get the strict rules, and need the packages that they import.
 checks/python.sh types || failed=1
+# TypeScript is checked with the tools of its library.
+checks/typescript.sh lint || failed=1
 lint "$tools/node_modules/.bin/prettier" --config checks/lint/prettier.json --log-level warn "$layout" -- "${console[@]}"
 lint "$tools/node_modules/.bin/eslint" --config "$tools/eslint.config.mjs" --max-warnings 0 -- "${javascript[@]}"
 

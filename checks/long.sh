@@ -119,6 +119,11 @@ part_frameworks() {
         step "python-$version" env "PYTHON=$PWD/target/python/$version/bin/python$version" checks/python.sh test
     done
     step python-kills checks/python.sh kills --nodes 3
+    # The build has Node.js 20, which is the oldest that the library supports.
+    step install-python checks/python.sh install
+    step install-node micromamba create -y -q -p "$PWD/target/node" -c conda-forge nodejs
+    step typescript env "PATH=$PWD/target/node/bin:$PATH" checks/typescript.sh test
+    step typescript-kills checks/typescript.sh kills --nodes 3
 }
 part_identity() {
     for check in keycloak provider $(size "$(draw 1 server nodes)" 'server nodes'); do

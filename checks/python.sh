@@ -31,12 +31,7 @@ install() {
     fi
 }
 
-# The package that the system tests have trained for this jar starts several times as fast.
-trained=$top/target/system-tests/package-1
-if [ -z "${KEPTLOG_TEST_COMMAND:-}" ] && [ "$trained.done" -nt target/keptlog.jar ]; then
-    export KEPTLOG_TEST_COMMAND="'$trained/runtime/bin/java' -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 '@$trained/jvm.options' \
-        '-XX:AOTCache=$trained/server.aot' -Dio.keptlog.test.password-iterations=10 -jar '$trained/app/keptlog.jar'"
-fi
+export KEPTLOG_TEST_COMMAND=${KEPTLOG_TEST_COMMAND:-"'$top/checks/trained.sh'"}
 
 case ${1:-test} in
     install) install ;;

@@ -1,33 +1,38 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Checks the library for TypeScript: checks/typescript.sh (install | lint | test | kills [OPTION…])
+# Checks the TypeScript library in clients/typescript.
 #
-#   install    installs its tools in clients/typescript/node_modules, as the others do when they need to
-#   lint       runs Prettier, the compiler and ESLint
-#   test       runs its tests. TEST_PYTHON names a Python with Keptlog's library, for the test of both languages
-#   kills      runs task_kills.py with its sender and worker, and passes the options on
+#   checks/typescript.sh [test] [NAME…]    runs its tests, or those whose files begin with these names
+#   checks/typescript.sh lint              runs the compiler, Prettier and ESLint on the library, and ESLint on its example
+#   checks/typescript.sh kills [OPTION…]   runs checks/task_kills.py with its sender and its worker
+#   checks/typescript.sh install           only installs the tools, in clients/typescript/node_modules
 #
-# Needs Node.js 20.19 or later with npm, and openssl. The last two need target/keptlog.jar, or a launcher in KEPTLOG_TEST_COMMAND.
+# Needs Node.js 20.19 or later with npm, and openssl. The server is bin/keptlog, unless KEPTLOG_TEST_COMMAND names another launcher.
+# The test of both languages needs "checks/python.sh install", or a Python with Keptlog's library in TEST_PYTHON.
 set -euo pipefail
-cd "$(dirname "$0")/../clients/typescript"
+cd "$(dirname "$0")/.."
+top=$PWD
+cd clients/typescript
 
-[[ ${1:-} =~ ^(install|lint|test|kills)$ ]] || { echo "Give one of install, lint, test and kills." >&2; exit 2; }
+export KEPTLOG_TEST_COMMAND=${KEPTLOG_TEST_COMMAND:-$top/checks/trained.sh}
+[ ! -f "$top/target/python/tools/installed" ] || export TEST_PYTHON=${TEST_PYTHON:-$top/target/python/tools/bin/python}
 
-# The lock keeps two steps of one build from installing at the same time.
-(
-    flock 9
-    [ node_modules/.package-lock.json -nt package-lock.json ] || npm ci --no-audit --no-fund --loglevel=error > /dev/null
-) 9< package.json
+[ node_modules/.package-lock.json -nt package-lock.json ] || npm ci --no-audit --no-fund --loglevel=error > /dev/null
 
-case $1 in
+case ${1:-test} in
+    install) ;;
+    test) npm test --silent -- "${@:2}" ;;
     lint)
         npx tsc -p test
         npm run --silent lint
         ;;
-    test) npm test --silent ;;
     kills)
         node build.js
         node test/compile.js
-        ../../checks/task_kills.py --sender 'node build/programs/kills.js send' --worker 'node build/programs/kills.js work' "${@:2}"
+        "$top/checks/task_kills.py" --sender 'node build/programs/kills.js send' --worker 'node build/programs/kills.js work' "${@:2}"
+        ;;
+    *)
+        echo "The commands are test, lint, kills and install." >&2
+        exit 2
         ;;
 esac

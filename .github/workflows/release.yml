@@ -92,7 +92,7 @@ jobs:
         with:
           pattern: a??64
       - name: Collect the files
-        # Jars, POMs and the wheel are for all processors.
+        # Jars, POMs, the wheel and the npm package are for all processors.
         run: |
           (cd amd64 && sha256sum --check SHA256SUMS)
           (cd arm64 && sha256sum --check SHA256SUMS)

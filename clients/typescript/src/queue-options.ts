@@ -17,6 +17,10 @@ export interface ServerOptions {
   rateLimit?: string | undefined;
   /** The most jobs that run at once, over all workers. */
   maxInFlight?: number | undefined;
+  /** Like `rateLimit`, for the jobs of each key. The span can be an hour at most. */
+  rateLimitPerKey?: string | undefined;
+  /** The most jobs of one key that run at once. */
+  maxInFlightPerKey?: number | undefined;
   /** Whether keys take turns, so that one with a backlog does not delay the others. Default: true. */
   fair?: boolean | undefined;
   /** The name of an existing queue that gets the dead letters. Without it, they stay in this queue. */
@@ -38,6 +42,8 @@ const KINDS: Record<keyof ServerOptions, Kind> = {
   resultExpiry: "duration",
   rateLimit: "rate",
   maxInFlight: "plain",
+  rateLimitPerKey: "rate",
+  maxInFlightPerKey: "plain",
   fair: "plain",
   deadLetterQueue: "plain",
   onDeadLetter: "plain",

@@ -14,7 +14,15 @@ test("a worker's start sets the options and schedules that differ, and keeps the
   await api("PUT", `${schedules}/dropped`, { cron: "0 1 1 1 *", payload: "{}", task: "report" });
   const proxy = await startProxy(t);
   const start = async () => {
-    const options = { maxDeliveries: 5, backoff: 90_000, rateLimit: "600/60s", deadLetterQueue: "dead" };
+    const options = {
+      maxDeliveries: 5,
+      backoff: 90_000,
+      rateLimit: "600/60s",
+      rateLimitPerKey: "5/s",
+      maxInFlightPerKey: 2,
+      resultExpiry: "48h",
+      deadLetterQueue: "dead",
+    };
     const queue = f.queue({ ...options, client: f.client({ url: proxy.url }) });
     queue
       .task("report", ({ kind }: { kind: string }) => kind)

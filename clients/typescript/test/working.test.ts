@@ -169,6 +169,42 @@ test("short jobs are claimed and acknowledged together", async (t) => {
   assert.ok(proxy.seen.length < 150, `${proxy.seen.length} requests`);
 });
 
+test("a lone job is acknowledged with its result in the request that waits for the next one", async (t) => {
+  const f = new Fixture(t);
+  const proxy = await startProxy(t);
+  const queue = f.queue({ client: f.client({ url: proxy.url }) });
+  const task = queue.task("quick", () => "at once");
+  f.work(queue);
+  // On a stalled machine, the keeper acknowledges the job instead, so the test sends jobs until one was quick enough.
+  await eventually(async () => {
+    await (await task.send()).result(PATIENCE);
+    return proxy.seen.some(({ url, body }) => /claims\?wait=1000ms.*&ack=/.test(url) && body.includes("at once"));
+  });
+});
+
+test("a job that may have killed a worker runs alone in its last delivery, even if the worker is never idle", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue({ maxDeliveries: 2, backoff: 10 });
+  let running = 0;
+  const suspect = queue.task("suspect", async (_, job) => {
+    const before = running;
+    await sleep(150);
+    return [job.deliveryCount, before, running];
+  });
+  queue.task("busy", async () => {
+    running++;
+    await queue.send("busy", {}, { delay: 20 });
+    await sleep(60);
+    running--;
+  });
+  const job = await suspect.send();
+  // This claim stands for a worker that the job has killed.
+  await api("POST", `${f.groupPath()}/claims?lease=1s`);
+  await queue.send("busy");
+  f.work(queue, { shutdownTimeout: "1m" });
+  assert.deepEqual(await job.result(PATIENCE), [2, 0, 0]);
+});
+
 test("in a FIFO queue, the jobs of a key run one at a time and in order, also when some fail", async (t) => {
   const f = new Fixture(t);
   const queue = f.queue({ backoff: 10 }, "jobs.fifo");
