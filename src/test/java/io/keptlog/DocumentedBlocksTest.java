@@ -80,7 +80,11 @@ class DocumentedBlocksTest {
                     "mvn -q -f examples/spring",
                     "checks/starter.py",
                     "packages a copy, and runs its jar"),
-            new Line("docs/python.md", "python3 -m venv", "checks/python.sh", ""),
+            new Line("README.md", "bin/keptlog dev", "clients/python/tests/test_guide.py", "on a free port"),
+new Line("README.md", "python3 -m venv", "checks/python.sh", ""),
+new Line("README.md", "pip install ", "checks/python.sh", ""),
+new Line("README.md", "python ", "clients/python/tests/test_guide.py", ""),
+new Line("docs/python.md", "python3 -m venv", "checks/python.sh", ""),
             new Line("docs/python.md", "pip install ", "checks/python.sh", ""),
             new Line("docs/python.md", "keptlog dev", "clients/python/tests/test_guide.py", "on a free port"),
             new Line("docs/python.md", "python ", "clients/python/tests/test_guide.py", ""),
@@ -181,12 +185,12 @@ class DocumentedBlocksTest {
     }
 
     @Test
-    void theReadmesWorkerIsTheOneThatTheSqsGuideRuns() throws IOException {
-        String guide = Files.readString(Path.of("docs/sqs.md"));
+    void theReadmesTaskIsTheOneThatThePythonGuideRuns() throws IOException {
+String guide = Files.readString(Path.of("docs/python.md"));
         assertThat(blocks(Files.readString(Path.of("README.md"))))
                 .filteredOn(block -> block.language().equals("python"))
                 .singleElement()
-                .satisfies(worker -> assertThat(guide).contains(worker.text()));
+                .satisfies(task -> assertThat(guide).contains(task.text()));
     }
 
     @Test
