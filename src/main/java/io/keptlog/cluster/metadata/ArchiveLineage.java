@@ -10,8 +10,11 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The cluster's record of the last commit that it wrote to an archive; a data directory has the file {@code archive-{id}} for this. The value has a line
- * that names its writer, and then the archive's own text. Opening it fences earlier writers. Thread-safe.
+ * Remembers in ZooKeeper which commit the cluster has last written to an archive. A single node keeps the same text in
+ * its file {@code archive-{id}}. Thread-safe.
+ *
+ * <p>The first line of the value is a random id of the broker that may write to the archive, and that text follows.
+ * {@link #open} stores a new id, which makes the next write of any earlier writer fail.
  */
 public final class ArchiveLineage implements ArchivedCluster.Lineage {
     private static final String PATH = ClusterMetadata.ROOT + "/archive-lineages/";
@@ -40,9 +43,10 @@ public final class ArchiveLineage implements ArchivedCluster.Lineage {
     }
 
     /**
-     * Fences the former writer.
+     * Makes the caller the only writer, so that later writes of the former one fail.
      *
-     * @param requireLeader throws unless the caller may write. It runs between the read and the write, so a process that is frozen after it fences nobody
+     * @param requireLeader throws unless the caller may write to the archive. It runs between the read and the
+     *     compare-and-set, so a broker that freezes after this check cannot displace its successor when it wakes
      */
     public static ArchiveLineage open(ClusterMetadata metadata, String archiveId, Runnable requireLeader) {
         var opened = new ArchiveLineage(metadata, archiveId);
@@ -62,7 +66,8 @@ public final class ArchiveLineage implements ArchivedCluster.Lineage {
         byte[] bytes = (writer + next).getBytes(UTF_8);
         OptionalLong stored = metadata.replaceByUnique(path, bytes, version);
         if (stored.isEmpty()) {
-            // An earlier write, whose answer was lost, may have been made.
+            // Our version may be out of date because an earlier write of ours succeeded without an answer. Try again if
+            // the value is still ours.
             stored = metadata.replaceByUnique(path, bytes, ownValue().version());
         }
         version = stored.orElseThrow(ArchiveLineage::fenced);

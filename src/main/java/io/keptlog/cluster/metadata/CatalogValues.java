@@ -24,12 +24,12 @@ public final class CatalogValues {
     public static final int FORMAT = 10;
     /** The format of a new cluster, until its brokers have agreed on a newer one. */
     static final int FIRST_FORMAT = 2;
-    /** An earlier format: the whole catalog in one value. */
+    /** The first format, which stored the whole catalog in one value. */
     static final int FORMAT_OF_ONE_VALUE = 1;
 
     private CatalogValues() {}
 
-    /** The state that these values make together. */
+    /** Combines the three kinds of stored values into the whole catalog. */
     static CatalogState state(SharedValue head, SortedMap<Integer, StreamValue> streams, SharedValue sessions) {
         var entries = new TreeMap<>(head.rest().streams());
         var removals = new LinkedHashSet<>(head.rest().removals());
@@ -57,7 +57,9 @@ public final class CatalogValues {
     }
 
     /**
-     * @param what starts the message, for example "The list of streams"
+     * Returns the bytes if they fit into a value of the metadata store.
+     *
+     * @param what names the value in the error's message, for example "The list of streams"
      * @throws KeptlogException NO_SPACE: the value is too large for the metadata store
      */
     static byte[] limited(byte[] bytes, String what, int maxBytes) {

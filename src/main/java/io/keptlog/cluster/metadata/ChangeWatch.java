@@ -16,9 +16,12 @@ import org.apache.zookeeper.ZooKeeper;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells a periodic task, without a request, that some values in ZooKeeper and the names below them have not changed.
- * ZooKeeper reports a change before it answers any later request of the same client. So after a sync, this is as
- * current as a read. A lost connection counts as a change. For one thread at a time.
+ * Watches some paths in ZooKeeper and the lists of their children, so that a periodic task can skip its reads while
+ * nothing changes.
+ *
+ * <p>ZooKeeper reports a change before it answers any later request of the same client. So once a sync has returned,
+ * "no change" is as reliable as a new read. A lost connection counts as a change. Only one thread at a time may use
+ * this class.
  */
 public final class ChangeWatch {
     private static final int CONFIRMATION_MILLIS = 1_000;
@@ -29,13 +32,17 @@ public final class ChangeWatch {
     /** Completes when ZooKeeper has confirmed all watches; null after any event. */
     private volatile @Nullable CompletableFuture<Void> watches;
 
-    /** The watches that were in place at the last question. */
+    /**
+     * The value of {@link #watches} at the last call of {@link #mayHaveChanged}, if ZooKeeper had confirmed it by then.
+     */
     private @Nullable CompletableFuture<Void> seen;
 
-    /** The watches of each path that has had no event since they were set. */
+    /**
+     * For each path, the confirmation of its watches. An event uses a watch up, and so removes the path from this map.
+     */
     private final Map<String, CompletableFuture<Void>> byPath = new ConcurrentHashMap<>();
 
-    /** Always the same object, so that the client registers it only once for each path. */
+    /** All paths share this watcher, because ZooKeeper's client then registers it only once for each path. */
     private final Watcher watcher = event -> {
         if (event.getPath() == null) {
             byPath.clear();
@@ -51,7 +58,10 @@ public final class ChangeWatch {
         this.paths = List.of(paths);
     }
 
-    /** False only if nothing has changed since the last call. Read after this call, not before it. Never waits. */
+    /**
+     * Returns false only if nothing has changed since the last call. It never waits. Read the paths after this call,
+     * because a change between an earlier read and this call could be missed.
+     */
     @SuppressWarnings("ReferenceEquality")
     public boolean mayHaveChanged() {
         if (zooKeeper == null) {
@@ -67,8 +77,8 @@ public final class ChangeWatch {
     }
 
     /**
-     * Runs the read unless it has succeeded since the last change. It first waits briefly until the watches are confirmed, because a
-     * read that may have come before them would have to be repeated.
+     * Runs {@code read}, unless it has already succeeded since the last change. This first waits up to a second for
+     * ZooKeeper to confirm the watches, because a read without them would have to be repeated at the next call.
      */
     public void readIfChanged(Runnable read) {
         if (mayHaveChanged()) {
@@ -88,7 +98,10 @@ public final class ChangeWatch {
         return now.state() == Future.State.SUCCESS ? now : null;
     }
 
-    /** Both methods publish their future before they send a request, so that no event can be overwritten. */
+    /**
+     * Sets the watches of all paths. This method and the next store their future before they send a request, because
+     * storing it later could undo what an early event has reset.
+     */
     private CompletableFuture<Void> watch(ZooKeeper client) {
         var all = new CompletableFuture<Void>();
         watches = all;
@@ -119,7 +132,8 @@ public final class ChangeWatch {
                 both.complete(null);
             }
         };
-        // Only the first of these also watches a path that does not exist.
+        // Both requests are needed: exists also watches a path that is still missing, and getChildren watches its
+        // children.
         client.exists(path, watcher, (code, p, context, stat) -> answered.accept(code), null);
         client.getChildren(path, watcher, (code, p, context, names) -> answered.accept(code), null);
         return both;

@@ -40,13 +40,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The catalog of a cluster in the metadata store: a head, which is changed by compare-and-set, and a value for each stream, whose version the head names. A change
- * writes new values for its streams first; replacing the head then commits all of it, so a crash leaves the catalog as it was before or after. Revoked
- * sessions have a value of their own. The changes of other brokers arrive with {@link #refresh}. Thread-safe; reading is one volatile read.
+ * The catalog of a cluster, stored in the metadata store. Thread-safe; reading it is one volatile read.
  *
- * <p>Why no value is deleted that somebody needs: the value of a stream can only be committed with the revision of the head that its name contains, and a later head
- * names either new values or those of the head before it. So a value that the head of this or a later revision does not name will never be named again, and a
- * reader that still looks for it reads the new head.
+ * <p>Each stream has an immutable value of its own. One further value, the head, holds the users and names the current
+ * value of each stream. A change first writes new values for the streams that it touches, and then commits by replacing
+ * the head with a compare-and-set. So a crash leaves either all of the change or none. Revoked sessions have a third
+ * kind of value. The changes of other brokers arrive with {@link #refresh}.
+ *
+ * <p>It is safe to delete a stream's value once a head of its revision or a later one does not name it. A value's name
+ * contains the only revision of the head that can commit it, and each later head names only new values and those of its
+ * predecessor. A reader that finds such a value missing reads the head again.
  */
 public final class ClusterCatalog implements Catalog, LocalCopy {
     static final String STREAMS = ClusterMetadata.ROOT + "/streams";
@@ -56,7 +59,7 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterCatalog.class);
     private static final int ATTEMPTS_MAX = 100;
     private static final int LOCK_WAIT_MAX_MILLIS = 10_000;
-    // The names are those of service.StreamOptions.
+    // These option names must match those in service.StreamOptions.
     private static final String ENSEMBLE_SIZE = "ensemble_size";
     private static final String WRITE_QUORUM = "write_quorum";
     private static final String ACK_QUORUM = "ack_quorum";
@@ -71,7 +74,7 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
     private volatile @Nullable String whyUnreadable;
     private final int newestFormat;
     private final LongSupplier partitionsMax;
-    /** The changes of this broker wait for each other here, so that only those of other brokers can come in between. */
+    /** Makes this broker's changes run one at a time, so that a compare-and-set can lose only to another broker. */
     private final ReentrantLock changes = new ReentrantLock();
 
     private volatile Snapshot current = Snapshot.of(SharedValue.MISSING, new TreeMap<>(), SharedValue.MISSING);
@@ -84,15 +87,15 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         }
     }
 
-    /** Without a limit on partitions. */
+    /** Creates a catalog that accepts any number of partitions. */
     public ClusterCatalog(ClusterMetadata metadata, InstantSource clock, QuorumPolicy defaultPolicy, int newestFormat) {
         this(metadata, clock, defaultPolicy, newestFormat, () -> Long.MAX_VALUE);
     }
 
     /**
-     * @param defaultPolicy for streams without a policy of their own
-     * @param newestFormat that this broker knows
-     * @param partitionsMax how many partitions the brokers can own
+     * @param defaultPolicy the quorums of streams that set none
+     * @param newestFormat the newest format of the catalog that this broker knows
+     * @param partitionsMax how many partitions the live brokers can own together
      * @throws KeptlogException INVALID_CONFIGURATION: the cluster uses a newer format
      */
     public ClusterCatalog(
@@ -115,7 +118,7 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         return metadata.get(HEAD) != null;
     }
 
-    /** Whether a change of the catalog changes the value at this path. */
+    /** Returns whether a change at this path of the metadata store means that the catalog has changed. */
     public static boolean concerns(String path) {
         return path.equals(HEAD) || path.equals(SESSIONS);
     }
@@ -137,7 +140,8 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
 
     @Override
     public CatalogState latest() {
-        // After a pause, a replaced leader of ZooKeeper may answer the refresh. The lease rules that out.
+        // A refresh alone is not enough. After a pause, it could be answered by a ZooKeeper server that is no longer
+        // the leader, and so miss changes. A valid lease rules that out.
         long unused = lease.require();
         return refresh();
     }
@@ -165,15 +169,19 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         return List.of(now.head().version(), now.sessions().version());
     }
 
-    /** Grows with each change, except the end of a session. All brokers have the same number for the same state. */
+    /**
+     * Returns a number that grows with each change, except the revocation of a session. All brokers have the same
+     * number for the same state.
+     */
     public long revision() {
         return current.head().revision();
     }
 
     private Snapshot load() {
         Snapshot known = current;
-        // The sessions come first: one that was removed because of a change of the head is missing only beside that
-        // head.
+        // Read the revoked sessions before the head. A change of the head can end all sessions of a user, and their
+        // revocations are dropped afterwards. In the other order, we could combine the old head with the shortened
+        // list, and accept a revoked session.
         SharedValue sessions = read(SESSIONS, known.sessions());
         var streams = new HashMap<>(known.streams());
         for (int i = 0; i < ATTEMPTS_MAX; i++) {
@@ -226,7 +234,7 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         return whyUnreadable;
     }
 
-    /** Returns the known value if it has not changed. */
+    /** Reads the value at the path, but returns {@code known} without decoding anything if the version is the same. */
     private SharedValue read(String path, SharedValue known) {
         ClusterMetadata.Value value = metadata.get(path);
         if (value == null) {
@@ -255,7 +263,10 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         return change;
     }
 
-    /** @param step gets the partitions that a change has deleted or purged, before the caller gets its answer */
+    /**
+     * Registers a step that gets the partitions which a change has deleted or purged. It runs before {@link #change}
+     * returns.
+     */
     public void afterDeletion(Consumer<Set<Tombstone>> step) {
         afterDeletion = step;
     }
@@ -286,7 +297,8 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
                 change = decide.apply(state);
                 requireOwners(state, change);
             } catch (KeptlogException e) {
-                // A refusal is valid only if it was decided on the latest state.
+                // The refusal may rest on a stale copy. Pass it on only if the copy was current, and otherwise decide
+                // again.
                 if (refresh() == base.state()) {
                     throw e;
                 }
@@ -307,7 +319,7 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         throw busy("other brokers kept changing the catalog at the same time");
     }
 
-    /** Refuses new partitions that no broker could own. */
+    /** Refuses a change that would give the cluster more partitions than its live brokers can own. */
     private void requireOwners(CatalogState state, CatalogChange change) {
         int added =
                 switch (change) {
@@ -380,7 +392,10 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         return false;
     }
 
-    /** The values of all streams in a state. Those that have changed have the new version. */
+    /**
+     * Returns a value for each stream of {@code next}. A stream that differs from {@code base} gets a new value with
+     * the given version, and the others keep theirs.
+     */
     private static SortedMap<Integer, StreamValue> streams(Snapshot base, CatalogState next, String version) {
         Map<Integer, Set<Tombstone>> removals = next.removals().stream()
                 .collect(Collectors.groupingBy(t -> t.ref().streamId(), Collectors.toCollection(LinkedHashSet::new)));
@@ -411,14 +426,18 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
                 || current.sessions().follows(sessions);
     }
 
-    /** Replaces a value and adopts the new state. Returns false, with the latest state, if the value was not the base any more. */
+    /**
+     * Replaces {@code base} by compare-and-set, and updates this broker's copy. Returns false if the stored value was
+     * no longer {@code base}; the copy is then refreshed from the store.
+     */
     private boolean replace(String path, SharedValue base, byte[] bytes, LongFunction<Snapshot> next) {
         OptionalLong version = metadata.replace(path, bytes, base.version());
         if (version.isEmpty()) {
             try {
                 refresh();
             } catch (KeptlogException e) {
-                // Only the latest value tells whether this one was stored before it.
+                // The conflict may come from our own write, if the store has repeated the request. Only the refresh
+                // could have told, so the outcome is unknown.
                 throw KeptlogException.causedBy(
                         e,
                         ErrorCode.SYNC_FAILED,
@@ -430,7 +449,10 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         return true;
     }
 
-    /** After a change that has ended all sessions of a user, their revocations only take space. If they cannot be removed, they stay until they expire. */
+    /**
+     * Drops the revocations that are in {@code before} but not in {@code after}. They belong to a user whose sessions
+     * have all been ended by a change, so they only take space. If this fails, they stay until they expire.
+     */
     private void forgetEndedSessions(Set<String> before, Set<String> after) {
         Set<String> ended = Set.copyOf(Sets.difference(before, after));
         try {
@@ -447,14 +469,16 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
     }
 
     /**
-     * For a broker that starts: takes over the catalog of a version that stored it in one value, and deletes values of streams that crashed brokers have left.
-     * All brokers of that version must have stopped.
+     * Runs when a broker starts. It converts a catalog of the first format, which requires that all brokers of that
+     * release have stopped. It also deletes the streams' values that crashed brokers wrote but never committed, or
+     * replaced but never deleted.
      */
     public void prepare() {
         underLock(() -> {
             while (current.head().format() == CatalogValues.FORMAT_OF_ONE_VALUE) {
                 Snapshot old = current;
-                // The sessions first, so that a crash in between forgets none.
+                // Copy the revoked sessions out of the old head before replacing it, so that a crash in between loses
+                // none.
                 if (replaceSessions(old, old.state().revokedSessions())
                         && replaceHead(old, old.state(), CatalogValues.FIRST_FORMAT)) {
                     LOG.info(
@@ -490,15 +514,15 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         return revision() == 0;
     }
 
-    /** The format in use. What a newer format adds must not be stored. */
+    /** Returns the format that the cluster uses. A broker must store nothing that only a newer format has. */
     public int format() {
         return current.head().format();
     }
 
     /**
-     * Uses the newest format that all brokers know.
+     * Raises the cluster's format to the newest one that all brokers know. It never lowers the format.
      *
-     * @param knownByAll the newest one that every live broker knows
+     * @param knownByAll the newest format that every live broker knows
      */
     public void raiseFormat(int knownByAll) {
         int format = Math.min(newestFormat, knownByAll);
@@ -513,13 +537,16 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         });
     }
 
-    /** The policy for the next ledger of a partition. */
+    /** Returns the quorums with which the partition's next ledger is created. */
     public QuorumPolicy policy(PartitionRef ref) {
         StreamEntry stream = state().streams().get(ref.streamId());
         return stream == null ? defaultPolicy : policy(stream.options());
     }
 
-    /** The policy of a stream with these options. Options that are not set have the server's defaults; if the result is invalid, all of them have. */
+    /**
+     * Returns the quorums of a stream with these options. An option that is not set takes the server's default. If that
+     * combination breaks E ≥ Qw ≥ Qa, all three take their defaults.
+     */
     public QuorumPolicy policy(Map<String, String> options) {
         return policy(options, defaultPolicy);
     }

@@ -43,7 +43,10 @@ import org.slf4j.LoggerFactory;
  * SYNC_FAILED, because the write may have been made.
  */
 public final class ClusterMetadata implements AutoCloseable {
-    /** Largest value in the metadata store: ZooKeeper's jute.maxbuffer less the space around the value. */
+    /**
+     * The size of the largest value in the metadata store. It is ZooKeeper's {@code jute.maxbuffer}, less some room for
+     * the rest of the request.
+     */
     public static final int METADATA_VALUE_MAX_BYTES = 1_000_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(ClusterMetadata.class);
@@ -58,9 +61,7 @@ public final class ClusterMetadata implements AutoCloseable {
 
     private final MetadataStoreExtended store;
 
-    /**
-     * @param mine whether it is an ephemeral value of this session
-     */
+    /** @param mine whether the value is ephemeral and was created by this connection's session */
     public record Value(byte[] bytes, long version, boolean mine) {
         public String text() {
             return new String(bytes, StandardCharsets.UTF_8);
@@ -74,7 +75,10 @@ public final class ClusterMetadata implements AutoCloseable {
         this(connect(uri, sessionTimeoutMillis));
     }
 
-    /** Tries again until the deadline, or until the JVM stops. One attempt takes as long as a session may be silent. */
+    /**
+     * Connects, and tries again while the store is unreachable, until the deadline passes or the JVM begins to stop.
+     * One attempt can take as long as the session timeout.
+     */
     public static ClusterMetadata await(String uri, int sessionTimeoutMillis, Deadline deadline) {
         while (true) {
             try {
@@ -117,7 +121,7 @@ public final class ClusterMetadata implements AutoCloseable {
         }
     }
 
-    /** The managed ledgers keep their lists of ledgers in the same store. */
+    /** Returns the underlying store, in which Pulsar's managed ledgers keep each partition's list of ledgers. */
     public MetadataStoreExtended store() {
         return store;
     }
@@ -130,7 +134,10 @@ public final class ClusterMetadata implements AutoCloseable {
         return store instanceof ZooKeeperStore zooKeeper ? zooKeeper.limits() : ZooKeeperLimits.DEFAULT;
     }
 
-    /** The requested timeout, or that of the present session if ZooKeeper has granted less; 0 if the session has ended. */
+    /**
+     * Returns the session timeout that is in effect, which is less than the requested one if ZooKeeper has granted
+     * less. Returns 0 if the session has ended.
+     */
     public int sessionTimeoutMillis(int requestedMillis) {
         return store instanceof ZooKeeperStore zooKeeper
                 ? Math.min(requestedMillis, zooKeeper.connection().getSessionTimeout())
@@ -160,12 +167,15 @@ public final class ClusterMetadata implements AutoCloseable {
                 .orElseThrow(() -> ClusterErrors.unavailable("The metadata store does not tell its time."));
     }
 
-    /** The clock of the store's leader, which dates every write. Empty if it has not answered before the deadline. */
+    /**
+     * Returns the time on ZooKeeper's leader, by writing a value and reading its modification time. Returns empty if
+     * the store has not answered before the deadline.
+     */
     public Optional<Instant> time(Deadline deadline) {
         try {
             Stat written = deadline.get(store.put(CLOCK, new byte[0], Optional.empty()));
             if (written.getModificationTimestamp() == 0) {
-                // The answer to a creation has no date.
+                // The first write created the value, and that answer has no modification time. So write again.
                 written = deadline.get(store.put(CLOCK, new byte[0], Optional.empty()));
             }
             return Optional.of(Instant.ofEpochMilli(written.getModificationTimestamp()));
@@ -175,7 +185,10 @@ public final class ClusterMetadata implements AutoCloseable {
         }
     }
 
-    /** May miss the latest changes of other clients, because any server of the store may answer. */
+    /**
+     * Returns the value, or null if it does not exist. This may miss the latest changes of other clients, because any
+     * server of the store may answer.
+     */
     public @Nullable Value get(String path) {
         Optional<GetResult> found = read(store.get(path));
         return found.map(r -> new Value(
@@ -183,7 +196,7 @@ public final class ClusterMetadata implements AutoCloseable {
                 .orElse(null);
     }
 
-    /** As {@link #get} for many paths at once, in their order. */
+    /** Reads several values at once, as {@link #get} does, and returns their texts in the order of the paths. */
     public List<Optional<String>> texts(List<String> paths) {
         var answers = paths.stream().map(store::get).toList();
         read(CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new)));
@@ -197,7 +210,10 @@ public final class ClusterMetadata implements AutoCloseable {
         read(store.sync(ROOT));
     }
 
-    /** Includes every write that was completed before this call, by any client. */
+    /**
+     * Returns the value, or null if it does not exist. Unlike {@link #get}, this sees every write that any client has
+     * completed before the call.
+     */
     public @Nullable Value getLatest(String path) {
         read(store.sync(path));
         return get(path);
@@ -223,7 +239,7 @@ public final class ClusterMetadata implements AutoCloseable {
         return read(store.getChildrenFromStore(path));
     }
 
-    /** As {@link #children}, for a path with any number of them. */
+    /** Returns the names below a path, also if they are too many for an ordinary answer of ZooKeeper. */
     List<String> manyChildren(String path) {
         if (!(store instanceof ZooKeeperStore zooKeeper) || !read(zooKeeper.hasManyChildren(path))) {
             return children(path);
@@ -241,9 +257,10 @@ public final class ClusterMetadata implements AutoCloseable {
     }
 
     /**
-     * Creates many values, several at a time. The names must be new: if one exists, a repeated request has already created it.
+     * Creates many values, several at a time. The caller must choose paths that nobody else uses, because this method
+     * takes an existing value for the result of its own repeated request.
      *
-     * @throws KeptlogException QUORUM_UNAVAILABLE: some of them may be missing
+     * @throws KeptlogException QUORUM_UNAVAILABLE: some of the values may be missing
      */
     void createAll(Map<String, byte[]> values) {
         var answers = new ArrayList<CompletableFuture<Stat>>();
@@ -276,8 +293,11 @@ public final class ClusterMetadata implements AutoCloseable {
     }
 
     /**
-     * Returns the new version; empty if the value did not have the expected version any more. After a lost connection, the store repeats the request, and the
-     * result can also be empty because the first one was successful.
+     * Replaces a value by compare-and-set. Returns the new version, or empty if the value no longer had the expected
+     * version.
+     *
+     * <p>Empty does not prove that nothing was written. After a lost connection, the store repeats the request, which
+     * then conflicts with its own successful first attempt.
      *
      * @param expectedVersion −1 to create the value
      */
@@ -286,9 +306,10 @@ public final class ClusterMetadata implements AutoCloseable {
     }
 
     /**
-     * As {@link #replace}, but recognises its own value if the store has repeated the request. Use this when a conflict leads to the deletion of what the value names.
+     * Works as {@link #replace} does, but reports success if the conflict came from a repeat of this same request. Use
+     * it if the caller reacts to a conflict by deleting what the new value refers to, such as a ledger.
      *
-     * @param unique no other client ever writes the same, for example because it names a new ledger
+     * @param unique bytes that no other client ever writes, for example because they name a new ledger
      */
     public OptionalLong replaceByUnique(String path, byte[] unique, long expectedVersion) {
         OptionalLong stored = replace(path, unique, expectedVersion);
@@ -338,7 +359,7 @@ public final class ClusterMetadata implements AutoCloseable {
                 || failure.getCause() instanceof MetadataStoreException.AlreadyExistsException;
     }
 
-    /** Deletes values in the background. One that cannot be deleted stays. */
+    /** Deletes values in the background. A deletion that fails is only logged, and its value stays. */
     void deleteLater(Collection<String> paths) {
         for (String path : paths) {
             var ignored = store.delete(path, Optional.empty()).exceptionally(e -> {
@@ -348,7 +369,10 @@ public final class ClusterMetadata implements AutoCloseable {
         }
     }
 
-    /** Does nothing if the path does not exist. After a lost connection, the store repeats the request, so nobody else may create this path. */
+    /**
+     * Deletes a value if it exists. Use this only for a path that nobody else creates: after a lost connection, the
+     * store repeats the request, and could delete another client's new value.
+     */
     public void delete(String path) {
         try {
             Deadline.inMillis(WAIT_MILLIS).get(store.delete(path, Optional.empty()));
@@ -359,7 +383,7 @@ public final class ClusterMetadata implements AutoCloseable {
         }
     }
 
-    /** Does nothing if the value does not exist, or does not have this version any more. */
+    /** Deletes the value if it exists and still has this version. */
     public void deleteUnlessChanged(String path, long version) {
         try {
             Deadline.inMillis(WAIT_MILLIS).get(store.delete(path, Optional.of(version)));
@@ -372,7 +396,8 @@ public final class ClusterMetadata implements AutoCloseable {
 
     /** Deletes an ephemeral value of this session, and never one that another session has created at the same path since. */
     public void deleteOwn(String path) {
-        // After a lost answer, another server may not know yet that the first request was successful.
+        // An earlier attempt may have succeeded without an answer. Sync, so that the server that we ask now knows of
+        // it.
         read(store.sync(path));
         try {
             Deadline.inMillis(WAIT_MILLIS).get(zooKeeper().connection().deleteOwn(path));
@@ -393,12 +418,12 @@ public final class ClusterMetadata implements AutoCloseable {
         var unused = store.registerCancellableListener(notification -> listener.accept(notification.getPath()));
     }
 
-    /** For a task that would otherwise read these paths again and again. */
+    /** Returns a watch with which a periodic task can avoid reading these paths while they do not change. */
     public ChangeWatch watch(String... paths) {
         return new ChangeWatch(store instanceof ZooKeeperStore zooKeeper ? zooKeeper.connection() : null, paths);
     }
 
-    /** The secrets in ZooKeeper, through the session of this connection. */
+    /** Returns access to the cluster's secrets, which uses this connection's session. */
     public SharedSecrets secrets() {
         return new SharedSecrets(zooKeeper().connection());
     }

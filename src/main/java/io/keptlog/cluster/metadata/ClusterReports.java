@@ -21,7 +21,7 @@ import tools.jackson.databind.json.JsonMapper;
 /** The recovery reports of all brokers, in one value in the metadata store, which is changed by compare-and-set. Only the newest are kept. */
 public final class ClusterReports implements RecoveryReports {
     static final String PATH = ClusterMetadata.ROOT + "/reports";
-    /** A report has a few hundred bytes, and a value at most a million. */
+    /** This many reports of a few hundred bytes fit into one value, which can have a million bytes. */
     private static final int REPORTS_MAX = 1_000;
 
     private static final long VERSION_READ_EVERY_MILLIS = 1_000;
@@ -48,12 +48,18 @@ public final class ClusterReports implements RecoveryReports {
         });
     }
 
-    /** They are read once, because they do not change while brokers run. */
+    /**
+     * Returns where the partitions ended at the cluster's restore. The ends are read only once, because they do not
+     * change while brokers run.
+     */
     public RestoredEnds restoredEnds() {
         return restoredEnds.get();
     }
 
-    /** The stored report of a restore lacks the ends of its partitions, which may be too many for one value. */
+    /**
+     * Adds the partitions' ends to the report of a restore. They are stored apart from it, because they may be too many
+     * for one value.
+     */
     private KeptReport completed(KeptReport kept) {
         RecoveryReport report = kept.report();
         return report.restore() == null
@@ -61,7 +67,10 @@ public final class ClusterReports implements RecoveryReports {
                 : new KeptReport(kept.id(), report.withEnds(restoredEnds().list()), kept.resolved());
     }
 
-    /** Does nothing if an open report says the same. Beyond the limit, resolved reports are dropped first. */
+    /**
+     * Adds the report, unless an unresolved one already describes the same loss. When there are too many reports, the
+     * oldest resolved one is dropped, or else the oldest of all.
+     */
     @Override
     public void add(RecoveryReport report) {
         change(reports -> {
@@ -101,8 +110,9 @@ public final class ClusterReports implements RecoveryReports {
     }
 
     /**
-     * Any broker may add a report. The store announces that at once, except while its connection is lost, so this also
-     * starts a read in the background. After a failed read, a later call tries again.
+     * Returns a number that grows when any broker changes the reports. It never waits. The store announces changes, but
+     * not while its connection is lost, so this also reads the value's version in the background, at most once a
+     * second.
      */
     @Override
     public synchronized long version() {

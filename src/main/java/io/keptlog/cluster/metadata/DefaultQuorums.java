@@ -11,8 +11,9 @@ import org.slf4j.LoggerFactory;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * The quorums that a cluster of nodes has where no setting and no stream names others. They are stored when the nodes
- * form the cluster, so an upgrade never changes them. Releases before 0.5.0 stored none.
+ * The default quorums of a cluster of nodes, which apply unless a setting or a stream names others. The nodes store
+ * them when they form the cluster, so an upgrade never changes them. A cluster that a release before 0.5.0 has formed
+ * has none stored, and gets {@link QuorumPolicy#DEFAULT}.
  */
 public final class DefaultQuorums {
     private static final Logger LOG = LoggerFactory.getLogger(DefaultQuorums.class);
@@ -30,7 +31,10 @@ public final class DefaultQuorums {
         }
     }
 
-    /** Call this with a session that has seen that the cluster is formed. */
+    /**
+     * Returns the default quorums. The session must already have seen that the cluster is formed, because its server
+     * could otherwise lag behind and miss them.
+     */
     public static QuorumPolicy read(ZooKeeper session) throws KeeperException, InterruptedException {
         try {
             return decode(session.getData(PATH, false, null));

@@ -7,17 +7,23 @@ import java.util.concurrent.CompletableFuture;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.ZooKeeper;
 
-/** An empty value whose version rises whenever copies move between bookies. It tells nodes when to look for surplus copies. */
+/**
+ * Counts the moves of ledgers' copies between bookies, as the version of an empty value in ZooKeeper. When the count
+ * changes, nodes look for copies that they no longer need.
+ */
 public record MoveCounter(ClusterMetadata metadata) {
     private static final String PATH = ClusterMetadata.ROOT + "/moves";
 
-    /** A conflict means that another broker has just raised it. */
+    /** Raises the count. If the write loses to another broker's, that broker has raised it, which serves as well. */
     public void raise() {
         ClusterMetadata.Value before = metadata.get(PATH);
         var unused = metadata.replace(PATH, new byte[0], before == null ? -1 : before.version());
     }
 
-    /** For a node's bookie, which has only a plain session; −1 before the first move. */
+    /**
+     * Returns the count, or −1 before the first move. It takes a plain ZooKeeper session, because a node's bookie has
+     * no {@link ClusterMetadata}.
+     */
     public static long read(ZooKeeper session, Deadline deadline) {
         var version = new CompletableFuture<Integer>();
         session.exists(

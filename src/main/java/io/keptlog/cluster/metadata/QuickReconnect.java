@@ -6,11 +6,12 @@ import java.util.function.BooleanSupplier;
 import org.apache.zookeeper.client.HostProvider;
 
 /**
- * Keeps ZooKeeper's client from resting while its servers elect a leader.
+ * Lets ZooKeeper's client reconnect sooner after its servers have elected a leader.
  *
- * <p>The client waits for a random time below a second before each attempt to connect. It also rests for a whole second whenever it is back at the server
- * of its last connection. On a node, two attempts often fail during an election, and the client would then connect up to two seconds after its end.
- * Telling the client's {@link HostProvider} that the latest attempt has succeeded starts a new pass through the list, so that rest never comes.
+ * <p>The client waits for a random time below a second before each attempt to connect. It also sleeps for a whole
+ * second each time that it has tried all servers in its list. Two attempts often fail during an election, so the client
+ * would connect up to two seconds after the election has ended. This class keeps telling the client's {@link
+ * HostProvider} that the latest attempt has succeeded. The provider then never finishes its list, and never sleeps.
  */
 final class QuickReconnect {
     private static final int EVERY_MILLIS = 10;
@@ -18,8 +19,8 @@ final class QuickReconnect {
     private QuickReconnect() {}
 
     /**
-     * Returns when the client is connected, or at the deadline. Call this only for a client that has lost a connection, because one that
-     * never had any skips the random wait, and would try without a pause.
+     * Suppresses the client's sleeps until it is connected or the deadline passes. Call this only for a client that has
+     * lost a connection. One that was never connected has no random wait either, and would try in a busy loop.
      */
     static void skipRests(HostProvider hosts, BooleanSupplier isConnecting, Deadline deadline) {
         while (isConnecting.getAsBoolean() && !deadline.passed()) {

@@ -24,8 +24,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A restore's state in the metadata store: its lock, its checkpoints, and a marker where the head of the catalog belongs. The restore replaces the marker by
- * the restored catalog in one step. A starting broker creates the same value, so only one of the two gets an empty cluster. Thread-safe.
+ * What a restore into a cluster keeps in the metadata store: its lock, its checkpoints, and a marker that reserves the
+ * cluster. Thread-safe.
+ *
+ * <p>The marker is stored at the path of the catalog's head. A starting broker creates its catalog at the same path, so
+ * either the broker or the restore gets an empty cluster, but never both. At its end, the restore replaces the marker
+ * by the restored catalog in one step.
  */
 public final class RestoreState {
     private static final String LOCK = ClusterMetadata.ROOT + "/restore/lock";
@@ -137,11 +141,12 @@ public final class RestoreState {
 
     public void dropCheckpoints() {
         metadata.deleteLater(partitionPaths());
-        // ZooKeeper answers in order, so these also wait for the others.
+        // These deletions wait for their answers. ZooKeeper answers in order, so the background deletions above are
+        // then finished too.
         metadata.children(CHECKPOINTS).stream().sorted().forEach(name -> metadata.delete(CHECKPOINTS + "/" + name));
     }
 
-    /** Replaces those of an earlier attempt. */
+    /** Stores the restore's recovery reports and the partitions' ends, in place of those of an earlier attempt. */
     public void report(List<RecoveryReport> reports, long epoch) {
         metadata.delete(ClusterReports.PATH);
         RestoredEnds.write(
@@ -154,14 +159,23 @@ public final class RestoreState {
         reports.forEach(report -> stored.add(report.restore() == null ? report : report.withEnds(List.of())));
     }
 
-    /** The values of a catalog that are too large, one sentence each. */
+    /**
+     * Returns a sentence for each part of the catalog that is too large for the metadata store. The list is empty if
+     * everything fits.
+     */
     public static List<String> incompatibilities(CatalogState catalog) {
         var incompatibilities = new ArrayList<String>();
         var unused = encode(catalog, incompatibilities);
         return incompatibilities;
     }
 
-    /** By path. Deleted partitions and ended sessions are left out: the cluster has no data of those, and its own key for these. */
+    /**
+     * Returns the catalog's values by their paths. Deleted partitions are left out, because the cluster has none of
+     * their data. Revoked sessions are left out, because the cluster signs tokens with a key of its own, so the old
+     * ones are invalid anyway.
+     *
+     * @param incompatibilities gets a sentence for each value that is too large
+     */
     private static Map<String, byte[]> encode(CatalogState catalog, List<String> incompatibilities) {
         String change = SharedValue.MISSING.newChange();
         var values = new HashMap<String, byte[]>();
@@ -194,7 +208,10 @@ public final class RestoreState {
         return values;
     }
 
-    /** The first broker deletes the values of streams that an interrupted attempt has left. */
+    /**
+     * Finishes the restore by replacing its marker with this catalog. If this is interrupted, the streams' values that
+     * it has written stay until the first broker deletes them.
+     */
     public void publish(CatalogState catalog) {
         var incompatibilities = new ArrayList<String>();
         Map<String, byte[]> values = encode(catalog, incompatibilities);
@@ -217,7 +234,10 @@ public final class RestoreState {
         return ClusterErrors.unavailable("Another restore has finished or abandoned this one.");
     }
 
-    /** Call this when no partition is left. */
+    /**
+     * Removes the restore's reports, checkpoints and marker, so that the cluster is empty again. Delete the restored
+     * partitions first.
+     */
     public void abandon() {
         report(List.of(), 0);
         dropCheckpoints();

@@ -15,8 +15,12 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where each partition ended when a restore brought it into this cluster; empty if there was no restore. Immutable. It is stored in values that are
- * numbered from 0, little-endian: the u64 epoch of the restore, and for each partition three u32 ids, the u64 incarnation and the u64 offset.
+ * The offset at which each partition ended when a restore brought it into this cluster. It is empty if there was no
+ * restore. Immutable.
+ *
+ * <p>The ends are stored in values that are numbered from 0. Each value is little-endian, and begins with the u64 epoch
+ * of the restore. For each partition, the u32 ids of the stream, the topic and the partition follow, and then the u64
+ * incarnation and the u64 offset.
  */
 public final class RestoredEnds {
     private static final String PATH = ClusterMetadata.ROOT + "/restored-ends";
@@ -49,7 +53,7 @@ public final class RestoredEnds {
         }
     }
 
-    /** Replaces those of an earlier attempt. No broker may be running. */
+    /** Stores the ends, in place of those of an earlier attempt to restore. No broker may be running. */
     static void write(ClusterMetadata metadata, long epoch, List<End> ends) {
         metadata.children(PATH).forEach(number -> metadata.delete(PATH + "/" + number));
         var values = new HashMap<String, byte[]>();
@@ -71,7 +75,10 @@ public final class RestoredEnds {
         return ends;
     }
 
-    /** See {@link io.keptlog.storage.PartitionLog#cutSince}. */
+    /**
+     * Returns the offsets that a reader from before the restore has seen but the restore has not brought back, or null
+     * if there are none. See {@link io.keptlog.storage.PartitionLog#cutSince}.
+     */
     public @Nullable Gap cutSince(PartitionSpec spec, long readerEpoch, long offset) {
         End end = readerEpoch < epoch ? byPartition.get(spec.ref()) : null;
         return end != null && end.incarnation() == spec.incarnation() && offset > end.offset()

@@ -40,7 +40,8 @@ public final class SharedSecrets {
 
     /** Returns the 256 bits with this name. The first broker that asks creates them. */
     public byte[] get(String name) {
-        // ZooKeeper's own calls have no deadline.
+        // ZooKeeper's blocking calls have no deadline, so they run on another thread while this one waits with a
+        // deadline.
         CompletableFuture<byte[]> secret = CompletableFuture.supplyAsync(
                 () -> {
                     try {
@@ -88,7 +89,8 @@ public final class SharedSecrets {
     }
 
     /**
-     * Protects the directory as well, because a stranger could otherwise delete a secret and create another one.
+     * Restricts the secrets' directory to this ZooKeeper user. Protecting each secret is not enough, because a stranger
+     * could delete it and create another one.
      *
      * @return false if this session is not authenticated, so that nothing can be protected
      */

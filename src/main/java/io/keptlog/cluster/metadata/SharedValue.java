@@ -17,13 +17,15 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * A value that all brokers change by compare-and-set: the head of the catalog, or the list of revoked sessions.
+ * A value that all brokers change by compare-and-set. It is either the head of the catalog or the list of revoked
+ * sessions.
  *
- * @param version of the metadata store; −1 if there is no such value
+ * @param version the value's version in the metadata store, or −1 if the value does not exist
  * @param revision increases by one with each change
- * @param changes IDs of the latest changes, the last one at the end. They tell whether a change was made when the answer of the metadata store was lost
- * @param streams the version of the value of each stream
- * @param rest everything that has no value of its own
+ * @param changes the ids of the latest changes, with the newest last. A broker whose write got no answer looks for its
+ *     id here
+ * @param streams for each stream's id, the version of the {@link StreamValue} that is current
+ * @param rest the part of the catalog that this value holds itself, such as the users in the head
  */
 record SharedValue(
         long version,
@@ -39,7 +41,10 @@ record SharedValue(
     static final SharedValue MISSING = new SharedValue(
             -1, CatalogValues.FIRST_FORMAT, 0, List.of(), Collections.emptySortedMap(), CatalogState.EMPTY);
 
-    /** The head of the catalog while a restore is unfinished. Brokers that know no restores refuse it for its format. */
+    /**
+     * Returns the marker that stands in place of the catalog's head while a restore is unfinished. It names the newest
+     * format, so that brokers which are too old to know the marker refuse to start.
+     */
     static byte[] restoring() {
         return CatalogValues.zip(JSON.writeValueAsBytes(
                 JSON.createObjectNode().put("format", CatalogValues.FORMAT).put(RESTORING, true)));
@@ -56,12 +61,12 @@ record SharedValue(
     private record Stored(
             int format, long revision, List<String> changes, SortedMap<Integer, String> streams, JsonNode rest) {}
 
-    /** An ID for the next change, which no other change has. It starts with the revision to which the change leads. */
+    /** Returns a unique id for the next change. The id begins with the revision that the change will produce. */
     String newChange() {
         return revision + 1 + "-" + Long.toHexString(ThreadLocalRandom.current().nextLong() >>> 16);
     }
 
-    /** The revision in the ID of a change. */
+    /** Returns the revision with which an id from {@link #newChange} begins. */
     static long revision(String change) {
         return Long.parseLong(change.substring(0, change.indexOf('-')));
     }
@@ -77,9 +82,10 @@ record SharedValue(
     }
 
     /**
-     * Whether this value, or one that it replaced, is the given one.
+     * Returns whether the change that produced {@code other} was committed, either as this value or as one of its
+     * predecessors.
      *
-     * @throws KeptlogException SYNC_FAILED: so much has changed since then that nobody can tell
+     * @throws KeptlogException SYNC_FAILED: so many changes have followed that this value would no longer list it
      */
     boolean follows(SharedValue other) {
         if (changes.contains(other.changes.getLast())) {
@@ -99,9 +105,9 @@ record SharedValue(
     }
 
     /**
-     * @param newestFormat that this broker knows
+     * @param newestFormat the newest format of the catalog that this broker knows
      * @throws KeptlogException INVALID_CONFIGURATION: a newer format is in use, or a restore is unfinished
-     * @throws IllegalStateException it is not a catalog
+     * @throws IllegalStateException the bytes are not a catalog
      */
     static SharedValue decode(ClusterMetadata.Value value, int newestFormat) {
         try {

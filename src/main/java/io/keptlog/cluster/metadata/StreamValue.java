@@ -13,20 +13,21 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The value of one stream, which never changes.
+ * One stream with its topics, as it is stored in the metadata store. A stored value is never changed; a change of the
+ * stream writes a new one.
  *
- * @param version ID of the change that wrote it
- * @param stream null if it is deleted, but not all of its data yet
- * @param removals its deleted partitions whose data may still exist
+ * @param version the id of the change that wrote this value
+ * @param stream null if the stream is deleted, but some of its data may still exist
+ * @param removals the stream's deleted partitions whose data may still exist
  */
 record StreamValue(String version, @Nullable StreamEntry stream, Set<Tombstone> removals) {
     /**
-     * @param id of the stream
+     * @param id the stream's id, for the error's message
      * @throws KeptlogException NO_SPACE: the value is too large for the metadata store
      */
     byte[] encodeLimited(int id) {
-        // A deleted partition needs 2 % more space than an existing one. A full stream must still be able to
-        // shrink.
+        // The entry of a deleted partition is 2 % larger than that of an existing one. Allow some extra room, so that
+        // partitions can be deleted from a stream that is at the limit.
         int maxBytes = ClusterMetadata.METADATA_VALUE_MAX_BYTES
                 + (removals.isEmpty() ? 0 : ClusterMetadata.METADATA_VALUE_MAX_BYTES / 25);
         String name = stream == null ? "The deleted stream " + id : "The stream '" + stream.name() + "'";

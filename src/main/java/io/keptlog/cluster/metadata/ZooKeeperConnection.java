@@ -32,20 +32,28 @@ import org.jspecify.annotations.Nullable;
 /**
  * A ZooKeeper client that starts a new session when one has ended, as soon as a server answers. Thread-safe.
  *
- * <p>The clients of Pulsar and BookKeeper give an attempt up after one session timeout. BookKeeper's leaves it running, so that an outage ends with many
- * connections, and Pulsar's pauses for up to a minute between attempts. This one makes a single attempt and waits for it, because ZooKeeper's own client tries all servers about once a second.
+ * <p>The clients of Pulsar and BookKeeper give up an attempt to connect after one session timeout, and begin another.
+ * BookKeeper's leaves the old attempt running, so an outage ends with many connections. Pulsar's pauses for up to a
+ * minute between attempts. This class makes a single attempt and waits for it, because ZooKeeper's own client keeps
+ * trying all servers about once a second.
  */
 @SuppressWarnings("try") // ZooKeeper's close() throws InterruptedException.
 public final class ZooKeeperConnection extends PulsarZooKeeperClient {
     private static final int ALIVE_CHECK_MILLIS = 200;
-    /** Only for an attempt that cannot even begin, or that ZooKeeper refuses. */
+    /**
+     * The pause before another attempt to start a session. It applies only if an attempt cannot begin, or ZooKeeper
+     * refuses it.
+     */
     private static final RetryPolicy EVERY_SECOND =
             new BoundExponentialBackoffRetryPolicy(1_000, 1_000, Integer.MAX_VALUE);
 
     private final Object sessionLock = new Object();
-    /** Guarded by the lock. */
+    /** The id of the last session that has ended. Guarded by {@link #sessionLock}. */
     private long endedSession;
-    /** The client of the newest session, which Pulsar's class may not use yet; null during the first session. */
+    /**
+     * The client of the newest session. The superclass switches to it a little later. It is null during the first
+     * session.
+     */
     private volatile @Nullable ZooKeeper newest;
 
     private volatile Runnable newSession = () -> {};
@@ -91,14 +99,20 @@ public final class ZooKeeperConnection extends PulsarZooKeeperClient {
         }
     }
 
-    /** ZooKeeper's client rests for a second after each pass through its list. With a node's single server, that would prolong every election. */
+    /**
+     * Lists a node's single ZooKeeper server three times. The client sleeps for a second after each pass through its
+     * list, so with one entry it would sleep after every attempt that fails during an election.
+     */
     private static String withoutPause(String servers) {
         return NodeLogin.current().isPresent() && !servers.contains(",")
                 ? String.join(",", servers, servers, servers)
                 : servers;
     }
 
-    /** A connection that breaks during the SASL exchange can end a client for good, so it needs a new session too. */
+    /**
+     * On a node, this treats a failed authentication as an expired session, so that a new one starts. A connection that
+     * breaks during the SASL exchange causes such a failure, and the client would never recover from it.
+     */
     @Override
     public void process(WatchedEvent event) {
         if (event.getType() == EventType.None) {
@@ -115,7 +129,10 @@ public final class ZooKeeperConnection extends PulsarZooKeeperClient {
         super.process(ended ? new WatchedEvent(event.getType(), KeeperState.Expired, event.getPath()) : event);
     }
 
-    /** An outage that lasts longer than a session is no election, so the client may then rest again. */
+    /**
+     * Lets the client reconnect without its usual sleeps, for at most one session timeout. A longer outage is not an
+     * election, so hurrying would not help.
+     */
     private void hurry() {
         HostProvider hosts = Objects.requireNonNullElse(newestHosts, hostProvider);
         var deadline = Deadline.inMillis(sessionTimeoutMillis);
@@ -127,14 +144,18 @@ public final class ZooKeeperConnection extends PulsarZooKeeperClient {
         newSession = listener;
     }
 
-    /** Throws nothing unchecked: Pulsar's class would stop the JVM. */
+    /**
+     * Starts a new session, and waits until it is connected. This must throw no unchecked exception, because the
+     * superclass would then stop the JVM.
+     */
     @Override
     protected ZooKeeper createZooKeeper(Watcher watcher) throws IOException, ConfigException {
         synchronized (sessionLock) {
             endedSession = getSessionId();
         }
         var connected = new CountDownLatch(1);
-        // Pulsar's watcher blocks until this method has returned, so it hears nothing before the connection.
+        // Pulsar's watcher blocks until this method has returned, which would keep us from seeing the connection. So it
+        // gets no event before the client is connected.
         Watcher afterConnection = event -> {
             if (event.getState() == KeeperState.SyncConnected) {
                 connected.countDown();
@@ -171,7 +192,11 @@ public final class ZooKeeperConnection extends PulsarZooKeeperClient {
         }
     }
 
-    /** Deletes an ephemeral node if it belongs to the present session. Unless this connection repeats requests, it is sent at most once, and never in a later session. */
+    /**
+     * Deletes an ephemeral node if it belongs to the present session. If this connection was opened without retries of
+     * requests, the deletion is sent at most once and never in a later session, so it cannot hit another session's
+     * node.
+     */
     CompletableFuture<Void> deleteOwn(String path) {
         var done = new CompletableFuture<Void>();
         exists(

@@ -5,23 +5,28 @@ import java.nio.charset.StandardCharsets;
 import org.apache.zookeeper.client.ZKClientConfig;
 
 /**
- * How much ZooKeeper can take at once. Servers don't tell their {@code jute.maxbuffer}, so this is the broker's own, which must not be larger.
+ * The sizes that ZooKeeper accepts. Servers do not reveal their {@code jute.maxbuffer}, so the limits come from the
+ * broker's own setting, which must not be larger than theirs.
  *
- * @param chroot what the servers put before every path of this client
+ * @param chroot the prefix that is added to every path of this client
  */
 public record ZooKeeperLimits(int maxBufferBytes, String chroot) {
     static final ZooKeeperLimits DEFAULT = new ZooKeeperLimits(ZKClientConfig.CLIENT_MAX_PACKET_LENGTH_DEFAULT, "");
     private static final int SPARE_MIN_BYTES = 512;
     private static final int SPARE_PART = 25;
 
-    /** The largest value, with room to spare for its path and for a few changes that are under way. */
+    /**
+     * Returns the size of the largest value that is safe to write. It leaves room for the value's path, and for a few
+     * changes that are under way.
+     */
     public int valueMaxBytes() {
         return maxBufferBytes - Math.max(SPARE_MIN_BYTES, maxBufferBytes / SPARE_PART);
     }
 
     /**
-     * The limit for the {@link #pathBytes} of all ephemeral nodes of a session. Its end is one transaction that lists them. Servers write a transaction of any
-     * size, but cannot read one above twice {@code jute.maxbuffer}, neither from the leader nor from their own log (ZOOKEEPER-4306).
+     * Returns the limit for the sum of {@link #pathBytes} over all ephemeral nodes of a session. When a session ends,
+     * ZooKeeper writes one transaction that lists them all. Servers write a transaction of any size, but cannot read
+     * one above twice {@code jute.maxbuffer}, either from the leader or from their own log (ZOOKEEPER-4306).
      */
     public long ephemeralPathsMaxBytes() {
         return 2L * valueMaxBytes();

@@ -19,13 +19,19 @@ import org.apache.zookeeper.common.X509Exception;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Asks each configured ZooKeeper server for its role and size, because a session shows only one of them. ZooKeeper always allows {@code srvr}. Thread-safe. */
+/**
+ * Asks each configured ZooKeeper server for its role and its number of nodes, because a session reaches only one
+ * server. It uses the command {@code srvr}, which ZooKeeper always allows. Thread-safe.
+ */
 public final class ZooKeeperServers {
     private static final Logger LOG = LoggerFactory.getLogger(ZooKeeperServers.class);
 
     private static final int ANSWER_MILLIS = 2_000;
     private static final Duration FRESH = Duration.ofSeconds(2);
-    /** A server outside the quorum names no mode, or read-only. */
+    /**
+     * Finds the role in an answer. It does not match for a server outside the quorum, which names no mode or says
+     * read-only.
+     */
     private static final Pattern ROLE = Pattern.compile("(?m)^Mode: (leader|follower|observer|standalone)$");
 
     private static final Pattern ZNODES = Pattern.compile("(?m)^Node count: (\\d{1,18})$");
@@ -38,7 +44,7 @@ public final class ZooKeeperServers {
         views = Suppliers.memoizeWithExpiration(() -> askAll(servers), FRESH.plusMillis(ANSWER_MILLIS));
     }
 
-    /** In the order of the setting, and a few seconds old. */
+    /** Returns the servers in the order in which they are configured. The answers can be a few seconds old. */
     public List<ZooKeeperView> list() {
         return views.get();
     }

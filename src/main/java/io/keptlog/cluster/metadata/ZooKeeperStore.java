@@ -23,11 +23,14 @@ import org.apache.zookeeper.common.ZKConfig;
 /** Pulsar's metadata store on a {@link ZooKeeperConnection}, and the requests that its interface lacks. Thread-safe. */
 @SuppressWarnings("try") // The interface's close() throws any exception.
 final class ZooKeeperStore extends ZKMetadataStore {
-    /** The store repeats requests itself, and {@link ZooKeeperConnection#deleteOwn} must not be repeated. */
+    /**
+     * The connection repeats no request. The store has retries of its own, and {@link ZooKeeperConnection#deleteOwn}
+     * must be sent only once.
+     */
     private static final RetryPolicy NEVER = new BoundExponentialBackoffRetryPolicy(0, 0, 0);
 
     private static final int LISTING_MAX_BYTES = 64 << 20;
-    /** A name in a listing, with its length. */
+    /** The most bytes that one child's name takes in a listing, including its length prefix. */
     private static final int NAME_MAX_BYTES = 64;
 
     private final ZooKeeperConnection connection;
@@ -44,7 +47,8 @@ final class ZooKeeperStore extends ZKMetadataStore {
                         .getClientConfig()
                         .getInt(ZKConfig.JUTE_MAXBUFFER, ZKClientConfig.CLIENT_MAX_PACKET_LENGTH_DEFAULT),
                 chroot == null ? "" : chroot);
-        // The superclass only polls its client, and can miss a quick change of session. It must watch the new one.
+        // The superclass finds a new session only by polling, and can miss a quick change. Tell it, so that it sets its
+        // watches in the new session.
         connection.onNewSession(() -> receivedSessionEvent(SessionEvent.SessionReestablished));
     }
 
@@ -79,7 +83,10 @@ final class ZooKeeperStore extends ZKMetadataStore {
         return limits;
     }
 
-    /** Whether the names below a path may be too many for one answer. The client would drop its connection, and the store would ask again without end. */
+    /**
+     * Returns whether the names below a path may be too many for one answer. An answer that is too large makes the
+     * client drop its connection, and the store would then repeat the request without end.
+     */
     CompletableFuture<Boolean> hasManyChildren(String path) {
         var many = new CompletableFuture<Boolean>();
         connection.exists(
@@ -122,7 +129,8 @@ final class ZooKeeperStore extends ZKMetadataStore {
                     } else if (code == Code.CONNECTIONLOSS.intValue()
                             && client.getState().isAlive()
                             && !deadline.passed()) {
-                        // The request waits until the client has tried the next server.
+                        // This does not spin, because the client holds the new request until it has tried the next
+                        // server.
                         list(client, path, names, deadline);
                     } else {
                         names.completeExceptionally(KeeperException.create(Code.get(code), path));
