@@ -35,7 +35,7 @@ public final class ArchiveCheck {
 
     /**
      * @param newestRestorable whether the newest commit can be restored without loss
-     * @param findings one sentence for each damage; the first thousand
+     * @param findings one sentence for each damage that was found, up to 1,000
      */
     public record Report(
             long oldestCommit,
@@ -50,7 +50,10 @@ public final class ArchiveCheck {
     private final Set<DataObject> objects = new LinkedHashSet<>();
     private final List<String> findings = new ArrayList<>();
 
-    /** What the newest state needs and no object has shown yet, by copy and segment. */
+    /**
+     * The byte ranges that the newest commit needs, and that have not been found in an intact object yet. The key is
+     * the log's {@link ArchivedLog#copy} and the segment's base offset.
+     */
     private final Map<List<Long>, RangeSet<Long>> unseen = new HashMap<>();
 
     private ArchiveCheck(ObjectStore store) {
@@ -58,7 +61,10 @@ public final class ArchiveCheck {
         this.commits = new Commits(store);
     }
 
-    /** A server may be writing. If its clean-up has deleted commits meanwhile, the check is repeated. */
+    /**
+     * Checks the archive, which a server may be writing to. If that server has deleted old commits meanwhile, findings
+     * could be false, so the check runs once more.
+     */
     public static Report run(ObjectStore store, ProgressListener progress) throws IOException {
         var unused = ArchiveMarker.read(store);
         Report report = new ArchiveCheck(store).check(progress);
@@ -136,7 +142,11 @@ public final class ArchiveCheck {
         }
     }
 
-    /** Changes without their manifest follow a damaged commit, which was reported, or were left by an interrupted clean-up. */
+    /**
+     * Applies a commit to the state before it. It returns null without a finding if the commit has only changes and
+     * that state is unknown. The cause is then a damaged commit, which was already reported, or an interrupted
+     * clean-up.
+     */
     private Commits.@Nullable State after(Commits.@Nullable State before, Commits.Stored next)
             throws DamagedArchiveException {
         String previous = next.header().previous();

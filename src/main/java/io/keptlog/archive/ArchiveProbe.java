@@ -24,9 +24,12 @@ final class ArchiveProbe implements AutoCloseable {
     private volatile Result last = new Result("", null, false);
 
     /**
-     * @param archiveId empty before the archive has been read
-     * @param failure of the last attempt
-     * @param fresh whether that was made while there was doubt, and so is seconds old
+     * The outcome of the latest probe.
+     *
+     * @param archiveId empty until the archive has been read once
+     * @param failure why the probe failed; null if it succeeded
+     * @param fresh whether the probe was made while the cluster's commits were failing. Only such a result is known to
+     *     be recent
      */
     record Result(String archiveId, @Nullable String failure, boolean fresh) {
         boolean reaches() {
@@ -34,7 +37,10 @@ final class ArchiveProbe implements AutoCloseable {
         }
     }
 
-    /** @param inDoubt whether the cluster's commits fail. Otherwise a store that was reached once gets no more requests */
+    /**
+     * @param inDoubt tells whether the cluster's commits are failing. While they succeed, the probe sends no more
+     *     requests to a store that it has reached once
+     */
     ArchiveProbe(ArchiveUrl url, BooleanSupplier inDoubt) {
         this.url = url;
         this.inDoubt = inDoubt;

@@ -8,7 +8,7 @@ import java.time.Duration;
 /**
  * The settings under {@code keptlog.archive}.
  *
- * @param interval between commits
+ * @param interval the usual time between two commits
  * @param keep how far back a restore can go
  * @param uploadBytesPerSecond 0 for no limit
  * @param verifyBytesPerSecond 0 turns the background verification off
@@ -27,7 +27,10 @@ public record ArchiveSettings(
     private static final int OBJECT_MIN_BYTES = 256 << 10;
     private static final int SECONDS_PER_OBJECT = 2;
 
-    /** The limit applies between objects, and a commit waits for the object that is being repacked. So a low limit gets small objects. */
+    /**
+     * Returns the settings for commits, with smaller objects if the upload limit is low. The limit is enforced by a
+     * pause between objects, and a large object would cause a pause that delays the next commit.
+     */
     Committer.Settings forCommits() {
         long bytes = uploadBytesPerSecond == 0
                 ? Committer.OBJECT_BYTES

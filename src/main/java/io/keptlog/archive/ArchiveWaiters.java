@@ -12,7 +12,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Holds {@code archived} writes until a commit has their messages, like Kafka's produce purgatory. Thread-safe. */
+/** Lets writes with the durability {@code archived} wait until a commit includes their messages. Thread-safe. */
 final class ArchiveWaiters {
     private final Supplier<@Nullable Confirmed> confirmed;
     private final Backlog backlog;
@@ -58,7 +58,8 @@ final class ArchiveWaiters {
         }
         Confirmed now = confirmed.get();
         ArchivedLog log = Backlog.archived(now, ref, incarnation);
-        // A hole from before a purge has offsets that the partition uses again.
+        // Holes matter only for messages before the archived log's first offset. A purged partition reuses its offsets,
+        // so an old hole may seem to cover messages that are archived.
         return endOffset == 0
                 || (now != null
                         && log != null

@@ -46,14 +46,17 @@ public final class Archiver implements RunningArchive {
     /** Appending this many bytes starts a commit before the interval is over. */
     private static final long COMMIT_BYTES = 8 << 20;
 
-    /** Waiting writers start at most one commit in this time. */
+    /** While writers wait for the archive, commits come this often instead of at the usual interval. */
     private static final Duration WAITERS_EVERY = Duration.ofSeconds(1);
 
     private static final Duration CHECK_EVERY = Duration.ofMillis(50);
     private static final Duration LAST_COMMIT_WAIT = Duration.ofSeconds(2);
     private static final Duration WARN_EVERY = Duration.ofMinutes(1);
     private static final Duration COUNT_EVERY = Duration.ofMillis(500);
-    /** Calls to the store have deadlines of their own. Those to the local disk do not, and are only reported. */
+    /**
+     * After this time without progress, the status reports the archive as stuck. That catches a local disk that hangs,
+     * because calls to it have no deadline.
+     */
     private static final Duration STALLED_AFTER = Duration.ofMinutes(10);
 
     private static final int HOLES_SHOWN_MAX = 10;
@@ -73,7 +76,10 @@ public final class Archiver implements RunningArchive {
     /** Used only on a single node. In a cluster, each {@link BrokerArchive} has its own. */
     private final TopicQuotas topicQuotas = new TopicQuotas(this::quota);
 
-    /** The last round of the budget that some broker has reported as congested. */
+    /**
+     * The latest round of the {@link CommitBudget} in which a broker has asked for an early commit, because its writers
+     * were using up their quota.
+     */
     private volatile long congestedRound;
 
     private volatile @Nullable OpenArchive openArchive;
@@ -82,7 +88,7 @@ public final class Archiver implements RunningArchive {
     /** When the thread began its current step, or its latest upload; null while it pauses. */
     private volatile @Nullable Instant busySince;
 
-    /** Only the thread uses these. */
+    /** Only the archiver's own thread uses this field and the next. */
     private @Nullable ObjectStore store;
 
     private Deadline quietUntil = Deadline.inNanos(0);
@@ -91,7 +97,8 @@ public final class Archiver implements RunningArchive {
     private record OpenArchive(Committer committer, Housekeeper housekeeper, boolean sameDevice) {}
 
     /**
-     * Of the latest round. {@code STARTING} is only the first state and {@code REFUSED} only the last; the other two can follow each other.
+     * The result of the latest attempt to commit. The state begins as {@code STARTING}, and then changes between
+     * {@code RUNNING} and {@code FAILING}. {@code REFUSED} is final.
      *
      * @param reason why it is failing or refused
      */
@@ -160,14 +167,17 @@ public final class Archiver implements RunningArchive {
         return quota != null && quota.round() == round;
     }
 
-    /** See {@link TopicQuotas#congestedRound}. */
+    /** Asks for an early commit, if this is the budget's current round. See {@link TopicQuotas#congestedRound}. */
     void congested(long round) {
         if (isCurrent(round)) {
             congestedRound = round;
         }
     }
 
-    /** Null while writes are not limited. That includes a store that fails or hangs, because slower writers would then help nobody. */
+    /**
+     * Returns how much may be appended for the next commit, or null while writes are not limited. They are not limited
+     * while the store fails or hangs, because slowing writers down would not help then.
+     */
     @Nullable
     Quota quota() {
         Quota quota = budget.quota();
@@ -198,7 +208,8 @@ public final class Archiver implements RunningArchive {
         } catch (IOException | KeptlogException e) {
             failed(String.valueOf(e.getMessage()), null);
         } catch (RuntimeException | Error e) {
-            // Also after a lack of memory: an archive must not stop silently.
+            // Catch errors such as OutOfMemoryError too, because they would otherwise end this thread, and archiving
+            // would stop unnoticed.
             failed("Archiving failed unexpectedly: " + e, e);
         }
         busySince = null;
@@ -218,7 +229,8 @@ public final class Archiver implements RunningArchive {
         Committer open = openArchive().committer;
         open.commit();
         wakeWaiters();
-        // At least one step after each commit, so that repacking makes progress under load too.
+        // Do at least one step of repacking after each commit, so that it makes progress even if the next commit is
+        // already due.
         boolean more = !shutdown.reached(Stage.LAST_COMMIT) && open.repack();
         if (!is(State.RUNNING)) {
             LOG.info(

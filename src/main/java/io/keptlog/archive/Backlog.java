@@ -13,7 +13,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Measures the archive's lag: the messages that a server or a cluster has, and the archive does not have yet. Thread-safe. */
 interface Backlog {
-    /** Below this share of free space, retention no longer waits for the archive. */
+    /**
+     * When less than this fraction of the disk is free, retention deletes messages even if they are not archived yet.
+     */
     double FREE_SHARE_MIN = 0.1;
 
     static @Nullable ArchivedLog archived(Committer.@Nullable Confirmed confirmed, PartitionRef ref, long incarnation) {
@@ -21,7 +23,10 @@ interface Backlog {
         return log != null && log.incarnation() == incarnation ? log : null;
     }
 
-    /** 0 if the archive has nothing of this incarnation. */
+    /**
+     * Returns the offset after the partition's last archived message, or 0 if the archive has nothing of this
+     * incarnation.
+     */
     static long archivedEnd(Committer.@Nullable Confirmed confirmed, PartitionRef ref, long incarnation) {
         ArchivedLog log = archived(confirmed, ref, incarnation);
         return log == null ? 0 : log.endOffset();
@@ -31,10 +36,16 @@ interface Backlog {
 
     AtRisk ofAll(Committer.@Nullable Confirmed confirmed);
 
-    /** Those that a commit has recorded, and those that the next one will. */
+    /**
+     * Returns the ranges of messages that retention deleted before they were archived, including those that no commit
+     * has recorded yet.
+     */
     List<Manifest.Hole> holes(Committer.@Nullable Confirmed confirmed);
 
-    /** A number that changes by about as much as is appended. */
+    /**
+     * Returns a counter that follows the appended bytes roughly. Only the difference between two readings has a
+     * meaning.
+     */
     long appendedBytes();
 
     /** Whether the partition was deleted or purged. Never waits. */

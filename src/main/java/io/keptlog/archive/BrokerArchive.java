@@ -48,17 +48,26 @@ public final class BrokerArchive implements RunningArchive {
 
     private static final Duration ROUND_EVERY = Duration.ofMillis(500);
 
-    /** A write that waits longer asks again, perhaps another broker. */
+    /**
+     * The time limit of one call to the leader. A write that must wait longer calls again, and so reaches a new leader
+     * if there is one.
+     */
     private static final Duration CALL_WAIT = Duration.ofSeconds(2);
 
     private static final Duration RETRY_BACKOFF = Duration.ofMillis(100);
 
     private static final Duration QUOTA_TTL = Duration.ofSeconds(3);
 
-    /** A change of the leader normally takes less. */
+    /**
+     * The status says that no broker archives when the leader has been silent for this long. An election normally takes
+     * less time.
+     */
     private static final Duration LEADER_TIMEOUT = Duration.ofSeconds(30);
 
-    /** Commits can fail on one broker alone, for example with a mount that is read-only. If they fail on all, the brokers take turns. */
+    /**
+     * A leader whose commits have failed for this long resigns, if another broker can reach the store. The cause may be
+     * local, such as a read-only mount. If commits fail everywhere, the brokers take turns.
+     */
     private static final Duration FAILING_MAX = Duration.ofMinutes(1);
 
     /** After resigning, a broker stays out of the election for this long. */
@@ -81,7 +90,7 @@ public final class BrokerArchive implements RunningArchive {
     private volatile @Nullable StatusUpdate update;
     private volatile LeaderProtocol.BrokerBacklog ownBacklog = LeaderProtocol.BrokerBacklog.NOTHING;
 
-    /** Writes are not limited while no broker archives. */
+    /** When the leader's last quota stops applying, so that writes are not limited while no broker archives. */
     private volatile Deadline quotaExpiry = Deadline.inNanos(0);
 
     /** Passes when the leader has not responded for too long. */
@@ -100,7 +109,8 @@ public final class BrokerArchive implements RunningArchive {
         this.backlog = new ClusterBacklog(cluster, clock);
         this.probe =
                 settings == null ? null : new ArchiveProbe(settings.url(), () -> status().state() == State.FAILING);
-        // Retention must not begin before this is known.
+        // Find out at once whether the cluster has an archive, because retention must not delete messages that are not
+        // archived yet.
         this.chosen = cluster.elect(settings == null ? null : "", false).chosen();
     }
 
@@ -170,7 +180,10 @@ public final class BrokerArchive implements RunningArchive {
         return choice == null ? "" : choice.archiveId();
     }
 
-    /** Brokers of earlier versions neither report their end offsets nor hold retention back. */
+    /**
+     * Returns whether all brokers support archiving. Brokers of earlier versions neither report their end offsets nor
+     * make retention wait for the archive.
+     */
     private boolean isUpgraded() {
         return cluster.catalog().uses(Format.JOBS);
     }
@@ -360,7 +373,10 @@ public final class BrokerArchive implements RunningArchive {
         topics.wake();
     }
 
-    /** The last broker of a cluster makes the last commit, even if the one that archived has only just stopped. */
+    /**
+     * Stops archiving on this broker. If it is the cluster's last running broker, it first tries to become the leader,
+     * so that it can make a last commit.
+     */
     @Override
     public void close() {
         endWaits();

@@ -13,7 +13,11 @@ final class ClockJumpDetector {
     private static final Logger LOG = LoggerFactory.getLogger(ClockJumpDetector.class);
     private static final Duration JUMP_MIN = Duration.ofMinutes(1);
 
-    /** @param steadySince the first reading, or the first after the latest jump */
+    /**
+     * One reading of the wall clock.
+     *
+     * @param steadySince the clock has not jumped since this time
+     */
     record Reading(Instant now, Instant steadySince) {}
 
     private final InstantSource clock;

@@ -41,7 +41,10 @@ import org.slf4j.LoggerFactory;
 final class ClusterBacklog implements Backlog {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterBacklog.class);
 
-    /** After this time, other brokers have taken over the partitions of one that has died. */
+    /**
+     * A broker's report is dropped after this time. If that broker has died, the new owners of its partitions report
+     * them instead.
+     */
     private static final Duration REPORT_TTL = Duration.ofSeconds(5);
 
     private static final Duration READS_WAIT = Duration.ofMillis(300);
@@ -54,10 +57,16 @@ final class ClusterBacklog implements Backlog {
     private final Cache<String, BrokerBacklog> brokerBacklogs =
             Caffeine.newBuilder().expireAfterWrite(REPORT_TTL).build();
 
-    /** Only the thread that counts uses this. By incarnation. */
+    /**
+     * Each partition's oldest unarchived message, by the partition's incarnation. Only the thread that calls
+     * {@link #count} uses this.
+     */
     private Map<Long, Oldest> oldest = Map.of();
 
-    /** The first message that is not archived, and its time; for a partition that has none, the next one and the time of the count. */
+    /**
+     * The offset and append time of a partition's oldest unarchived message. If everything is archived, they are the
+     * next offset and the time of the measurement.
+     */
     private record Oldest(long offset, long millis) {}
 
     ClusterBacklog(ArchivedCluster cluster, InstantSource clock) {
@@ -66,9 +75,10 @@ final class ClusterBacklog implements Backlog {
     }
 
     /**
-     * Measures this broker's partitions. For one thread. It reads the oldest unarchived message only of partitions that are new here; the others' ages are known.
+     * Measures this broker's partitions. For one thread. It reads the oldest unarchived message only of partitions that
+     * are new here; the others' ages are known.
      *
-     * @param ends null for a partition of which the archive is not known to have anything
+     * @param ends returns a partition's archived end offset, or null if the archive is not known to have any of it
      */
     BrokerBacklog count(Function<Tail, @Nullable Long> ends, @Nullable Instant lastCommit) {
         long now = clock.millis();
@@ -106,7 +116,10 @@ final class ClusterBacklog implements Backlog {
         return new BrokerBacklog(behind, sizeBytes, holes);
     }
 
-    /** Empty when the message cannot be read in time; an upload reports why. */
+    /**
+     * Returns when a message was appended, or nothing if it cannot be read in time. The error is left for the upload to
+     * report.
+     */
     private OptionalLong appendMillis(@Nullable PartitionSpec partition, long offset, Deadline deadline) {
         try {
             return partition == null || deadline.passed()
@@ -129,7 +142,9 @@ final class ClusterBacklog implements Backlog {
         return Math.max(1, brokerBacklogs.asMap().size());
     }
 
-    /** The bytes are estimated from the average message. */
+    /**
+     * Returns how much of this log is not archived yet. The bytes are estimated from the average size of its messages.
+     */
     AtRisk of(PartitionLog log, long archivedEnd) {
         PartitionLog.LogStatus status = log.status();
         long from = Math.max(status.firstOffset(), archivedEnd);
@@ -155,7 +170,10 @@ final class ClusterBacklog implements Backlog {
                 .reduce(AtRisk.NOTHING, AtRisk::plus);
     }
 
-    /** A broker may count with an end that is no longer the newest. Its hole is then recorded already, or never was one. */
+    /**
+     * Returns the recorded holes, and those that brokers have reported since. A reported hole is ignored unless it
+     * begins at the archive's present end, because the broker may have measured against an older commit.
+     */
     @Override
     public List<Manifest.Hole> holes(Committer.@Nullable Confirmed confirmed) {
         if (confirmed == null) {
@@ -197,7 +215,7 @@ final class ClusterBacklog implements Backlog {
         }
     }
 
-    /** Brokers cannot see the devices of bookies. */
+    /** Always returns false, because a broker cannot see which devices the bookies use. */
     @Override
     public boolean sharesDeviceWith(ObjectStore archive) {
         return false;

@@ -16,13 +16,17 @@ final class CommitBudget {
     /** Writes are limited for this long after the last {@code archived} write. */
     static final Duration IN_USE_FOR = Duration.ofHours(1);
 
-    /** A write waits for the running commit and for its own. The rest is a margin for brokers that learn late of a commit, and for a store that slows down. */
+    /**
+     * Each commit should take at most this fraction (one sixth) of the write timeout. A write waits for two commits,
+     * the running one and its own. The rest is a margin for brokers that learn of a commit late, and for a store that
+     * slows down.
+     */
     private static final int COMMITS_PER_TIMEOUT = 6;
 
     private static final long UNMEASURED_BYTES = 32 << 20;
     private static final long MIN_BYTES = 256 << 10;
 
-    /** The time of a smaller upload is mostly latency, unless the store is slow. */
+    /** Smaller uploads are normally not used to measure the speed, because their time is mostly latency. */
     private static final long SAMPLE_BYTES = 4 << 20;
 
     private static final double OLD_SAMPLES_WEIGHT = 0.75;
@@ -38,7 +42,11 @@ final class CommitBudget {
     private double sampledNanos;
     private long uploadedInRound;
 
-    /** @param round a new one refills the quota; never 0 */
+    /**
+     * How many bytes may be appended in one round, which normally lasts from one commit to the next.
+     *
+     * @param round the round's number, which is never 0. When it changes, writers may use the bytes again
+     */
     record Quota(long round, long bytes) {
         Quota dividedBy(int brokers) {
             return new Quota(round, bytes / brokers);
@@ -52,7 +60,7 @@ final class CommitBudget {
         this.maxBytes = uploadBytesPerSecond == 0
                 ? Double.MAX_VALUE
                 : (double) uploadBytesPerSecond * commitNanos / (double) TimeUnit.SECONDS.toNanos(1);
-        // Brokers must not mistake a round for one of the archiver before.
+        // Start at a random number, so that brokers do not confuse these rounds with those of the previous leader.
         this.quota = new Quota(ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2), bounded(UNMEASURED_BYTES));
     }
 
@@ -64,7 +72,9 @@ final class CommitBudget {
         lastWait = clock.instant();
     }
 
-    /** Null while nobody uses {@code archived} writes, and while the budget is suspended. */
+    /**
+     * Returns the current quota. It is null while nobody uses {@code archived} writes, and after a commit has failed.
+     */
     @Nullable
     Quota quota() {
         Instant last = lastWait;
@@ -97,7 +107,8 @@ final class CommitBudget {
             quota = new Quota(quota.round, bounded(commitNanos * sampledBytes / sampledNanos));
         }
         uploadedInRound += frameBytes;
-        // A commit with a large backlog must not stop the writers until it ends. They get half of what it uploads.
+        // A commit of a large backlog takes long, and must not block writers until it ends. So they get a new quota
+        // whenever it has uploaded twice that amount.
         if (uploadedInRound / 2 >= quota.bytes) {
             nextRound();
             resume();

@@ -68,7 +68,10 @@ final class DirectoryBacklog implements Backlog {
         return new AtRisk(local.end().endOffset() - from, bytes, Math.max(0, clock.millis() - sinceMillis));
     }
 
-    /** 0 when the frame cannot be read; an upload reports that. */
+    /**
+     * Returns when the frame at this position was appended, or 0 if it cannot be read. The error is left for the upload
+     * to report.
+     */
     private long appendMicros(LogFiles local, long segment, long position) {
         MemorySegment bytes = MemorySegment.ofArray(new byte[FrameHeader.HEADER_BYTES]);
         try (StoreFile file = files.open(local.paths().log(segment), FileLayer.Mode.READ)) {
@@ -103,7 +106,10 @@ final class DirectoryBacklog implements Backlog {
         return holes;
     }
 
-    /** If the reason cannot be read, this assumes retention, because that leaves a hole which must be reported. */
+    /**
+     * Returns whether a user, and not retention, deleted the log's oldest messages. If the reason cannot be read, it
+     * assumes retention, so that a possible hole is reported.
+     */
     private boolean deletedOnRequest(PartitionSpec spec) {
         try {
             return RemovalFile.read(files, logs.appendedFiles(spec).paths().removal(), spec.incarnation())

@@ -32,7 +32,10 @@ final class Housekeeper {
     private static final Duration CHECK_EVERY = Duration.ofMinutes(1);
     private static final Duration RETRY_AFTER = Duration.ofMinutes(10);
     private static final Duration RETRY_MIN = Duration.ofSeconds(30);
-    /** A failed task rests so many times as long as it has run, because its next attempt begins from the start. */
+    /**
+     * A failed task pauses for this multiple of the time that it has run, because its next attempt has to repeat all
+     * that work.
+     */
     private static final int REST_FACTOR = 10;
 
     private final Committer committer;
@@ -45,7 +48,7 @@ final class Housekeeper {
     private final AtomicBoolean started = new AtomicBoolean();
     private volatile List<String> clockProblems = List.of();
 
-    /** Only the clean-up's thread uses these. */
+    /** Only the clean-up's thread uses this field and the next. */
     private final ClockJumpDetector watch;
 
     private ClockJumpDetector.@Nullable Reading cleaned;
@@ -71,10 +74,17 @@ final class Housekeeper {
         Duration run(Runnable beforeObject) throws IOException;
     }
 
-    /** @param objects how many the attempt had begun to read */
+    /**
+     * A task's last failure.
+     *
+     * @param objects how many objects the failed attempt had begun to read
+     */
     private record Failure(String text, long objects) {}
 
-    /** Starts as soon as the archive is known to be this server's, even while commits fail, because a full store needs the clean-up. */
+    /**
+     * Starts both tasks once the archive is known to belong to this server. They start even while commits fail, because
+     * only the clean-up can make room in a full store.
+     */
     void startIfDue() {
         if (committer.confirmed() == null || started.getAndSet(true)) {
             return;
@@ -94,7 +104,10 @@ final class Housekeeper {
         });
     }
 
-    /** A verification can take a day, so its failure is over as soon as another attempt has got further. */
+    /**
+     * Runs a task once, and returns the pause before its next run. An earlier failure leaves the status as soon as this
+     * attempt has read more objects than the failed one, because a whole verification can take a day.
+     */
     private Duration attempt(String name, Task task) {
         long beganMillis = clock.millis();
         var objects = new AtomicLong();
@@ -123,7 +136,10 @@ final class Housekeeper {
         return Comparators.min(Duration.ofMillis(restMillis), settings.verifyEvery());
     }
 
-    /** Returns false at once if the store answers. An idle server makes no commits, so nothing else would notice that the store is back. */
+    /**
+     * Waits until the store answers, and returns whether it was unreachable at first. This has to poll, because an idle
+     * server makes no commits that would show that the store is back.
+     */
     private boolean awaitEndOfOutage() {
         boolean wasAway = false;
         do {
@@ -165,7 +181,8 @@ final class Housekeeper {
             return left;
         }
         var rateLimiter = shutdown.rateLimiter(settings.verifyBytesPerSecond(), Stage.WAITS_ENDED);
-        // What was found damaged is replaced first, and then everything is read again.
+        // Do not verify while damaged objects wait to be uploaded again. The next pass after that reads everything from
+        // the start.
         boolean intact = committer.damagedObjects() == 0
                 && committer.verify(bytes -> {
                     beforeObject.run();

@@ -14,14 +14,14 @@ import org.jspecify.annotations.Nullable;
 final class LeaderProtocol {
     private LeaderProtocol() {}
 
-    /** Has exactly one of the two. */
+    /** A request to the leader. Exactly one of its two members is not null. */
     record Request(@JsonProperty("poll") @Nullable Heartbeat heartbeat, @Nullable AwaitRequest write) {}
 
     /**
-     * Every broker sends it twice a second.
+     * The report that every broker sends to the leader twice a second.
      *
-     * @param term of the last {@link StatusUpdate} that the broker got; empty before the first
-     * @param reachesStore whether it could archive in place of a broker that fails
+     * @param term the leader's term in the last {@link StatusUpdate} that the broker got; empty before the first
+     * @param reachesStore whether the sender could take over from a leader whose commits fail
      * @param congestedRound see {@link TopicQuotas#congestedRound}
      */
     record Heartbeat(
@@ -33,17 +33,20 @@ final class LeaderProtocol {
             @JsonProperty("crowdedRound") long congestedRound) {}
 
     /**
-     * The partitions that one broker owns.
+     * How far the archive is behind for the partitions that one broker owns.
      *
-     * @param holes those that no commit has recorded yet
+     * @param holes the holes that no commit has recorded yet
      */
     record BrokerBacklog(AtRisk behind, long sizeBytes, List<Manifest.Hole> holes) {
         static final BrokerBacklog NOTHING = new BrokerBacklog(AtRisk.NOTHING, 0, List.of());
     }
 
     /**
-     * @param all whether the ends replace those that the broker has; otherwise they are those that have changed
-     * @param quota this broker's part; null while writes are not limited
+     * The leader's response to a heartbeat.
+     *
+     * @param all whether {@code ends} lists all partitions. Otherwise it lists only those that have changed since the
+     *     version in the heartbeat
+     * @param quota the receiving broker's part of the quota; null while writes are not limited
      */
     record StatusUpdate(
             String broker,
@@ -61,6 +64,10 @@ final class LeaderProtocol {
     /** See {@link io.keptlog.storage.Archive#await}. */
     record AwaitRequest(PartitionRef ref, long incarnation, long epoch, long fromOffset, long endOffset) {}
 
-    /** @param settled whether there is no point in asking again */
+    /**
+     * The leader's response to a waiting write.
+     *
+     * @param settled whether {@code archived} is final. If not, the broker should ask again
+     */
     record AwaitResponse(boolean archived, boolean settled, ArchivedEnd end) {}
 }

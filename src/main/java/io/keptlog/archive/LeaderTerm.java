@@ -26,7 +26,10 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  */
 final class LeaderTerm {
-    /** Every broker sends a heartbeat twice a second. */
+    /**
+     * The leader counts as cut off if no other broker's heartbeat has arrived for this long. They normally come twice a
+     * second.
+     */
     private static final Duration HEARTBEAT_TIMEOUT = Duration.ofSeconds(30);
 
     private final String id;
@@ -66,7 +69,10 @@ final class LeaderTerm {
         return archiver;
     }
 
-    /** How long commits have been failing, as seen by the calls of this method. */
+    /**
+     * Returns how long commits have been failing. Call it regularly, because it measures from the last call that found
+     * them working.
+     */
     Duration failingFor() {
         if (archiver.status().state() != ArchiveStatus.State.FAILING) {
             lastHealthy = clock.instant();
@@ -81,7 +87,10 @@ final class LeaderTerm {
         return reaches;
     }
 
-    /** Whether other brokers are active but no heartbeat arrives. The cause, a closed port or a wrong clock, also keeps the leader from their partitions. */
+    /**
+     * Whether other brokers are active but no heartbeat arrives. The cause, such as a closed port or a wrong clock,
+     * also keeps the leader from reading those brokers' partitions.
+     */
     boolean isCutOff() {
         if (!cluster.othersServe()) {
             heartbeatTimeout = Deadline.in(HEARTBEAT_TIMEOUT);
@@ -146,7 +155,8 @@ final class LeaderTerm {
                 && end.offset() >= wait.endOffset()
                 && !log.segments().isEmpty()
                 && log.end().epoch() < wait.epoch()) {
-            // These are other messages, which the bookies have lost.
+            // The archive has these offsets, but from an earlier epoch. The bookies lost those messages and the offsets
+            // were used again, so this write is not archived yet.
             return new AwaitResponse(false, false, end);
         }
         boolean settled = archived

@@ -7,7 +7,7 @@ import io.keptlog.storage.Archive;
 public interface RunningArchive extends Archive, AutoCloseable {
     void start();
 
-    /** The first step of a stop: writers that wait for the archive get their answer, so that the web server can finish. */
+    /** The first step of a stop: it ends the waits of writers for the archive, so that the web server can finish. */
     void endWaits();
 
     /** Makes a last commit if the store is quick enough. Call while the logs are open. */

@@ -11,7 +11,10 @@ import java.util.concurrent.CountDownLatch;
 /** The stage that an {@link Archiver}'s shutdown has reached. It never goes back, and each stage includes those before it. Thread-safe. */
 final class ShutdownState {
     enum Stage {
-        /** Writers no longer wait, and the housekeeping ends. A refused archive gets here without a stop. */
+        /**
+         * Writers no longer wait, and the housekeeping ends. This stage is also reached without a shutdown, when the
+         * archive turns out to belong to another server.
+         */
         WAITS_ENDED,
         /** One more commit is made. */
         LAST_COMMIT,
@@ -40,7 +43,7 @@ final class ShutdownState {
         return deadline.await(latch(stage));
     }
 
-    /** Ends its transfers at that stage. */
+    /** Returns a rate limiter that aborts its transfers once the shutdown reaches the stage {@code until}. */
     RateLimiter rateLimiter(long bytesPerSecond, Stage until) {
         return new RateLimiter(bytesPerSecond, latch(until));
     }

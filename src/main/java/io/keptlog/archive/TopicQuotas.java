@@ -13,8 +13,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Divides the {@link CommitBudget} between topics, and makes a write wait when its topic has used its part. A topic may use at most as much as is still
- * free, so the busiest topics are throttled first. Thread-safe.
+ * Divides the {@link CommitBudget} between topics, and makes a write wait when its topic has used its part. A topic may
+ * take more only while its own total stays below what remains free in the budget, so the busiest topics are throttled
+ * first. Thread-safe.
  */
 final class TopicQuotas {
     private final Supplier<@Nullable Quota> quotas;
@@ -29,7 +30,7 @@ final class TopicQuotas {
 
     private record Topic(int streamId, int topicId) {}
 
-    /** @param quotas returns null while there is no limit, and never waits */
+    /** @param quotas supplies the current quota. It returns null while there is no limit, and never waits */
     TopicQuotas(Supplier<@Nullable Quota> quotas) {
         this.quotas = quotas;
     }
@@ -59,7 +60,8 @@ final class TopicQuotas {
             takenBytes.clear();
             totalBytes = 0;
         }
-        // A batch of any size must be admitted eventually, and must not use up the room of other topics.
+        // A batch counts against the total with at most a quarter of the quota. So even a huge batch is admitted in the
+        // next round, and leaves room for other topics.
         long quarter = quota.bytes() / 4;
         long counted = Math.min(bytes, quarter);
         if (totalBytes + counted >= quarter) {

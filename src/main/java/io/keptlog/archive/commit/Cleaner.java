@@ -16,11 +16,13 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The archive's retention: deletes the commits that are older than {@code keptlog.archive.keep}, and the objects that only they need. The newest state is
- * never deleted, however old it is. Commits go first, oldest first, and then objects, so a crash leaves only garbage, which the next run finds.
+ * The archive's retention: deletes the commits that are older than {@code keptlog.archive.keep}, and the objects that
+ * only they need. The newest state is never deleted, however old it is. It deletes commits before their objects, oldest
+ * first, so a crash leaves only unused objects, which the next run deletes.
  *
- * <p>A clock that jumps ahead makes every commit look old, and cannot be told from a server that was stopped for that long. So the longest pause
- * between commits does not count towards their age. That pause is forgotten once the commits before it have expired even without it.
+ * <p>A clock that jumps ahead makes every commit look old, and cannot be told from a server that was stopped for that
+ * long. So the longest pause between commits does not count towards their age. This applies only to pauses that ended
+ * within the time for which commits are kept.
  */
 public final class Cleaner {
     private static final Duration GRACE_MIN = Duration.ofHours(1);
@@ -44,7 +46,10 @@ public final class Cleaner {
         this.throttle = throttle;
     }
 
-    /** How long an expired moment stays, so that its restore has time to finish. It shrinks with {@code keep}, which is how a full archive is freed. */
+    /**
+     * Returns how long an expired commit is still kept, so that a restore from it has time to finish. A lower
+     * {@code keep} shortens this time too, so that operators can free a full archive quickly.
+     */
     public static Duration grace(Duration keep) {
         return Comparators.max(GRACE_MIN, Comparators.min(keep, GRACE_MAX));
     }
@@ -86,8 +91,8 @@ public final class Cleaner {
         List<String> garbage = new ArrayList<>();
         do {
             garbage.clear();
-            // An object gets into the commit that its key names, or into none. So later ones are needed, or not old
-            // enough.
+            // An object's key has the number of the only commit that can have added it. If that number is above the
+            // floor, the object is in use or too young to judge, so it stays.
             store.list(DataObject.PREFIX, key -> {
                 if (DataObject.isKey(key) && DataObject.commitOf(key) <= floor && !needed.contains(key)) {
                     garbage.add(key);
@@ -102,7 +107,10 @@ public final class Cleaner {
         return deleted;
     }
 
-    /** The objects of a full manifest, and those that a later take-over has brought back from an earlier moment. */
+    /**
+     * Returns the keys of older objects that are still needed: those in the full manifest of the commit {@code floor},
+     * and those that a later take-over has brought back by restoring an earlier commit.
+     */
     private Set<String> needed(long floor, long newest) throws IOException {
         Set<String> needed = new HashSet<>();
         commits.read(floor).commit().change().objects().forEach(object -> needed.add(object.key()));
@@ -115,7 +123,10 @@ public final class Cleaner {
         return needed;
     }
 
-    /** A take-over can bring back a moment that has expired, so each deletion first confirms that there was none. */
+    /**
+     * Deletes one object, after checking that no other writer has taken the archive over. A take-over can restore an
+     * expired commit, whose objects are then needed again.
+     */
     private void delete(String key) throws IOException {
         throttle.before(0);
         lineage.requireOpen();

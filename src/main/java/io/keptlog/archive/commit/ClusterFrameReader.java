@@ -29,7 +29,9 @@ import org.jspecify.annotations.Nullable;
 final class ClusterFrameReader {
     private static final Duration READ_WAIT = Duration.ofMillis(Limits.LEDGER_READ_MAX_MILLIS);
 
-    /** The time-out for the rest of a commit, once its failed reads have taken {@link #READ_WAIT} in total. */
+    /**
+     * The time limit of each further read in a commit, once its failed reads have taken {@link #READ_WAIT} in total.
+     */
     private static final Duration SHORT_WAIT = Duration.ofSeconds(1);
 
     /** The backoff of a partition is this multiple of the time that its failed read took. */
@@ -40,7 +42,10 @@ final class ClusterFrameReader {
     private final LongSupplier nanoClock;
     private long failedNanos;
 
-    /** A round retries each failed partition once. It spans several commits if many of them hang. */
+    /**
+     * The number of the current round of retries, in which each failed partition is tried once. A round spans several
+     * commits if many partitions hang.
+     */
     private long round;
 
     private boolean roundGoesOn;
@@ -90,7 +95,7 @@ final class ClusterFrameReader {
         }
     }
 
-    /** At least one frame; see {@link ArchivedCluster#frames}. */
+    /** Returns one or more frames from the start of this range. See {@link ArchivedCluster#frames}. */
     List<Frame> read(PartitionSpec spec, long fromOffset, long endOffset) throws IOException {
         Failure last = failures.get(spec.ref());
         long start = nanoClock.getAsLong();

@@ -19,8 +19,9 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Converts a cluster's consumer offsets and claims into the journal format of a single node, which is what the archive stores. It appends changes, and
- * starts again from a snapshot when they are larger than the state. For one thread.
+ * Converts a cluster's consumer offsets and claims into the journal format of a single node, which is what the archive
+ * stores. It appends each change. When the changes take more space than the full state did, it fetches the full state
+ * again. For one thread.
  */
 final class ClusterOffsetJournal {
     private static final int SMALL_BYTES = 64 << 10;
@@ -32,13 +33,18 @@ final class ClusterOffsetJournal {
     private JournalCopy copy = JournalCopy.EMPTY;
     private long bytes;
 
-    /** The size when the copy had first caught up; −1 before. */
+    /** The journal's size when it first had the full state, or −1 until then. */
     private long stateBytes = -1;
 
-    /** @param hasRecords whether the copy has any of this partition */
+    /**
+     * What the journal has of one partition.
+     *
+     * @param mark tells the partition's owner which changes the journal has already
+     * @param hasRecords whether the journal has any record for this partition
+     */
     private record Known(Incarnation incarnation, long mark, boolean hasRecords) {}
 
-    /** Call first for each moment. Forgets all other partitions. */
+    /** Starts the capture for a commit. Partitions that are not in this list are removed from the journal. */
     void begin(List<PartitionSpec> specs) {
         if (stateBytes >= 0 && bytes - stateBytes > Math.max(SMALL_BYTES, stateBytes)) {
             partitions.values().removeIf(Known::hasRecords);
@@ -55,7 +61,7 @@ final class ClusterOffsetJournal {
         wanted.forEach(one -> partitions.putIfAbsent(one.ref(), new Known(one, 0, false)));
     }
 
-    /** Call when no owner that answers has more to tell. */
+    /** Call this when all owners that respond have sent all their changes. */
     void caughtUp() {
         stateBytes = stateBytes < 0 ? bytes : stateBytes;
     }

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * format of a data directory, so that a restore need not know where they came from (docs/adr/0131).
  */
 public final class ClusterSource implements Source {
-    /** For a partition to get an owner, after a move or when it is new. */
+    /** How long a capture waits for a new or moved partition to get an owner. */
     private static final Duration OWNER_WAIT = Duration.ofSeconds(3);
 
     private static final Duration ANSWER_WAIT = Duration.ofSeconds(5);
@@ -51,7 +51,7 @@ public final class ClusterSource implements Source {
     private @Nullable CatalogState copiedState;
     private JournalCopy copiedCatalog = JournalCopy.EMPTY;
 
-    /** Of the last moment. */
+    /** The partitions as the last capture found them. */
     private Map<PartitionRef, ClusterSourceLog> logs = Map.of();
 
     /** The partitions whose owners did not respond to the last capture. The next one does not wait for them. */
@@ -91,7 +91,10 @@ public final class ClusterSource implements Source {
         }
     }
 
-    /** The catalog is read again after the offsets, because a job's result may be in a topic that is newer than the first reading. */
+    /**
+     * Captures the offsets, and then the catalog and the logs' ends. The catalog is read anew after the offsets,
+     * because an acknowledged job may have written its result to a topic that was only just created.
+     */
     @Override
     public Moment capture() {
         long millis = clock.millis();
@@ -151,7 +154,7 @@ public final class ClusterSource implements Source {
             if (answers.isEmpty() && !awaitOwners(open.keySet(), unresponsive, deadline)) {
                 break;
             }
-            // A large state comes in several answers, and the next moment goes on with it.
+            // A large state takes several responses. If time runs out between them, the next capture fetches the rest.
             if (deadline.passed() && !open.isEmpty()) {
                 if (answers.stream().allMatch(ArchivedCluster.OffsetChanges::complete)) {
                     break;
@@ -163,7 +166,11 @@ public final class ClusterSource implements Source {
         return open.keySet();
     }
 
-    /** @return false if a partition was deleted or purged meanwhile, and there is time to begin again */
+    /**
+     * Asks the owners for the end of each partition, and puts their answers into {@code tails}.
+     *
+     * @return false if a partition was deleted or purged meanwhile, and there is time to begin again
+     */
     private boolean takeTails(
             CatalogState state, Set<PartitionRef> withoutOffsets, Map<PartitionRef, Tail> tails, Deadline deadline) {
         for (List<PartitionSpec> partitions : DeadLetterOrder.of(state)) {
@@ -181,7 +188,11 @@ public final class ClusterSource implements Source {
         return true;
     }
 
-    /** @return whether it is worth asking again */
+    /**
+     * Pauses before the owners of the {@code open} partitions are asked again.
+     *
+     * @return false, without a pause, if the time is over or all these partitions are {@code hopeless}
+     */
     private static boolean awaitOwners(Set<PartitionRef> open, Set<PartitionRef> hopeless, Deadline deadline) {
         if (hopeless.containsAll(open) || deadline.passed()) {
             return false;
@@ -209,7 +220,8 @@ public final class ClusterSource implements Source {
         try {
             return replay.read(now.spec(), log, wanted, buffer);
         } catch (FrameMismatchException e) {
-            // A new upload must not drop messages that only the archive still has.
+            // A mismatch leads to a new upload of the partition. Prevent that if it would drop messages that only the
+            // archive still has.
             now.requireNoLoss(log);
             throw e;
         }

@@ -25,7 +25,10 @@ import org.slf4j.LoggerFactory;
 final class ClusterSourceLog implements SourceLog {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterSourceLog.class);
 
-    /** To repack a part of a segment, all of it is read. */
+    /**
+     * Archived segments end at about this size. They must stay small, because repacking any part of a segment reads all
+     * of it.
+     */
     private static final long SEGMENT_END_MAX = 64 << 20;
 
     private final PartitionSpec spec;
@@ -34,17 +37,20 @@ final class ClusterSourceLog implements SourceLog {
     private final RecoveryReports reports;
     private final InstantSource clock;
 
-    /** The owner that was last found to have the archived frames. A new one may have recovered fewer, if bookies have lost entries. */
+    /**
+     * The epoch of the last owner whose log was found to match the archive, or −1. Each new owner is compared again,
+     * because it recovers fewer frames if bookies have lost entries.
+     */
     private long comparedEpoch;
 
-    /** Frames that were read, and may not be in a piece yet. */
+    /** Frames that were fetched from the owner, and may not have been passed to the upload yet. */
     private List<Frame> waiting = List.of();
 
     private ArchivedLog.@Nullable Segment begun;
 
     /**
      * @param tail null if no broker has answered for the partition
-     * @param before the same partition at the moment before
+     * @param before the same partition in the previous capture, or null
      */
     ClusterSourceLog(
             PartitionSpec spec,
@@ -106,7 +112,11 @@ final class ClusterSourceLog implements SourceLog {
         return true;
     }
 
-    /** The lineage has shown that the archive is this cluster's, so the bookies have lost messages, unless a restore has left them out. */
+    /**
+     * Reports that the bookies have lost messages that the archive has. There is no report if a restore left those
+     * messages out. This never refuses the archive, because the {@link Lineage} has already proved that it is this
+     * cluster's.
+     */
     @Override
     public void explainDifference(ArchivedLog log) {
         boolean restored = reports.list().stream()
@@ -137,7 +147,10 @@ final class ClusterSourceLog implements SourceLog {
                 detail));
     }
 
-    /** The archive keeps what the bookies have lost, and a segment of which only a part is deleted. */
+    /**
+     * Returns where the archived log should begin. That can be before the cluster's first offset, because the archive
+     * keeps messages that the bookies have lost, and drops only whole segments.
+     */
     @Override
     public FrameChain start(ArchivedLog log) {
         long first = tail().firstOffset();

@@ -17,7 +17,10 @@ final class CommitWriter {
         this.conditional = conditional;
     }
 
-    /** Raises the archive's format, and tries to create the marker again, with the same bytes, to see whether the store keeps its conditions. */
+    /**
+     * Raises the archive's format, and finds out whether the store supports conditional writes. For that, it tries to
+     * create the existing marker object again, which such a store refuses.
+     */
     static CommitWriter probe(ObjectStore store, ArchiveMarker marker) throws IOException {
         marker.raise(store);
         try {
@@ -27,13 +30,16 @@ final class CommitWriter {
         }
     }
 
-    /** If not, two writers that send the same number at the same moment can both succeed. */
+    /**
+     * Returns whether the store supports conditional writes. Without them, two writers that send the same number at
+     * once can both succeed.
+     */
     boolean isConditional() {
         return conditional;
     }
 
     /**
-     * May be repeated with the same bytes after a failure.
+     * Stores a commit under its number. After a failure, it is safe to call this again with the same bytes.
      *
      * @return what the store has under this number: these bytes, or those of the writer that was first
      */
@@ -48,7 +54,8 @@ final class CommitWriter {
         } catch (IOException e) {
             failure = e;
         }
-        // The answer may have been lost, and a retry is refused because of its own first try.
+        // The write may have succeeded all the same: if its response was lost, the retry fails because the first
+        // attempt has stored the commit. So look at what the store has.
         try {
             byte[] found = store.get(key);
             if (found != null) {

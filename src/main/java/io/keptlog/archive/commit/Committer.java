@@ -34,7 +34,10 @@ import org.slf4j.LoggerFactory;
  * #repack}; another may verify and clean, and any may read the status.
  */
 public final class Committer implements Closeable {
-    /** Frames in one object. The manifest has an entry for each, and an upload holds one in memory. */
+    /**
+     * The usual number of bytes of frames in one object. Smaller objects would make the manifest longer, and an upload
+     * holds one object in memory.
+     */
     public static final int OBJECT_BYTES = 16 << 20;
 
     private static final int PACKS_PER_OBJECT_MAX = 4;
@@ -50,9 +53,10 @@ public final class Committer implements Closeable {
     /**
      * What is known to be in the archive.
      *
-     * @param number of the commit
-     * @param logs only those that are known to have the same bytes as the local ones
-     * @param skippedEnds by {@link ArchivedLog#copy}, the offset after the last message that was deleted before a commit had it. Not kept over a restart
+     * @param number the number of the newest confirmed commit
+     * @param logs the archived logs, without those that are not known to match the server's own logs
+     * @param skippedEnds for each {@link ArchivedLog#copy}, the offset after the last message that was deleted before
+     *     it was archived. A restart forgets these
      */
     public record Confirmed(
             long number, Manifest.Summary summary, Map<PartitionRef, ArchivedLog> logs, Map<Long, Long> skippedEnds) {}
@@ -70,7 +74,10 @@ public final class Committer implements Closeable {
     /** Keys of objects and commits that the newest state needs, and that were found damaged. */
     private final Set<String> damaged = ConcurrentHashMap.newKeySet();
 
-    /** Outlives a session, because writers may be waiting. Only the committing thread uses it. */
+    /**
+     * See {@link Confirmed#skippedEnds}. It is kept when the archive is opened again, because waiting writers still
+     * need it. Only the committing thread uses it.
+     */
     private final Map<Long, Long> skippedEnds = new HashMap<>();
 
     private volatile @Nullable Session session;
@@ -114,7 +121,8 @@ public final class Committer implements Closeable {
     }
 
     /**
-     * Takes a moment, uploads what it adds, and commits it. Sends no request when nothing has changed.
+     * Captures the source's present state, uploads its new frames, and writes the commit. Sends no request when nothing
+     * has changed.
      *
      * @throws RefusedException the archive is not this data directory's
      */
@@ -144,7 +152,8 @@ public final class Committer implements Closeable {
         open.uploader.upload(logs, moment.millis(), incomplete);
 
         Manifest before = manifest(open.lineage);
-        // Newer offsets could acknowledge a job whose result is among the messages that are missing.
+        // If some messages are missing from this commit, keep the previous offsets. The new ones could mark a job as
+        // done although the messages that it wrote are not archived.
         JournalCopy offsets = incomplete.isEmpty() ? moment.offsets() : before.offsets();
         if (!incomplete.isEmpty()) {
             incomplete.addFirst(
@@ -198,7 +207,10 @@ public final class Committer implements Closeable {
         }
     }
 
-    /** An unconfirmed commit may be days old, and another writer's clean-up may have freed its number, so the archive is checked first. */
+    /**
+     * Sends the unconfirmed commit, if there is one, after checking that the archive is unchanged. That commit may be
+     * days old, and another writer may have used its number and deleted it again meanwhile.
+     */
     private void confirm(Session open) throws IOException {
         if (open.lineage.hasUnconfirmed()) {
             requireStillThere(open);
@@ -254,7 +266,7 @@ public final class Committer implements Closeable {
     }
 
     /**
-     * For a short-lived command, which assumes that the clock has not jumped since its start.
+     * Runs the clean-up for a short-lived command. It assumes that the clock has not jumped since its start.
      *
      * @return the number of objects that were deleted
      */
@@ -263,7 +275,8 @@ public final class Committer implements Closeable {
     }
 
     /**
-     * Needs no successful commit, only an attempt that has found the archive to be this data directory's.
+     * Deletes expired commits and their objects. It does nothing until an attempt to commit has shown that the archive
+     * belongs to this source, but that attempt need not have succeeded.
      *
      * @param steadySince the clock is known not to have jumped since then
      */
@@ -297,26 +310,30 @@ public final class Committer implements Closeable {
             try {
                 object.verify(store, piece -> {});
             } catch (DamagedArchiveException e) {
-                // A long pass can outlast the object.
+                // A verification takes long, and the object may have been cleaned up meanwhile. It counts as damaged
+                // only if the newest commit still needs it.
                 intact &= manifest(open.lineage).objects().noneMatch(object::equals) || markDamaged(object.key(), e);
             }
         }
         return intact && open.lineage.persistVerified(clock.millis());
     }
 
-    /** @return false */
+    /**
+     * Marks an object or a commit to be uploaded again. It always returns false, so that callers can assign the result
+     * to their flag {@code intact}.
+     */
     private boolean markDamaged(String key, DamagedArchiveException e) {
         LOG.error("{} It is uploaded again.", e.getMessage());
         damaged.add(key);
         return false;
     }
 
-    /** Null before the archive has been read and has a commit. */
+    /** Returns what is known to be in the archive, or null until the archive has been read and has a commit. */
     public @Nullable Confirmed confirmed() {
         return confirmed;
     }
 
-    /** Whether the archive has been read, so that {@link #confirmed} says all there is. */
+    /** Returns whether the archive has been read. If so, a null from {@link #confirmed} means that it has no commit. */
     public boolean isOpen() {
         return session != null;
     }
@@ -335,7 +352,7 @@ public final class Committer implements Closeable {
         return unfenced;
     }
 
-    /** Unix time, or 0. */
+    /** Returns the Unix time at which the archive was last verified without damage, or 0 if it never was. */
     public long verifiedMillis() {
         Session open = session;
         return open == null ? 0 : open.lineage.verifiedMillis();

@@ -14,7 +14,11 @@ import java.util.Map;
 final class DeadLetterOrder {
     private DeadLetterOrder() {}
 
-    /** All partitions, in sets: a topic's dead letter topics are in earlier sets than the topic. Hidden logs come last, so that carry logs have what the others have deleted. */
+    /**
+     * Returns all partitions, in sets that must be captured one after another. A topic's dead letter topics are in
+     * earlier sets than the topic itself. Hidden logs come last, so that a carry log has every message that its
+     * partition had deleted when that was captured.
+     */
     static List<List<PartitionSpec>> of(CatalogState state) {
         List<List<PartitionSpec>> sets = new ArrayList<>();
         List<PartitionSpec> hiddenLogs = new ArrayList<>();
@@ -24,7 +28,8 @@ final class DeadLetterOrder {
                 List<TopicEntry> ready = left.values().stream()
                         .filter(topic -> !sendsTo(topic, left))
                         .toList();
-                // Groups cannot be given a cycle. If there is one all the same, it has no right order.
+                // The server refuses cycles of dead letter topics. If there is one all the same, no order is right, so
+                // all remaining topics are taken together.
                 for (TopicEntry topic : ready.isEmpty() ? List.copyOf(left.values()) : ready) {
                     if (sets.size() == step) {
                         sets.add(new ArrayList<>());

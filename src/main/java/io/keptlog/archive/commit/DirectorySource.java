@@ -71,7 +71,10 @@ public final class DirectorySource implements FileSource {
         JournalChanges read(FileLayer files, Path dataDir) throws IOException;
     }
 
-    /** A journal that is being written or compacted can look damaged. */
+    /**
+     * Reads a journal. While the server runs, a failure only causes a new attempt, because a journal that is being
+     * written or compacted can look damaged.
+     */
     private JournalChanges journal(JournalReader reader) throws IOException {
         try {
             return reader.read(files, data.root());
@@ -81,8 +84,8 @@ public final class DirectorySource implements FileSource {
     }
 
     /**
-     * The end of a log can look damaged while the server appends. A second scan then gets further, and the first one has everything that was
-     * there when it began.
+     * Finds where a log ends. While the server appends, the end can look damaged, so the log is then scanned again. It
+     * counts as damaged only if the second scan also finds damage, and gets no further.
      */
     private LogFiles log(PartitionSpec spec) throws IOException {
         Diagnosis found = TailCheck.preview(files, data.root(), spec, null);
@@ -109,7 +112,10 @@ public final class DirectorySource implements FileSource {
         return now != null && now.firstOffset() <= segment;
     }
 
-    /** An earlier backup may have copied frames that were not synced, and that a power failure has taken since. */
+    /**
+     * Always returns true. An earlier backup may have copied frames that were not synced yet, and a power failure may
+     * have removed them since.
+     */
     @Override
     public boolean wasRewritten(PartitionSpec partition) {
         return true;

@@ -24,7 +24,9 @@ public interface FileSource extends Source {
 
     Path dataDir();
 
-    /** Whether something explains that the partition no longer has the frames that were archived, such as a repair. */
+    /**
+     * Returns whether a known event, such as a repair, explains why the partition lacks frames that the archive has.
+     */
     boolean wasRewritten(PartitionSpec partition);
 
     @Override

@@ -47,7 +47,7 @@ record FileSourceLog(FileSource source, LogFiles files) implements SourceLog {
         return !files.damaged() || !files.segments().isEmpty();
     }
 
-    /** Each header has the checksum of the one before it, so the last archived frame stands for all. */
+    /** Each header has the checksum of the one before it, so it is enough to compare the last archived frame. */
     @Override
     public boolean continues(ArchivedLog log, boolean known) throws IOException {
         if (known) {
@@ -110,7 +110,10 @@ record FileSourceLog(FileSource source, LogFiles files) implements SourceLog {
         return missing.isEmpty() ? null : source.read(log, missing.getFirst(), buffer);
     }
 
-    /** The frames are worth having even if the file's header is damaged or gone. */
+    /**
+     * Describes a segment for the manifest. This also succeeds if the file's header is damaged or missing, because its
+     * frames should be archived all the same.
+     */
     @Override
     public ArchivedLog.Segment segment(long baseOffset, long endPosition) throws IOException {
         MemorySegment start = MemorySegment.ofArray(new byte[SegmentHeader.BYTES + FrameHeader.HEADER_BYTES]);

@@ -22,7 +22,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The chain of commits that one data directory or cluster writes, like a generation in Litestream. It checks that the archive's newest commit is this
+ * The chain of commits that one data directory or cluster writes. It checks that the archive's newest commit is this
  * writer's, and numbers and writes the next one. One thread commits; any thread may read.
  *
  * <p>A commit whose outcome is unknown is sent again, unchanged, before any other.
@@ -32,10 +32,16 @@ final class Lineage implements Closeable {
 
     private static final Duration FULL_MANIFEST_EVERY = Duration.ofHours(1);
 
-    /** Limits what a restore has to read when commits follow each other quickly. */
+    /**
+     * After this many commits that have only changes, the next one has a full manifest. That limits how many commits a
+     * restore has to read.
+     */
     private static final int CHANGES_PER_MANIFEST_MAX = 3_600;
 
-    /** In a cluster, each broker that was frozen with a commit of the same number may still send it. */
+    /**
+     * How many earlier attempts at the same commit number are remembered. In a cluster, each former leader that was
+     * paused during its attempt may still complete it.
+     */
     private static final int EARLIER_HASHES_MAX = 100;
 
     private final ObjectStore store;
@@ -50,7 +56,10 @@ final class Lineage implements Closeable {
     /** Null when the archive has no commit to build on. */
     private volatile Commits.@Nullable State head;
 
-    /** Another lineage may then be using the file, so a thread that still has this one must change nothing. */
+    /**
+     * After closing, another instance may be using the {@link LineageStore}, so threads that still have this one must
+     * not write or delete.
+     */
     private volatile boolean closed;
 
     private @Nullable CommitWriter sender;
@@ -59,7 +68,11 @@ final class Lineage implements Closeable {
 
     private record Unconfirmed(Commits.State state, byte[] bytes) {}
 
-    /** @throws RefusedException nothing was written to the archive */
+    /**
+     * Opens the source's chain of commits, without writing to the archive.
+     *
+     * @throws RefusedException if the archive belongs to another writer
+     */
     static Lineage open(ObjectStore store, Source source) throws IOException {
         ArchiveMarker marker = ArchiveMarker.read(store);
         Source.WriterLock writerLock = source.openLineage(marker);
@@ -99,7 +112,8 @@ final class Lineage implements Closeable {
         }
         next = last != null || commits.exists(sent) ? sent + 1 : sent;
         if (last == null) {
-            // The commit may have been cleaned up by another owner, long after it.
+            // The last commit that this writer sent is not readable. Another writer may have taken over long ago and
+            // cleaned it up, so check whose commits the archive has now.
             Commits.Span span = commits.span();
             Commits.Stored newest = commits.readableUpTo(span.oldest(), span.newest());
             if (span.newest() >= next
@@ -129,7 +143,10 @@ final class Lineage implements Closeable {
         return sender().isConditional();
     }
 
-    /** The probe writes, so it is not a part of opening: a full store has to be opened before it can be cleaned up. */
+    /**
+     * Returns the writer of commits, and creates it at the first call. That is not done when the lineage is opened,
+     * because it writes to the store, and a full store must be opened before it can be cleaned up.
+     */
     private CommitWriter sender() throws IOException {
         if (sender == null) {
             sender = CommitWriter.probe(store, marker);
@@ -145,7 +162,10 @@ final class Lineage implements Closeable {
         return next;
     }
 
-    /** Whether this is still the same archive, and still has the head. If not, its next number may be free although another owner has long passed it. */
+    /**
+     * Returns whether the store still has the same archive, with this writer's last commit. If not, a conditional write
+     * proves nothing, because another writer may have used the next number and deleted that commit again.
+     */
     boolean isStillThere() throws IOException {
         return ArchiveMarker.read(store).equals(marker)
                 && (head == null ? commits.span().newest() <= next : commits.exists(next - 1));
@@ -167,9 +187,9 @@ final class Lineage implements Closeable {
     }
 
     /**
-     * Throws if another writer has taken this lineage's next number, as a take-over does first of all.
+     * Checks that no other writer has added a commit, which is the first thing that a take-over does.
      *
-     * @throws RefusedException it has
+     * @throws RefusedException if one has
      */
     void requireNoSuccessor() throws IOException {
         // A commit of this lineage can be stored although its reply was lost, and a take-over can follow that commit.
@@ -178,7 +198,7 @@ final class Lineage implements Closeable {
             if (found == null) {
                 return;
             }
-            // This lineage records a number before it sends the commit, so the record is read second.
+            // This lineage records a number before it sends the commit, so that record must be read after the commit.
             if (!found.header().lineage().equals(id)
                     || number > Objects.requireNonNull(persisted).sent()) {
                 throw overtaken(number, id);
@@ -197,7 +217,9 @@ final class Lineage implements Closeable {
                 || header.number() - header.base() >= CHANGES_PER_MANIFEST_MAX;
     }
 
-    /** Records the next commit in the {@link LineageStore}; {@link #confirm} sends it. */
+    /**
+     * Builds the next commit, and records its number and hash in the {@link LineageStore}; {@link #confirm} sends it.
+     */
     void begin(Manifest manifest, boolean full) throws IOException {
         Commits.State before = head;
         long time = manifest.summary().momentMillis();
@@ -236,7 +258,11 @@ final class Lineage implements Closeable {
         persist(new LineageFile.Content(id, next, hash, earlier, verifiedMillis()));
     }
 
-    /** @return false when this lineage is closed, and nothing was recorded */
+    /**
+     * Records when the archive was last verified.
+     *
+     * @return false if this lineage is closed, so that nothing was recorded
+     */
     synchronized boolean persistVerified(long millis) throws IOException {
         if (closed) {
             return false;
@@ -276,7 +302,8 @@ final class Lineage implements Closeable {
             if (Objects.requireNonNull(persisted).isOwn(Commit.hash(stored))) {
                 return false;
             }
-            // Bytes that were garbled on their way here prove no other writer.
+            // Check that the stored commit is intact. If it is not, the bytes may have been corrupted in transit, which
+            // does not prove that another writer exists.
             var unused = Commit.decode(next, stored);
             throw overtaken(next, id);
         }

@@ -26,7 +26,10 @@ final class ObjectBuilder implements Source.Buffer {
     private long frameBytes;
     private long extraBytesBefore;
 
-    /** @param objectBytes frames at which an object is full; it gets at most one more block or frame */
+    /**
+     * @param objectBytes an object is full when it has this many bytes of frames. It can exceed that by one block or
+     *     one frame
+     */
     ObjectBuilder(Source source, int objectBytes) {
         this.source = source;
         this.objectBytes = objectBytes;
@@ -36,26 +39,30 @@ final class ObjectBuilder implements Source.Buffer {
         return ByteBuffer.allocate(bytes).order(ByteOrder.LITTLE_ENDIAN);
     }
 
-    /** @param end the point after the last frame that was added */
+    /**
+     * The frames that one call has added.
+     *
+     * @param end the offset and checksum after the last of them
+     */
     record Added(Extent extent, FrameChain end, long lastFramePosition) {}
 
-    /** Reads into this builder. */
+    /** Reads a piece into the memory that this builder's {@link ObjectBuilder#take} returns. */
     private interface Reading {
         @Nullable
         Piece read() throws IOException;
     }
 
     /**
-     * Adds the first frames of an extent that is archived already, at least one.
+     * Adds one or more frames from the start of an extent that is already archived, for repacking.
      *
-     * @param before the point that they must follow, if it is known
+     * @param before the offset and checksum that the first frame must follow, or null if they are unknown
      * @throws Source.SourceChangedException the segment was deleted
      */
     Added add(ArchivedLog log, Extent wanted, @Nullable FrameChain before) throws IOException {
         return Objects.requireNonNull(add(log, () -> source.read(log, wanted, this), before));
     }
 
-    /** The same for the frames that follow the archived log; null when there are none. */
+    /** Adds one or more frames that follow the end of the archived log. It returns null if there are none. */
     @Nullable
     Added addNext(ArchivedLog log, SourceLog from) throws IOException {
         return add(log, () -> from.next(log, this), log.segments().isEmpty() ? null : log.end());
@@ -90,7 +97,7 @@ final class ObjectBuilder implements Source.Buffer {
         return Math.min(objectBytes, Block.CONTENT_BYTES - Piece.HEADER_BYTES);
     }
 
-    /** The free part of the block, after the space for the piece's header. */
+    /** Returns memory in the current block for a piece's frames, and leaves room before it for the piece's header. */
     @Override
     public MemorySegment take(int bytes) {
         int needed = Piece.HEADER_BYTES + bytes;
@@ -141,19 +148,22 @@ final class ObjectBuilder implements Source.Buffer {
         return frameBytes == 0;
     }
 
-    /** Also true when the source had to read so much else for these frames that a commit should not wait for more. */
+    /**
+     * Returns whether the object should be uploaded now. Besides its size, that depends on how much extra the source
+     * had to read for its frames, because the next commit waits meanwhile.
+     */
     boolean isFull() {
         return frameBytes >= objectBytes
                 || (!isEmpty() && source.extraBytesRead() - extraBytesBefore >= EXTRA_BYTES_MAX);
     }
 
-    /** The object, valid until {@link #clear}. */
+    /** Compresses the remaining frames, and returns the object's bytes. They are valid until {@link #clear}. */
     ByteBuffer finish() {
         compress();
         return object.duplicate().flip();
     }
 
-    /** Also gives back the memory that a very large frame has taken. */
+    /** Empties the builder, and frees buffers that a very large frame has made larger than usual. */
     void clear() {
         block = block.capacity() > Block.CONTENT_BYTES ? allocate(SMALL_BYTES) : block.clear();
         object = object.capacity() > usualObjectBytes() ? allocate(SMALL_BYTES) : object.clear();

@@ -26,8 +26,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The next commit while it is being built: the last commit's partitions and objects, plus what was uploaded since. It outlives a failed attempt, so the next
- * one continues where that stopped. An uploaded object gets into the next commit or into none. For one thread.
+ * The next commit while it is being built: the last commit's partitions and objects, plus what was uploaded since. It
+ * outlives a failed attempt, so the next one continues where that stopped. An uploaded object is either added by the
+ * next commit or never used. For one thread.
  */
 final class PendingCommit {
     private final ObjectStore store;
@@ -38,13 +39,19 @@ final class PendingCommit {
             .thenComparingInt(PartitionRef::partitionId));
     private List<DataObject> mixed;
 
-    /** The copies that are known to have the same bytes as the local log. */
+    /** The {@link ArchivedLog#copy} ids of the archived logs that are known to match the source's logs. */
     private final Set<Long> matching = new HashSet<>();
 
-    /** The copies that cannot be repacked, and are to be replaced by a new upload. */
+    /**
+     * The {@link ArchivedLog#copy} ids of the archived logs that cannot be repacked, and must be uploaded again
+     * instead.
+     */
     private final Set<Long> unrepeatable = new HashSet<>();
 
-    /** Those whose new upload has begun, by the new copy. They are still good. */
+    /**
+     * The archived logs that a new upload is replacing, by the new upload's {@link ArchivedLog#copy}. Each is put back
+     * if its replacement is incomplete at the next commit.
+     */
     private final Map<Long, ArchivedLog> replaced = new HashMap<>();
 
     PendingCommit(Manifest committed, ObjectStore store, Throttle throttle, LongSupplier nextCommit) {
@@ -93,7 +100,10 @@ final class PendingCommit {
         return unrepeatable.contains(log.copy());
     }
 
-    /** Begins a new copy, which replaces the old one only if it gets as far before the next commit. */
+    /**
+     * Starts to upload a partition again from its beginning. The next commit uses the new upload only if it has reached
+     * the old one's end by then.
+     */
     ArchivedLog renew(ArchivedLog old, PartitionSpec spec) {
         ArchivedLog log = ArchivedLog.empty(spec);
         unrepeatable.remove(old.copy());
@@ -117,7 +127,7 @@ final class PendingCommit {
         return object;
     }
 
-    /** Adds an extent to those of a pack, as a part of the last one if it continues that. */
+    /** Appends an extent to the list, and merges it with the last one if it directly follows that. */
     static void join(List<Extent> extents, Extent next) {
         boolean continues = !extents.isEmpty()
                 && extents.getLast().segment() == next.segment()
@@ -125,7 +135,10 @@ final class PendingCommit {
         extents.add(continues ? new Extent(next.segment(), extents.removeLast().from(), next.to()) : next);
     }
 
-    /** Forgets the mixed objects that no partition needs any more. */
+    /**
+     * Returns the manifest for the next commit. It first undoes new uploads that are incomplete, and drops the mixed
+     * objects that no partition needs any more.
+     */
     Manifest manifest(Manifest.Summary summary, JournalCopy catalog, JournalCopy offsets) {
         replaced.forEach((copy, old) -> {
             ArchivedLog log = find(old.ref());

@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  * continues its archived copy. For one thread.
  */
 final class Reconciler {
-    /** The newest are kept. */
+    /** The manifest lists at most this many holes, and drops the oldest first. */
     private static final int HOLES_MAX = 100;
 
     private static final int STEPS_TO_EXPIRY_MIN = 10;
@@ -34,10 +34,10 @@ final class Reconciler {
     private final List<Manifest.Hole> holes;
     private final Map<Long, Long> skippedEnds;
 
-    /** The moment that the times of the holes were last compared with. */
+    /** The time at which the ages of the holes were last updated. */
     private long agedMillis;
 
-    /** @param skippedEnds is kept up to date; see {@link Committer.Confirmed} */
+    /** @param skippedEnds a map that this class updates. See {@link Committer.Confirmed} */
     Reconciler(PendingCommit pending, Manifest.Summary committed, Map<Long, Long> skippedEnds, Duration keep) {
         this.skippedEnds = skippedEnds;
 
@@ -52,7 +52,10 @@ final class Reconciler {
     }
 
     /**
-     * @param head null before the first commit, when messages that are gone were never meant to be archived
+     * Brings the pending commit in line with the captured state.
+     *
+     * @param head the archive's newest state. It is null before the first commit, and deleted messages then do not
+     *     count as holes
      * @param problems gets a sentence for each damaged log
      * @return the logs whose new frames can be uploaded
      * @throws RefusedException a log has less than the archive, for no known reason
@@ -117,7 +120,10 @@ final class Reconciler {
                 + ". The archive keeps its earlier copy, which has the messages below offset " + log.endOffset() + ".";
     }
 
-    /** Forgets expired holes. A long step of the clock may be a jump, so it adds only in part to a hole's age, and a step back adds nothing. */
+    /**
+     * Drops the holes that are older than {@code keep}. A large step of the clock may be a jump, so only a part of it
+     * counts towards their age. A step backwards does not change their age.
+     */
     private void ageHoles(long nowMillis) {
         long step = nowMillis - agedMillis;
         long uncounted =
@@ -135,7 +141,13 @@ final class Reconciler {
         return log;
     }
 
-    /** @param committed null when nothing counts as a hole. What the pending commit has beyond it gets into no commit, and is a part of the hole */
+    /**
+     * Drops the messages before {@code start} from an archived log, and records a hole if retention deleted some that
+     * no commit has.
+     *
+     * @param committed the newest commit's manifest, or null if no hole is to be recorded. Messages that were uploaded
+     *     but not committed belong to the hole
+     */
     private void dropDeleted(
             ArchivedLog log, FrameChain start, boolean onRequest, @Nullable Manifest committed, long nowMillis) {
         long first = start.endOffset();

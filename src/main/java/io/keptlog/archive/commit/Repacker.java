@@ -18,15 +18,19 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Merges small objects, as Litestream's compaction does: uploads each partition's frames from old mixed objects again as packs, reading them from the source. Otherwise a mixed object could never
- * expire while one partition needs it. It replaces damaged objects in the same way. The old objects stay in the manifest until the new ones are there. For
- * one thread.
+ * Moves each partition's frames out of old mixed objects, which several partitions share, into packs, which belong to
+ * one partition. Otherwise a mixed object could never be deleted while one partition needs it. The frames are read from
+ * the source and uploaded again, and damaged objects are replaced in the same way. The old objects stay in the manifest
+ * until the new ones are stored. For one thread.
  */
 final class Repacker {
-    /** Leaves four hours to repack a mixed object before it is a day old. */
+    /**
+     * A partition is repacked when its oldest mixed object has this age. That leaves four hours until the object is a
+     * day old.
+     */
     private static final Duration MIXED_FOR = Duration.ofHours(20);
 
-    /** More would make the manifest large, so the oldest are repacked early. */
+    /** Above this number of mixed objects, the oldest are repacked early, so that the manifest stays small. */
     private static final int MIXED_OBJECTS_MAX = 40_000;
 
     private static final Duration RETRY_AFTER = Duration.ofHours(1);
@@ -34,7 +38,10 @@ final class Repacker {
     private final PendingCommit pending;
     private final ObjectBuilder builder;
 
-    /** Partitions whose local frames cannot be read, by copy. They keep their old objects. */
+    /**
+     * The partitions whose frames could not be read from the source, by {@link ArchivedLog#copy}. They keep their old
+     * objects.
+     */
     private final Map<Long, Failure> failures = new HashMap<>();
 
     private record Failure(long atMillis, String text) {}
@@ -101,8 +108,8 @@ final class Repacker {
                                     "Partition " + log.ref() + " cannot be repacked: " + e.getMessage()
                                             + ". The archive keeps what it has."));
                 } catch (Source.SourceChangedException e) {
-                    // Retention was quicker. The next commit forgets the segment; until then, other partitions get
-                    // their turn.
+                    // Retention has deleted the segment meanwhile, and the next commit will drop it. Go on with the
+                    // other partitions.
                     continue;
                 }
                 return true;

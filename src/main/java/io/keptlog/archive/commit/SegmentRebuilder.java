@@ -22,7 +22,10 @@ import java.util.TreeMap;
 final class SegmentRebuilder {
     private final ClusterFrameReader frames;
 
-    /** Of the segment that was read last, by position: one for each answer of the owner. */
+    /**
+     * Positions in the most recently read segment from which its bytes can be rebuilt. There is one for each batch of
+     * frames that the owner sent.
+     */
     private final NavigableMap<Long, SegmentCursor> points = new TreeMap<>();
 
     private long copy;
@@ -59,7 +62,12 @@ final class SegmentRebuilder {
         return read.stream().mapToLong(frame -> frame.header().frameLength()).sum();
     }
 
-    /** @return the offset at which the segment ends */
+    /**
+     * Reads a segment's frames from the cluster, and checks that they give the same length and final checksum as the
+     * archived segment.
+     *
+     * @return the offset at which the segment ends
+     */
     private long prove(PartitionSpec spec, ArchivedLog log, long base) throws IOException {
         int index = Iterables.indexOf(log.segments(), one -> one.baseOffset() == base);
         ArchivedLog.Segment segment = log.segments().get(index);

@@ -40,7 +40,10 @@ public final class ServerSource implements FileSource {
     private final RecoveryReports reports;
     private final InstantSource clock;
 
-    /** Null while the feeds have to begin with a snapshot. */
+    /**
+     * The previous capture, to which the next one adds the journals' changes. If it is null, the next capture starts
+     * from full snapshots.
+     */
     private @Nullable Taken last;
 
     private record Taken(long millis, long epoch, JournalCopy catalog, JournalCopy offsets, List<LogFiles> logs) {}
@@ -120,7 +123,10 @@ public final class ServerSource implements FileSource {
         return taken;
     }
 
-    /** A log whose fsync has failed must not keep the others out of the archive: that is when the disk is about to be lost. */
+    /**
+     * Waits until a log's captured frames are synced. If its fsync has failed, this returns only the part that was
+     * synced before. The other logs must still be archived then, because the disk may be about to die.
+     */
     private LogFiles synced(LogFiles files, Deadline deadline, List<String> incomplete) throws SourceChangedException {
         PartitionSpec spec = files.spec();
         long end = files.end().endOffset();

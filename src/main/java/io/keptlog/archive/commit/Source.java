@@ -18,25 +18,29 @@ import org.jspecify.annotations.Nullable;
 
 /** The data directory or cluster that is being archived. For one thread. */
 public interface Source {
-    /** Takes the right to continue this archive, which no other writer has until it is closed. */
+    /** Takes the exclusive right to write this source's commits to the archive, until the returned lock is closed. */
     WriterLock openLineage(ArchiveMarker archive) throws IOException;
 
-    /** Throws if another writer of the same source has taken this one's place, and may have written what this one takes for foreign commits. */
+    /**
+     * Throws if another broker of this cluster has become the archive leader. Its commits look like those of a
+     * stranger, so call this before you treat the archive as refused.
+     */
     default void requireLeader() throws IOException {}
 
     /**
-     * Takes the consumer offsets and claims, and then the end of every log. So whatever was written before a job was acknowledged is in every moment
-     * that has the acknowledgement.
+     * Captures the state for one commit: first the consumer offsets and claims, and then the end of every log. So if a
+     * worker writes a message and then acknowledges its job, no commit has the acknowledgement without the message.
      *
-     * @throws SourceChangedException try again
+     * @throws SourceChangedException if the source changed during the capture, which should then be repeated
      */
     Moment capture() throws IOException;
 
     /**
-     * Reads the first frames of an extent that is archived already, with the same bytes.
+     * Reads frames from the start of an extent that is already archived, and returns exactly the bytes that the archive
+     * has.
      *
-     * @throws UnreadableException it may work later
-     * @throws FrameMismatchException it never will
+     * @throws UnreadableException if they cannot be read now, but may be later
+     * @throws FrameMismatchException if the source can no longer produce these bytes
      */
     Piece read(ArchivedLog log, Extent wanted, Buffer buffer) throws IOException;
 
@@ -53,17 +57,19 @@ public interface Source {
 
     /** Memory for the frames of one piece. */
     interface Buffer {
-        /** A piece has more only if its first frame is larger. */
+        /** Returns the usual limit for a piece's bytes. Only a single frame may be larger. */
         int usualBytes();
 
-        /** Valid until the next call. */
+        /** Returns memory of this size, which is valid until the next call. */
         MemorySegment take(int bytes);
     }
 
     /**
-     * @param millis Unix time
-     * @param logs of all partitions of the catalog
-     * @param incomplete a sentence for each log that had messages beyond the end that is given here
+     * The consistent state of the source that one commit records.
+     *
+     * @param millis the Unix time of the capture
+     * @param logs the logs of all partitions in the catalog
+     * @param incomplete one sentence for each part of the state that could not be captured completely
      */
     record Moment(
             long millis,
@@ -73,14 +79,17 @@ public interface Source {
             List<SourceLog> logs,
             List<String> incomplete) {}
 
-    /** Messages were deleted or replaced under the reader. A new moment does not have them. */
+    /**
+     * The source changed while it was being read, for example because retention deleted messages. A new capture will
+     * succeed.
+     */
     final class SourceChangedException extends IOException {
         public SourceChangedException(String what) {
             super(what);
         }
     }
 
-    /** Frames that should be there cannot be read. The message is a part of a sentence. */
+    /** Frames that should be there cannot be read. The message is a clause, for use within a sentence. */
     final class UnreadableException extends IOException {
         private final long segment;
 

@@ -17,7 +17,10 @@ public interface SourceLog {
 
     long endOffset();
 
-    /** Why there may be messages beyond the end, as in "is damaged"; null if there are none. */
+    /**
+     * Returns why the log cannot be read to its real end, as words that can follow its name, such as "is damaged". It
+     * returns null for a healthy log.
+     */
     @Nullable
     String damage();
 
@@ -25,32 +28,40 @@ public interface SourceLog {
     boolean isReadable();
 
     /**
-     * Whether this log has the archived frames, as far as they are not deleted.
+     * Returns whether this log is a continuation of the archived one, which means that it has the same frames, apart
+     * from deleted ones.
      *
-     * @param known whether it had them at an earlier moment
+     * @param known whether an earlier capture has already found that to be true
      */
     boolean continues(ArchivedLog log, boolean known) throws IOException;
 
     /**
-     * Call when this log does not continue the archived one, before it is uploaded again.
+     * Checks that there is a reason why this log differs from the archived one, such as a repair or a loss, and may
+     * report it. Call this before the log is uploaded again.
      *
      * @throws RefusedException nothing explains the difference
      */
     void explainDifference(ArchivedLog log) throws IOException;
 
-    /** Where the archived log should begin. Within it, that is the beginning of one of its segments. */
+    /**
+     * Returns where the archived log should begin, now that older messages may have been deleted. If that is inside the
+     * archived log, it is the start of a segment.
+     */
     FrameChain start(ArchivedLog log);
 
-    /** Whether somebody, and not retention, deleted the messages before the start. */
+    /** Returns whether a user, and not retention, deleted the messages before the start. */
     boolean deletedOnRequest() throws IOException;
 
-    /** May be an estimate. */
+    /** Returns how many bytes of this log the archive lacks. The number may be an estimate. */
     long missingBytes(ArchivedLog log);
 
-    /** Reads the frames that follow the archived log; null when it has all. */
+    /** Reads the next frames that the archived log lacks, or returns null if it lacks none. */
     @Nullable
     Piece next(ArchivedLog log, Source.Buffer buffer) throws IOException;
 
-    /** The segment of the piece that was read last, up to this position. */
+    /**
+     * Describes the segment of the most recently read piece, for the manifest. Its archived part ends at
+     * {@code endPosition}.
+     */
     ArchivedLog.Segment segment(long baseOffset, long endPosition) throws IOException;
 }

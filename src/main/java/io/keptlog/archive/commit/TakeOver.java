@@ -19,7 +19,10 @@ import java.util.List;
  * Lineage}. After a crash between them, the archive has no writer and can be taken over again.
  */
 public final class TakeOver {
-    /** The old server may get each number first, but it needs far longer for a commit than this does. */
+    /**
+     * How often to try the next commit number. The old server may win each race, but it needs far longer for a commit
+     * than this class does.
+     */
     private static final int TRIES = 100;
 
     private final Commits commits;
@@ -41,9 +44,10 @@ public final class TakeOver {
     }
 
     /**
-     * Takes the old server's next number, with a commit that changes nothing.
+     * Stops the old server from archiving, by writing an empty commit under the number that it would use next.
      *
-     * @return the old server's last commit, which has everything that it has ever called archived
+     * @return the number of the old server's last commit, which has everything that this server has confirmed as
+     *     archived
      */
     public long fence(long newest) throws IOException {
         for (long last = newest; last < newest + TRIES; last++) {

@@ -24,7 +24,7 @@ final class Uploader {
     private final Throttle throttle;
     private final long packMinBytes;
 
-    /** The partitions as they will be when the object in the builder is stored. */
+    /** The archived logs as they will be once the builder's object has been uploaded. */
     private final Map<PartitionRef, ArchivedLog> staged = new LinkedHashMap<>();
 
     private final List<Extent> extents = new ArrayList<>();
@@ -75,7 +75,7 @@ final class Uploader {
                 triedNanos = System.nanoTime();
             }
         } catch (Source.UnreadableException e) {
-            // A read that hung says nothing about the speed of uploads.
+            // Leave the failed read out of the measured time, because it says nothing about the speed of uploads.
             beganNanos += System.nanoTime() - triedNanos;
             incomplete.add("Partition " + log.ref() + " is archived only below offset " + log.endOffset() + ": "
                     + e.getMessage() + ".");

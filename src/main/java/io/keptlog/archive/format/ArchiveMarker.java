@@ -15,15 +15,22 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The object {@code keptlog-archive}, which says that a place is an archive: one line with the format's version and one with the id.
+ * The object {@code keptlog-archive}, which marks a directory or a bucket's prefix as an archive. It has one line with
+ * the format's version and one with the id.
  *
  * @param id 32 random hex digits
  */
 public record ArchiveMarker(String id) {
     public static final String KEY = "keptlog-archive";
-    /** Frames and journals may have what the data directory of the next higher version adds. */
+    /**
+     * The newest version of the archive's format. An archive of version N may have the frames and journal records of a
+     * data directory of version N + 1.
+     */
     static final int VERSION = 8;
-    /** Everything in this version is valid in the newest one, so only the number has to change. */
+    /**
+     * The oldest version that this build reads. Its content is also valid in the newest version, so an upgrade only
+     * changes the number.
+     */
     private static final int OLDEST_VERSION = 1;
 
     private static final Pattern LINES = Pattern.compile("([0-9]{1,9})\n([0-9a-f]{32})\n");
@@ -33,7 +40,7 @@ public record ArchiveMarker(String id) {
     }
 
     /**
-     * Marks an empty place.
+     * Turns an empty directory or prefix into an archive.
      *
      * @return false when it is an archive already
      */
@@ -53,7 +60,10 @@ public record ArchiveMarker(String id) {
         return true;
     }
 
-    /** All work on an archive begins here, so this also fails if this machine cannot decompress one. */
+    /**
+     * Reads the marker. All work on an archive begins with this call, so it also checks that the zstd library works on
+     * this machine.
+     */
     public static ArchiveMarker read(ObjectStore store) throws IOException {
         ZstdLibrary.require();
         return new ArchiveMarker(lines(store).group(2));

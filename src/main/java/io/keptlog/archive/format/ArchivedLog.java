@@ -19,16 +19,17 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One partition in a {@link Manifest}. Its frames are in its packs, which are objects of this partition alone, and in mixed objects that it shares with
- * others.
+ * One partition in a {@link Manifest}. Its frames are in its packs, which are objects of this partition alone, and in
+ * mixed objects that it shares with others.
  *
  * @param incarnation changes when the partition is purged or created again
- * @param copy the generation of the upload: a random number that changes when the partition is uploaded again, because a repair has put other bytes in the same places
- * @param deletedOnRequest whether somebody, and not retention, deleted the messages before the first offset
- * @param end the point after the last frame
- * @param lastFramePosition in the last segment
- * @param segments those with frames, oldest first
- * @param mixed null when the packs have everything
+ * @param copy a random id of this upload of the partition. It changes when the partition is uploaded again from its
+ *     start, for example after a repair, so that the frames of two uploads are never mixed up
+ * @param deletedOnRequest whether a user, and not retention, deleted the messages before the first offset
+ * @param end the offset and checksum after the last frame
+ * @param lastFramePosition the position at which the last frame begins in the last segment
+ * @param segments the segments that have frames, oldest first
+ * @param mixed which mixed objects have frames of this partition; null if its packs have all of them
  */
 public record ArchivedLog(
         PartitionRef ref,
@@ -43,8 +44,11 @@ public record ArchivedLog(
         @Nullable Mixed mixed) {
 
     /**
-     * @param endPosition byte after its last archived frame
-     * @param previous as in the header of its first frame. A cluster needs it to produce the same bytes again. Null if an earlier version wrote it
+     * One segment of an archived log.
+     *
+     * @param endPosition the position after its last archived frame
+     * @param previous the checksum of the frame header before the segment's first frame. A cluster needs it to rebuild
+     *     the segment's bytes. It is null if an earlier version archived the segment
      */
     public record Segment(long baseOffset, long createdMicros, long endPosition, @Nullable Integer previous) {
         @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
@@ -70,7 +74,12 @@ public record ArchivedLog(
         }
     }
 
-    /** Whole frames of the segment with this base offset, between two positions. */
+    /**
+     * A range of bytes in one segment that consists of whole frames.
+     *
+     * @param segment the segment's base offset
+     * @param to exclusive
+     */
     public record Extent(long segment, long from, long to) {
         public Extent {
             if (from < SegmentHeader.FIRST_FRAME_POSITION || to <= from) {
@@ -95,10 +104,10 @@ public record ArchivedLog(
     }
 
     /**
-     * The commits whose mixed objects may have frames that are in no pack.
+     * The range of commits whose mixed objects may have frames of this partition that are in no pack.
      *
      * @param lastCommit inclusive
-     * @param sinceMillis Unix time of the first
+     * @param sinceMillis the Unix time of the first of these commits
      */
     public record Mixed(long firstCommit, long lastCommit, long sinceMillis) {
         public Mixed {
@@ -168,7 +177,10 @@ public record ArchivedLog(
                 newMixed);
     }
 
-    /** Without the segments before this point, which is the beginning of one, and without the objects that only they need. */
+    /**
+     * Returns this log without the segments before {@code first}, and without the objects that only they need.
+     * {@code first} must not be inside a segment.
+     */
     public ArchivedLog from(FrameChain first, boolean onRequest) {
         long offset = first.endOffset();
         List<Segment> left = segments.stream()
@@ -190,7 +202,7 @@ public record ArchivedLog(
                 left.isEmpty() ? null : mixed);
     }
 
-    /** The frames of the local log that come after these. */
+    /** Returns the ranges of the local log that come after the end of this archived log. */
     public List<Extent> missingOf(LogFiles files) {
         if (files.end().endOffset() <= endOffset()) {
             return List.of();

@@ -10,22 +10,28 @@ import java.nio.ByteOrder;
 
 /** Compressed bytes: u32 length of the content, u32 length of what follows, and one zstd frame. Little-endian. */
 public final class Block {
-    /** The content of a block, unless a single frame or record is larger. */
+    /** The most uncompressed bytes in a block, unless a single frame or record is larger. */
     public static final int CONTENT_BYTES = 1 << 20;
 
-    /** JSON logs shrink to 0.35. Level 1 gives 0.24, but can take a third of the processor time that the server needs to receive them. */
+    /**
+     * A fast level of zstd, at which JSON logs shrink to 35 % of their size. Level 1 gives 24 %, but can take a third
+     * of the processor time that the server needs to receive them.
+     */
     private static final int LEVEL = -5;
 
     private static final int HEADER_BYTES = 8;
 
     private Block() {}
 
-    /** The most that a block with so much content can take. */
+    /** Returns the largest size that a block with this much content can have after compression. */
     public static int bound(int contentBytes) {
         return Math.toIntExact(HEADER_BYTES + Zstd.compressBound(contentBytes));
     }
 
-    /** Appends the content up to its position, as one block. Both are whole heap buffers. */
+    /**
+     * Compresses {@code content} from its start to its position, and appends it to {@code out} as one block. Both must
+     * be heap buffers.
+     */
     public static void write(ByteBuffer content, ByteBuffer out) {
         int at = out.position() + HEADER_BYTES;
         int stored = (int) Zstd.compressByteArray(

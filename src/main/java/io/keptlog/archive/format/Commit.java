@@ -44,11 +44,13 @@ public record Commit(Header header, ManifestChange change) {
             .build();
 
     /**
-     * @param number from 1, without gaps
+     * The position of a commit in the archive's history.
+     *
+     * @param number counts from 1, without gaps
      * @param previous SHA-256 of the commit before it, in hex; empty when there is none
-     * @param timeMillis Unix time from which this is the state of the server
-     * @param base the newest commit with a full manifest, perhaps this one
-     * @param lineage the id of the data directory that may write here
+     * @param timeMillis the Unix time from which this commit's state was the server's state
+     * @param base the number of the newest commit with a full manifest, which may be this one
+     * @param lineage the id of the data directory or cluster that wrote this commit
      * @param lineageStart the first commit with that id
      */
     public record Header(
@@ -85,7 +87,7 @@ public record Commit(Header header, ManifestChange change) {
         return String.format(Locale.ROOT, "%s%020d", PREFIX, number);
     }
 
-    /** 0 for a key that is not a commit's. */
+    /** Returns the number of the commit with this key, or 0 if the key is not that of a commit. */
     static long number(String key) {
         return KEY.matcher(key).matches() ? Long.parseLong(key.substring(PREFIX.length())) : 0;
     }

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Finds and reads the commits of an archive. Changes nothing. Thread-safe. */
 public final class Commits {
-    /** Commits that are fetched before they are applied: a manifest can need thousands. */
+    /** How many commits are fetched at a time before they are applied. One state can need thousands. */
     private static final int FETCHES = 32;
 
     private final ObjectStore store;
@@ -37,7 +37,10 @@ public final class Commits {
         return spanFrom(1);
     }
 
-    /** Those from this number on, which is at least 1. A listing may be out of date, so it is only where the search for the newest commit begins. */
+    /**
+     * Returns the range of the commits from this number on, which must be at least 1. The store's listing may be out of
+     * date, so this also probes for commits after the last listed one.
+     */
     public Span spanFrom(long number) throws IOException {
         var listed = new LongSummaryStatistics();
         Predicate<String> visitor = key -> {
@@ -59,8 +62,9 @@ public final class Commits {
     }
 
     /**
-     * When the oldest commit that has a full manifest was made; null if there is none. It does not list all commits, of which there may be
-     * millions, but relies on their numbers having no gaps. Behind a missing commit, it may give a later time.
+     * Returns when the oldest commit that has a full manifest was made; null if there is none. It does not list all
+     * commits, of which there may be millions, but relies on their numbers having no gaps. If a commit is missing, the
+     * result may be later than the true time.
      */
     public @Nullable Instant oldestRestorable() throws IOException {
         var listed = new LongSummaryStatistics();
@@ -82,7 +86,8 @@ public final class Commits {
                 absent = middle;
             }
         }
-        // While old commits are being deleted, the oldest ones have lost the manifest that they change.
+        // While old commits are being deleted, the oldest ones may have only changes to a full manifest that is already
+        // gone, so search forwards.
         for (long number = oldest, step = 1; step > 0; ) {
             Stored stored = readIfIntact(number + step - 1);
             if (stored != null && stored.header().base() >= oldest) {
@@ -97,7 +102,7 @@ public final class Commits {
         return null;
     }
 
-    /** Also if it is damaged. */
+    /** Returns whether the store has this commit, even if it is damaged. */
     public boolean exists(long number) throws IOException {
         try {
             return StoredObjects.fetch(store, Commit.key(number)) != null;
@@ -114,7 +119,10 @@ public final class Commits {
         return new Stored(Commit.decode(number, bytes), Commit.hash(bytes));
     }
 
-    /** Reads the commit's full manifest and the changes since. */
+    /**
+     * Returns the state that a commit restores, by reading the latest full manifest up to it and applying the changes
+     * since.
+     */
     public State state(long number) throws IOException {
         Stored last = read(number);
         State state = null;
@@ -146,7 +154,7 @@ public final class Commits {
     }
 
     /**
-     * The newest state up to this commit that no missing or damaged commit spoils.
+     * Returns the newest state, at or before this commit, that does not depend on a missing or damaged commit.
      *
      * @return null when there is none
      */

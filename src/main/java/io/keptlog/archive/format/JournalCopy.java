@@ -68,7 +68,7 @@ public record JournalCopy(@Nullable List<byte[]> snapshot, List<byte[]> records)
         return records;
     }
 
-    /** This very object when the change is none. */
+    /** Returns this journal with the change applied. If the change is empty, it returns this same instance. */
     public JournalCopy plus(JournalCopy change) {
         if (change.snapshot != null) {
             return change;
@@ -80,7 +80,10 @@ public record JournalCopy(@Nullable List<byte[]> snapshot, List<byte[]> records)
                         Stream.concat(records.stream(), change.records.stream()).toList());
     }
 
-    /** The change that leads here from an earlier copy. Blocks are compared by identity. */
+    /**
+     * Returns the change that turns the earlier journal into this one. Blocks are compared by identity, so if this
+     * journal was not derived from the earlier one, the result is the whole journal.
+     */
     JournalCopy since(JournalCopy earlier) {
         int known = earlier.records.size();
         boolean continues = Objects.equals(snapshot, earlier.snapshot)

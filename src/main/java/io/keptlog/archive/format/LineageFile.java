@@ -35,7 +35,14 @@ public final class LineageFile implements LineageStore {
     private static final int ID_BYTES = 16;
     private static final int HASH_BYTES = 32;
 
-    /** @param earlierHashes of commits with the same number that were sent before, and may still arrive; newest first. The file keeps one */
+    /**
+     * What a writer has recorded about its last commit.
+     *
+     * @param lineage the writer's id
+     * @param sent the number of the last commit that it sent, or was about to send
+     * @param earlierHashes the hashes of its earlier attempts at the same number, which may still reach the store,
+     *     newest first. The file stores only the first
+     */
     public record Content(String lineage, long sent, String hash, List<String> earlierHashes, long verifiedMillis) {
         public Content(String lineage, long sent, String hash, String earlierHash, long verifiedMillis) {
             this(lineage, sent, hash, List.of(earlierHash), verifiedMillis);
@@ -45,7 +52,7 @@ public final class LineageFile implements LineageStore {
             return hash.equals(commitHash) || earlierHashes.contains(commitHash);
         }
 
-        /** As a cluster stores it. */
+        /** Returns this record in the form in which a cluster keeps it in ZooKeeper. */
         public String toJson() {
             return JsonMapper.shared().writeValueAsString(this);
         }
@@ -64,7 +71,7 @@ public final class LineageFile implements LineageStore {
         this.path = dataDir.resolve("archive-" + archive.id());
     }
 
-    /** Beside the file, for a lock that keeps a server and a backup from using it at the same time. */
+    /** Returns the path of the lock file that keeps a server and a backup from using this file at the same time. */
     public Path lockPath() {
         return path.resolveSibling(path.getFileName() + ".lock");
     }

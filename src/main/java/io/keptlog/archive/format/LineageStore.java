@@ -12,6 +12,6 @@ public interface LineageStore {
     /** @return null when the writer has never written to this archive */
     LineageFile.@Nullable Content read() throws IOException;
 
-    /** Durable when it returns. Call {@link #read} first. */
+    /** Replaces the record, which is durable when this method returns. Call {@link #read} before the first write. */
     void write(LineageFile.Content content) throws IOException;
 }

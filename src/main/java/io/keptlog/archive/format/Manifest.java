@@ -31,11 +31,11 @@ public record Manifest(
             new Summary(0, 0, List.of(), List.of()), Map.of(), List.of(), JournalCopy.EMPTY, JournalCopy.EMPTY);
 
     /**
-     * What every commit repeats.
+     * The part of the manifest that every commit stores in full, and not as a change.
      *
      * @param momentMillis Unix time at which the state was taken
-     * @param epoch of the server at that time
-     * @param incomplete what the moment lacks, one sentence for each cause
+     * @param epoch the server's epoch at that time
+     * @param incomplete what this state lacks, one sentence for each cause
      */
     public record Summary(long momentMillis, long epoch, List<Hole> holes, List<String> incomplete) {
         public Summary {
@@ -61,13 +61,13 @@ public record Manifest(
         mixed = List.copyOf(mixed);
     }
 
-    /** Null when the archive has nothing of this incarnation. */
+    /** Returns the partition's archived log, or null if the archive has nothing of this incarnation. */
     public @Nullable ArchivedLog log(PartitionSpec spec) {
         ArchivedLog log = logs.get(spec.ref());
         return log != null && log.incarnation() == spec.incarnation() ? log : null;
     }
 
-    /** Those of the mixed objects that these partitions need. */
+    /** Returns the mixed objects that may have frames of these partitions. */
     public static List<DataObject> neededBy(Collection<ArchivedLog> logs, List<DataObject> mixed) {
         RangeSet<Long> commits = TreeRangeSet.create();
         for (ArchivedLog log : logs) {

@@ -66,7 +66,7 @@ public record ManifestChange(
                 after.offsets().since(before.offsets()));
     }
 
-    /** The elements that only the second list has. Quick when it merely goes on from the first. */
+    /** Returns the elements that only the second list has. It is quick if the second list begins with the first. */
     private static <T> List<T> added(List<T> before, List<T> after) {
         int same = 0;
         while (same < before.size() && same < after.size() && before.get(same).equals(after.get(same))) {

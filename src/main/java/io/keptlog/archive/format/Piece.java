@@ -32,7 +32,7 @@ public record Piece(long copy, long incarnation, long segment, long position, Me
         return position + frames.byteSize();
     }
 
-    /** @param out little-endian */
+    /** Writes the piece's header into a buffer whose byte order must be little-endian. */
     public void writeHeader(ByteBuffer out) {
         out.putLong(copy)
                 .putLong(incarnation)
@@ -58,7 +58,7 @@ public record Piece(long copy, long incarnation, long segment, long position, Me
     /**
      * Verifies the frames, as far as they are whole and form a chain.
      *
-     * @param before the point that the first frame must follow; null when that is not known
+     * @param before the offset and checksum that the first frame must follow; null when that is not known
      */
     public ScanEnd scan(@Nullable FrameChain before, FrameVisitor visitor) throws IOException {
         var scanner = new FrameScanner(this, incarnation);
@@ -72,7 +72,10 @@ public record Piece(long copy, long incarnation, long segment, long position, Me
         return scanner.scan(position, from, visitor);
     }
 
-    /** As a part of its segment, the piece is where the file ends. */
+    /**
+     * Returns the piece's end position. A scanner addresses the piece by positions in its segment, and so sees a file
+     * that ends where the piece does.
+     */
     @Override
     public long sizeBytes() {
         return endPosition();

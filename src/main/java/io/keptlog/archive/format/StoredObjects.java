@@ -11,7 +11,8 @@ final class StoredObjects {
 
     /**
      * @return null when there is no such object
-     * @throws DamagedArchiveException it has failed twice, and the store returned the marker in between
+     * @throws DamagedArchiveException if reading the object has failed twice, although the archive's marker could be
+     *     read in between
      */
     static byte @Nullable [] fetch(ObjectStore store, String key) throws IOException {
         try {

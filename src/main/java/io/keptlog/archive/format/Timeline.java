@@ -10,13 +10,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Maps a point in time to a commit, for restores and retention. The commits' numbers give their order. Their times come from clocks that may have been
- * wrong, so a time counts only as far as that order and the reader's own clock agree with it.
+ * Maps a point in time to a commit, for restores and retention. The commits' numbers give their order. Their times come
+ * from clocks that may have been wrong, so a time is trusted only as far as that order and the reader's own clock agree
+ * with it.
  *
- * <p>A writer begins a full manifest whenever its clock has moved back, or forward by an hour. So it is enough to read one commit of each manifest.
+ * <p>A writer begins a full manifest whenever its clock has moved back, or forward by an hour. So it is enough to read
+ * one commit of each manifest.
  */
 public final class Timeline {
-    /** Two good clocks differ by less. */
+    /** Two correct clocks are assumed to differ by less than this. */
     private static final Duration SKEW = Duration.ofMinutes(1);
 
     private final Commits commits;
@@ -49,14 +51,15 @@ public final class Timeline {
         this.runs = runs;
     }
 
-    /** Leaves out what is missing or damaged. */
+    /** Reads the times of the commits in this span, and leaves out commits that are missing or damaged. */
     public static Timeline read(Commits commits, Commits.Span span, Instant now) throws IOException {
         List<Run> runs = new ArrayList<>();
         for (Commits.Stored stored = commits.readableUpTo(span.oldest(), span.newest());
                 stored != null;
                 stored = commits.readableUpTo(span.oldest(), runs.getLast().first - 1)) {
             Commit.Header last = stored.header();
-            // The fence of a take-over continues a manifest, but with the clock of another machine.
+            // The first commit of a take-over builds on the old server's manifest, but has the time of another machine.
+            // So it forms a run of its own.
             Run run = last.lineageStart() == last.number()
                     ? new Run(last.number(), last.time(), last.number(), last.time())
                     : new Run(
@@ -69,7 +72,7 @@ public final class Timeline {
         return new Timeline(commits, now, runs.reversed());
     }
 
-    /** Whether a commit with this time cannot have been made then. */
+    /** Returns whether a time is further in the future than a difference between correct clocks explains. */
     public static boolean isInFuture(Instant time, Instant now) {
         return time.isAfter(now.plus(SKEW));
     }
@@ -94,7 +97,8 @@ public final class Timeline {
                 passed = true;
                 mayBeEarlier = false;
             } else if (!time.isBefore(now)) {
-                // Whatever its date, it has been made by now.
+                // The requested time is now or later. Every existing commit was made by then, even if it is dated in
+                // the future.
                 certain = passed ? certain : run.last;
                 possible = run.last;
             } else if (mayBeEarlier) {
@@ -104,7 +108,11 @@ public final class Timeline {
         return new Position(certain, possible);
     }
 
-    /** Somebody who asks for such a time has it from a listing, or has a clock that is behind. */
+    /**
+     * Returns whether the requested time is in the future, and some commit is dated between now and that time. Future
+     * dates are then taken as they are, because the user has copied the time from a listing, or this machine's clock is
+     * behind.
+     */
     private boolean hasFutureUpTo(Instant time) throws IOException {
         for (Run run : runs) {
             long last = isInFuture(time, now) && isInFuture(run.to, now) ? lastUpTo(run, time) : 0;
@@ -115,7 +123,7 @@ public final class Timeline {
         return false;
     }
 
-    /** @return 0 when all intact commits of the run are later */
+    /** Returns the number of the run's last commit at or before this time, or 0 if all its intact commits are later. */
     private long lastUpTo(Run run, Instant time) throws IOException {
         if (!run.to.isAfter(time)) {
             return run.last;
@@ -139,7 +147,7 @@ public final class Timeline {
         return next == null ? run.from : next.header().time();
     }
 
-    /** From the first to the last run that reaches into the future; null when there is none. */
+    /** Returns one range that covers all runs with commits dated in the future, or null if there are none. */
     public @Nullable Run future() {
         List<Run> ahead = runs.stream().filter(run -> isInFuture(run.to, now)).toList();
         return ahead.isEmpty()
@@ -150,7 +158,8 @@ public final class Timeline {
     /**
      * The longest pause that ended after a time, or null.
      *
-     * @param watchedSince the reader has seen its clock run without a jump since then, which ends every pause
+     * @param watchedSince the caller's clock is known not to have jumped since this time, so later time does not count
+     *     towards any pause
      */
     public @Nullable Pause longestPause(Instant endedAfter, Instant watchedSince) {
         List<Pause> pauses = new ArrayList<>();

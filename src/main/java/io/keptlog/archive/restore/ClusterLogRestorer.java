@@ -33,14 +33,23 @@ import tools.jackson.databind.json.JsonMapper;
  * time of the ledgers' last frame. Otherwise the partition is written again, because ledgers cannot be truncated.
  */
 final class ClusterLogRestorer implements AutoCloseable {
-    /** So that a long restore that is interrupted need not read the archive from its beginning. */
+    /**
+     * A checkpoint is saved after this many bytes, so that an interrupted restore need not read the archive from its
+     * beginning.
+     */
     private static final long SAVE_EVERY_BYTES = 256 << 20;
 
-    /** The next process reads all objects since the checkpoint, however little they have of this partition. */
+    /**
+     * A checkpoint is also saved after this many commits. A resumed restore reads all objects since the checkpoint,
+     * even if they have little of this partition.
+     */
     private static final int SAVE_EVERY_COMMITS = 12;
 
     /**
-     * @param history see {@link DirectoryTransfer#history}; empty if the frames are not known to be of one
+     * How far a partition has been restored. It is stored in the cluster as JSON.
+     *
+     * @param history the {@link DirectoryTransfer#history} that the written frames come from; empty if that is not
+     *     known
      * @param lossy whether messages were left out. The next process then begins again, so that it can report them
      * @param chain the state of the checksum chain at the cursor; null before the first frame
      */
@@ -67,11 +76,17 @@ final class ClusterLogRestorer implements AutoCloseable {
     private long firstOffset;
     private SegmentPosition cursor = SegmentPosition.BEFORE_ALL;
     private @Nullable FrameChain chain;
-    /** After the last message that was passed on, or that the archive itself lacks. */
+    /**
+     * The offset after the last message that was written to the cluster, or that is known to be missing from the
+     * archive.
+     */
     private long nextOffset;
 
     private ClusterWriter.@Nullable Log out;
-    /** The end of the ledgers when they were opened, until the archive has confirmed it. */
+    /**
+     * Where the ledgers ended when they were opened, if that is beyond the checkpoint. It becomes null when the
+     * archive's frames have been compared up to that point.
+     */
     private @Nullable FrameChain unconfirmed;
 
     private boolean trimmed;
@@ -83,15 +98,18 @@ final class ClusterLogRestorer implements AutoCloseable {
         ABSENT,
         /** The cluster's copy must be deleted. */
         OUTDATED,
-        /** It was empty when this round began. */
+        /** The cluster's copy was empty when this round of writing began. */
         NEW,
-        /** It has frames of earlier rounds or processes. */
+        /** The cluster's copy has frames from earlier rounds or from an earlier process. */
         CONTINUED,
-        /** Its frames differ from those in the archive. */
+        /** The cluster's copy has frames that differ from those in the archive, so it must be written again. */
         DIVERGED
     }
 
-    /** @param stored null if the cluster has nothing of the partition; empty if what it has is of no use */
+    /**
+     * @param stored the partition's checkpoint. It is null if the cluster has nothing of the partition, and empty if
+     *     the cluster's copy must be replaced
+     */
     ClusterLogRestorer(ClusterWriter cluster, PartitionSpec spec, ArchivedLog log, byte @Nullable [] stored) {
         this.cluster = cluster;
         this.spec = spec;
@@ -129,9 +147,10 @@ final class ClusterLogRestorer implements AutoCloseable {
     }
 
     /**
-     * Changes nothing in the cluster.
+     * Sets the state of the partition that is to be restored. This changes nothing in the cluster yet.
      *
-     * @return whether objects that were read before may now have frames for it
+     * @return whether objects that were already read must be read again, because they may have frames that are needed
+     *     now
      */
     boolean setTargetCommit(ArchivedLog later, String ofHistory) {
         boolean sameFrames = later.copy() == log.copy() && ofHistory.equals(history);
@@ -200,12 +219,15 @@ final class ClusterLogRestorer implements AutoCloseable {
         return state == State.DIVERGED;
     }
 
-    /** Whether a round would change nothing. */
+    /** Returns whether the cluster already has the partition as the target commit does. */
     boolean isCurrent() {
         return out != null && trusted && firstOffset == log.firstOffset() && lackingBytes() == 0;
     }
 
-    /** Begins a round. */
+    /**
+     * Begins a round of writing. It deletes an outdated copy, opens the partition's ledgers, and compares their end
+     * with the checkpoint.
+     */
     void open(CatalogState catalog) {
         if (state == State.OUTDATED) {
             cluster.delete(id());
@@ -262,9 +284,9 @@ final class ClusterLogRestorer implements AutoCloseable {
     }
 
     /**
-     * Writes the frames of the piece that come next. Call it with the pieces in their order.
+     * Writes those frames of the piece that the partition needs next. Pieces must be passed in the order of the log.
      *
-     * @return their bytes
+     * @return the number of bytes that were used
      */
     long take(Piece piece) throws IOException {
         SegmentPosition next = next();
@@ -289,7 +311,8 @@ final class ClusterLogRestorer implements AutoCloseable {
                 from.position(),
                 piece.view(from.position(), to - from.position()));
         ScanEnd end = wanted.scan(afterHole ? null : chain, (header, crc, position, frame) -> {
-            // A gap that a repair has left was reported then.
+            // A gap in the offsets between adjacent frames comes from a repair, which reported it at the time. So it
+            // does not count as a loss of this restore.
             if (!(afterHole && position == from.position())) {
                 nextOffset = header.baseOffset();
             }
@@ -336,7 +359,7 @@ final class ClusterLogRestorer implements AutoCloseable {
         SegmentPosition next = next();
         boolean reachedEnd = next == null
                 ? segmentEnds.isEmpty() || log.end().equals(chain)
-                // It has stopped at a hole, and no frame after that was found.
+                // The remaining frames are missing from the archive, so no more can be written.
                 : sources.lacks(next);
         if (state == State.NEW && !reachedEnd) {
             throw new DamagedArchiveException(
@@ -382,12 +405,12 @@ final class ClusterLogRestorer implements AutoCloseable {
         cluster.putCheckpoint(id(), JsonMapper.shared().writeValueAsBytes(checkpoint));
     }
 
-    /** After the last round. */
+    /** Stores the partition's consumer offsets and its epoch. Call this after the last round. */
     void finish(ArchivedOffsets offsets, long epoch) {
         out().finish(offsets.of(spec, firstOffset, endOffset()), epoch);
     }
 
-    /** Where the cluster's log ends. That is before the archive's end if the last messages are lost. */
+    /** Returns the end offset of the cluster's log. That is before the archive's end if the last messages are lost. */
     long endOffset() {
         return lost.isEmpty() || lost.getLast().toOffset() < log.endOffset()
                 ? log.endOffset()

@@ -30,7 +30,10 @@ final class ClusterTarget implements Target {
     private static final String FOLLOWED = "followed";
     private static final String REPORT = "report";
 
-    /** The reports of a cluster share one value in ZooKeeper. Further partitions are named only in a sum. */
+    /**
+     * At most this many partitions get their own report of a loss, because all reports share one value in ZooKeeper.
+     * The others are only counted.
+     */
     private static final int LOSSES_NAMED_MAX = 200;
 
     private static final int GAPS_NAMED_MAX = 5;
@@ -94,7 +97,11 @@ final class ClusterTarget implements Target {
         return cluster.metadataUri();
     }
 
-    /** Brokers start as soon as the catalog is there, so nobody may have repeated a restore that was killed after that. */
+    /**
+     * Returns the report if the same restore has already published its catalog, and removes that restore's checkpoints.
+     * Brokers can start as soon as the catalog exists, so the cluster may be in use by now. Otherwise this returns
+     * null, or fails if the cluster has data of its own.
+     */
     @Override
     public @Nullable RestoreReport finish(Predicate<RestorePlan> isOwn) throws IOException {
         RestorePlan done = cluster.isReserved() ? null : plan();
@@ -113,7 +120,10 @@ final class ClusterTarget implements Target {
         return checkpoint(cluster, PLAN, RestorePlan.class);
     }
 
-    /** A manifest may be too large for ZooKeeper, so only the number of the commit is kept. */
+    /**
+     * Returns a follower that knows only the number of the standby's last commit. Its manifest is not stored, because
+     * it may be too large for ZooKeeper.
+     */
     @Override
     public CommitFollower follower(ArchiveMarker marker) throws IOException {
         Long followed = checkpoint(cluster, FOLLOWED, Long.class);
@@ -167,7 +177,10 @@ final class ClusterTarget implements Target {
         begin(RestorePlan.ofStandby(marker.id()));
     }
 
-    /** The lock ends with the session, and somebody may have taken over meanwhile. */
+    /**
+     * Takes the lock again, and checks that the cluster is still this standby's. The lock ends with the ZooKeeper
+     * session, so another restore may have taken over meanwhile.
+     */
     @Override
     public void continueStandby(ArchiveMarker marker) throws IOException {
         lock(cluster);

@@ -40,10 +40,13 @@ import org.jspecify.annotations.Nullable;
  * {@link FrameLocations}, and a second pass writes them in order. Nothing is kept on a local disk.
  */
 final class ClusterTransfer implements Transfer, ObjectFetcher.Receiver {
-    /** Of the heap, for an object that is being written, one that is being fetched, and the same again as garbage. */
+    /**
+     * The heap that one thread needs: for an object that is being written, for one that is being fetched, and as much
+     * again for garbage.
+     */
     private static final long THREAD_BYTES = 96 << 20;
 
-    /** Opening and saving a partition mostly wait for ZooKeeper. */
+    /** How many partitions are opened or saved in parallel. That work mostly waits for ZooKeeper. */
     private static final int PARTITIONS_AT_ONCE = 16;
 
     private static final int SHARES_MAX = 32;
@@ -56,7 +59,9 @@ final class ClusterTransfer implements Transfer, ObjectFetcher.Receiver {
     private final int threads;
     private final ObjectFetcher fetcher;
 
-    /** In the order of the catalog. */
+    /**
+     * The partitions that are being restored, in the order of the catalog. A key names a partition and its incarnation.
+     */
     private Map<Tombstone, ClusterLogRestorer> logs = Map.of();
 
     private Map<Long, ClusterLogRestorer> byCopy = Map.of();
@@ -124,7 +129,10 @@ final class ClusterTransfer implements Transfer, ObjectFetcher.Receiver {
         }
     }
 
-    /** Reads all frames that the cluster lacks, and fails with a list of what it cannot take. The transfer reuses the locations that this finds. */
+    /**
+     * Fails with a list of everything in the commit that the cluster cannot store. Unless losses are accepted, this
+     * reads all missing frames to find oversized messages. The transfer later reuses the locations that were found.
+     */
     void requireFit(List<ArchivedLog> wanted, Commits.State state, CatalogState restored, boolean acceptLoss)
             throws IOException {
         retarget(wanted, state);
@@ -280,7 +288,8 @@ final class ClusterTransfer implements Transfer, ObjectFetcher.Receiver {
                 Objects.requireNonNull(current.get(true)),
                 PARTITIONS_AT_ONCE,
                 log -> log.saveIfDue(commit, unsavedMaxBytes));
-        // A partition that is written again cannot diverge, so there are two rounds at most.
+        // A partition that has diverged is written again from its start, and then cannot diverge. So this loop runs at
+        // most twice.
         while (!due.isEmpty()) {
             round(
                     due.stream()
@@ -292,7 +301,10 @@ final class ClusterTransfer implements Transfer, ObjectFetcher.Receiver {
         }
     }
 
-    /** A partition's frames are in the mixed objects in their order, and its packs have those between them. */
+    /**
+     * Writes the missing frames of these partitions in order. It goes through the mixed objects from the oldest to the
+     * newest, and before each piece it writes the earlier frames that are in the partition's packs.
+     */
     private void round(List<ClusterLogRestorer> due, long unsavedMaxBytes) throws IOException {
         Parallel.forEach(due, PARTITIONS_AT_ONCE, log -> log.open(catalog));
         Set<ClusterLogRestorer> open = new HashSet<>(due);
@@ -328,7 +340,10 @@ final class ClusterTransfer implements Transfer, ObjectFetcher.Receiver {
                 .toList();
     }
 
-    /** The partitions that have packs share the memory for reading ahead. */
+    /**
+     * Returns how many packs each partition may download ahead. The partitions that have packs share the memory for
+     * that.
+     */
     private int ahead(Collection<ClusterLogRestorer> some) {
         long withPacks = some.stream()
                 .filter(log -> log.sources().hasPacksBefore(AFTER_ALL))
@@ -375,7 +390,7 @@ final class ClusterTransfer implements Transfer, ObjectFetcher.Receiver {
         }
     }
 
-    /** Copies the frames, because the reader of an object reuses its buffer. */
+    /** Downloads an object, and returns copies of its pieces, because the object's reader reuses its buffer. */
     private List<Piece> download(DataObject object) {
         var pieces = new ArrayList<Piece>();
         try {

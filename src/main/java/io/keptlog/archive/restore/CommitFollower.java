@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Follows the commits of an archive, and reads only those that came after the state that it knows. Writes nothing anywhere. For one thread. */
 final class CommitFollower {
-    /** Commits that are fetched before they are applied. */
+    /** How many commits are fetched at a time before they are applied. */
     private static final int FETCHES = 32;
 
     private final ObjectStore store;
@@ -22,7 +22,10 @@ final class CommitFollower {
     private final long seen;
     private Commits.@Nullable State known;
 
-    /** @param seen the number of a commit that the archive has had, or 0 */
+    /**
+     * @param seen the newest commit number that a standby has seen in this archive, or 0. It shows whether the archive
+     *     has lost commits
+     */
     CommitFollower(ObjectStore store, ArchiveMarker marker, Commits.@Nullable State known, long seen) {
         this.seen = seen;
         this.store = store;
@@ -35,7 +38,10 @@ final class CommitFollower {
         return known;
     }
 
-    /** The commits from the known one on; all of them if the archive has none of those. */
+    /**
+     * Returns the range of commits from the known one on. If the archive has none of those, it returns the range of all
+     * its commits.
+     */
     Commits.Span span() throws IOException {
         Commits.Span later =
                 known == null ? null : commits.spanFrom(known.header().number());
@@ -52,7 +58,7 @@ final class CommitFollower {
                         + " there.";
     }
 
-    /** The newest state, by a listing. */
+    /** Lists the archive's commits, and returns the newest state. */
     Commits.State search() throws IOException {
         if (!ArchiveMarker.read(store).id().equals(marker.id())) {
             throw new IOException("Another archive is in this place now. To follow it, use an empty directory.");
@@ -68,7 +74,10 @@ final class CommitFollower {
         return state(span.newest());
     }
 
-    /** As {@link #search}, with one request if nothing is new. It takes a missing or damaged commit for the end, so search now and then. */
+    /**
+     * Returns the newest state like {@link #search}, but needs only one request if nothing is new. It mistakes a
+     * missing or damaged commit for the end of the archive, so call {@link #search} now and then.
+     */
     Commits.State poll() throws IOException {
         for (int i = 0; i < FETCHES && known != null; i++) {
             Commits.State before = known;
@@ -88,7 +97,11 @@ final class CommitFollower {
         return state;
     }
 
-    /** @return null when a full manifest is nearer, or the commits do not lead from there to this one */
+    /**
+     * Applies the commits after {@code from}, up to this number.
+     *
+     * @return null if a full manifest lies between them, or if the commits do not continue that state
+     */
     private Commits.@Nullable State continued(Commits.State from, long number) throws IOException {
         Commits.Stored last = commits.read(number);
         if (last.header().base() > from.header().number()) {

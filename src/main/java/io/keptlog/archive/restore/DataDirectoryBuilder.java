@@ -57,8 +57,11 @@ final class DataDirectoryBuilder {
     }
 
     /**
-     * @param broken the partitions to chain anew around what is missing. Each gets a report of its own
-     * @param report for the server to show
+     * Builds the data directory from the fetched logs.
+     *
+     * @param broken the partitions that lack frames. They are repaired so that readers get a gap, and each gets its own
+     *     report
+     * @param report the report of the restore, which the server will show
      */
     Target.Built run(
             RestoreDirectory directory,

@@ -34,17 +34,19 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Restores one partition into its directory. It keeps the frames that an earlier attempt has left, and can grow with later commits. Several threads may put
- * pieces; all else is for one thread at a time. After an exception, close it and open another.
+ * Restores one partition into its directory. It keeps the frames that an earlier attempt has left, and can grow with
+ * later commits. Several threads may call {@link #put} at once. The other methods are for one thread at a time. After
+ * an exception, close it and open another.
  *
- * <p>After a take-over from an earlier commit, the archive has different frames at the same positions. So existing frames are trusted only if an empty
- * marker file names the lineage and the copy that they came from. Others stay untrusted until their checksum chain reaches the end that the commit names.
+ * <p>After a take-over from an earlier commit, the archive has different frames at the same positions. So existing
+ * frames are trusted only if an empty marker file names the lineage and the copy that they came from. Others stay
+ * untrusted until their checksum chain reaches the end that the commit names.
  */
 final class DirectoryLogRestorer implements AutoCloseable {
-    /** Frames are verified while they are still in the page cache. */
+    /** Frames are verified whenever this many new bytes have arrived, so that they are still in the page cache. */
     private static final long SCAN_EVERY_BYTES = 8 << 20;
 
-    /** So that a long download that is interrupted need not be verified from its beginning. */
+    /** A checkpoint is saved after this many bytes, so that an interrupted restore need not verify everything again. */
     private static final long SAVE_EVERY_BYTES = 256 << 20;
 
     private final FileLayer files;
@@ -141,10 +143,14 @@ final class DirectoryLogRestorer implements AutoCloseable {
         }
     }
 
-    /** Not synced: without the file, the frames are just untrusted again. */
+    /**
+     * Creates the marker file that says where the frames came from, which makes them trusted. The file is not synced,
+     * because losing it only makes the frames untrusted again.
+     */
     private void recordOrigin() throws IOException {
         if (untrusted) {
-            // Otherwise a power cut could bring back the frames that were cut off, as trusted ones.
+            // Sync the segments first. Otherwise a power failure could undo their truncation, and the marker would then
+            // make the old frames trusted.
             for (SegmentRestorer unsealed : segments.tailMap(scan.base()).values()) {
                 unsealed.sync();
             }
@@ -163,7 +169,7 @@ final class DirectoryLogRestorer implements AutoCloseable {
         return prepared;
     }
 
-    /** How much of the segment an earlier process has left. */
+    /** Returns the position up to which an earlier process has left intact frames in the segment's file. */
     private long intactEnd(ArchivedLog.Segment segment) throws IOException {
         long base = segment.baseOffset();
         if (!files.exists(paths.log(base))) {
@@ -183,9 +189,10 @@ final class DirectoryLogRestorer implements AutoCloseable {
     }
 
     /**
-     * Goes on to a later commit, and deletes the segments that it no longer has.
+     * Switches to the partition's state in a later commit, and deletes the segments that are no longer in it.
      *
-     * @return false when that does not continue this log: nothing has changed, and the directory must be opened again
+     * @return false if that state does not continue this log. Nothing has changed then, and the directory must be
+     *     opened again
      */
     boolean advanceTo(ArchivedLog later, String lineage) throws IOException {
         if (!origin(later, lineage).equals(origin)
@@ -228,7 +235,7 @@ final class DirectoryLogRestorer implements AutoCloseable {
                 .sum();
     }
 
-    /** @return the bytes of the piece that were still missing */
+    /** Writes the missing parts of a piece to its segment file, and returns their size in bytes. */
     long put(Piece piece) throws IOException {
         SegmentRestorer segment = segments.get(piece.segment());
         long written = segment == null || piece.incarnation() != log.incarnation() ? 0 : segment.put(piece);
@@ -284,12 +291,15 @@ final class DirectoryLogRestorer implements AutoCloseable {
                         && log.end().equals(scan.end());
     }
 
-    /** Whether frames that were in the directory may belong to another history. */
+    /**
+     * Whether frames that were in the directory may differ from the archive's, because they come from before a
+     * take-over or from another upload.
+     */
     boolean isUntrusted() {
         return untrusted;
     }
 
-    /** Empties the directory, and closes this. */
+    /** Closes this restorer, and deletes all files of the partition. */
     void discard() throws IOException {
         close();
         LogVerifier.forget(files, paths);
@@ -307,7 +317,10 @@ final class DirectoryLogRestorer implements AutoCloseable {
         }
     }
 
-    /** Writes the small files, which describe the log as the commit has it. If it is not whole, a repair has to follow. */
+    /**
+     * Writes the partition's checkpoint, epochs and producer state, so that a server can open the log. If frames are
+     * missing, the caller must repair the log afterwards.
+     */
     void finish(long nowMicros) throws IOException {
         boolean whole = isWhole();
         for (SegmentRestorer unsealed : segments.tailMap(scan.base()).values()) {

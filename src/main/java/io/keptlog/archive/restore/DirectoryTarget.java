@@ -31,7 +31,7 @@ final class DirectoryTarget implements Target {
     private final RestoreDirectory directory;
     private final DirectoryTransfer transfer;
 
-    /** @param threads for the store, when it is opened at the end */
+    /** @param threads creates the threads of the restored directory's store, which is opened once at the end */
     DirectoryTarget(
             ObjectStore store,
             FileLayer files,
@@ -110,7 +110,7 @@ final class DirectoryTarget implements Target {
 
     @Override
     public void continueStandby(ArchiveMarker marker) {
-        // The lock on a directory lasts as long as the process.
+        // There is nothing to check, because the lock on a directory lasts as long as the process.
     }
 
     @Override

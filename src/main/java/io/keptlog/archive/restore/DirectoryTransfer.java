@@ -26,10 +26,13 @@ import java.util.stream.Collectors;
 
 /** The {@link Transfer} into a data directory. It downloads objects in any order, and writes each piece to its position in a segment file. */
 final class DirectoryTransfer implements Transfer, ObjectFetcher.Receiver {
-    /** Of the heap, for an object and its blocks, and the same again as garbage. */
+    /** The heap that one thread needs: for an object and its blocks, and as much again for garbage. */
     private static final long THREAD_BYTES = 48 << 20;
 
-    /** Saving a checkpoint takes several syncs, so it must not happen after every few frames. */
+    /**
+     * The limit for unsaved bytes is divided by at most this number of partitions. Saving a checkpoint takes several
+     * syncs, so each partition's part must not become tiny.
+     */
     private static final int SHARES_MAX = 32;
 
     private final ObjectFetcher fetcher;
@@ -41,7 +44,7 @@ final class DirectoryTransfer implements Transfer, ObjectFetcher.Receiver {
 
     private String lineage = "";
 
-    /** @param root has the partitions as a data directory does */
+    /** @param root the directory below which the partitions are written, with the layout of a data directory */
     DirectoryTransfer(ObjectStore store, FileLayer files, Path root, ProgressListener progress) {
         this.files = files;
         this.root = root;
@@ -51,8 +54,9 @@ final class DirectoryTransfer implements Transfer, ObjectFetcher.Receiver {
     }
 
     /**
-     * Commits with the same history have the same frames at the same positions. The lineage alone does not say so: the fence of a take-over has the
-     * new writer's lineage and the old server's frames, and the commit after it may go back to an earlier moment.
+     * Returns an id such that commits with the same id have the same frames at the same positions. The lineage alone is
+     * not enough. A take-over's first commit has the new lineage but the old server's frames, and its second commit may
+     * go back to an earlier state.
      */
     static String history(Commit.Header header) {
         return header.lineage() + " " + header.lineageStart();
@@ -120,7 +124,8 @@ final class DirectoryTransfer implements Transfer, ObjectFetcher.Receiver {
     @Override
     public void fetch(Manifest manifest) throws IOException {
         fetchObjects(manifest);
-        // If nothing is missing and the chain still breaks, the frames that were there are the cause.
+        // If a log has all its bytes but their checksums form no chain, the frames from an earlier attempt must be
+        // wrong. Fetch that log again.
         fetchAgain(
                 broken().stream()
                         .filter(log -> log.isUntrusted() && log.missingBytes() == 0)
@@ -178,7 +183,7 @@ final class DirectoryTransfer implements Transfer, ObjectFetcher.Receiver {
                 .sum();
     }
 
-    /** In the order of the partitions. */
+    /** Returns the partitions that are not complete and verified, sorted by stream, topic and partition. */
     List<DirectoryLogRestorer> broken() {
         return byCopy.values().stream()
                 .filter(log -> !log.isWhole())

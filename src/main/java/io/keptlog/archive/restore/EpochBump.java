@@ -12,14 +12,14 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How far a restore advances the epoch and the id counters, so that none is used twice. The lost server went on after the restored commit: later commits
- * show a part of that, and a margin covers the rest.
+ * How far a restore advances the epoch and the id counters, so that none is used twice. The lost server may have used
+ * further epochs and ids after the restored commit. Later commits show some of them, and a margin covers the rest.
  *
- * @param epoch the restored directory has at least this one
- * @param ids what each counter of ids skips
+ * @param epoch the lowest epoch that the restored server may have
+ * @param ids how far each counter of stream, topic, group and user ids is advanced
  */
 record EpochBump(long epoch, int ids) {
-    /** More starts than the lost server can have had since its last commit. */
+    /** Each start uses one epoch, and this is more starts than the lost server can have had since its last commit. */
     private static final long EPOCHS_MARGIN = 1_000_000;
 
     private static final int IDS_MARGIN = 1_000;
@@ -60,7 +60,10 @@ record EpochBump(long epoch, int ids) {
         return Math.max(0, given);
     }
 
-    /** For the commit of a take-over, so that the next restore knows this epoch even if the new writer never commits. */
+    /**
+     * Returns the manifest with the new epoch in it. A take-over commits that, so that a later restore knows the epoch
+     * even if the new server never commits.
+     */
     Manifest recordedIn(Manifest manifest) {
         Manifest.Summary was = manifest.summary();
         return new Manifest(

@@ -23,7 +23,7 @@ final class FrameLocations {
     private final int frameMaxBytes;
     private final RangeSet<SegmentPosition> wanted = TreeRangeSet.create();
     private final RangeSet<SegmentPosition> missing = TreeRangeSet.create();
-    /** By the first position that is needed from each. */
+    /** The packs that have needed frames, by the start of each range that is needed from them. */
     private final NavigableMap<SegmentPosition, DataObject> packs = new TreeMap<>();
 
     private final Set<DataObject> mixed = new HashSet<>();
@@ -53,7 +53,7 @@ final class FrameLocations {
         return !missing.isEmpty();
     }
 
-    /** Verifies the piece, if it has frames that were not found yet. */
+    /** If the piece has frames that are still missing, this verifies them and records that the object has them. */
     void examine(Piece piece, DataObject object, boolean isPack) throws IOException {
         synchronized (this) {
             if (!missing.intersects(SegmentPosition.range(piece))) {
@@ -80,7 +80,7 @@ final class FrameLocations {
         }
     }
 
-    /** The offsets of messages that fit into no frame. */
+    /** The offsets of messages that are too large for the cluster, even in a frame of their own. */
     synchronized NavigableSet<Long> tooLarge() {
         return new TreeSet<>(tooLarge);
     }
@@ -93,7 +93,9 @@ final class FrameLocations {
         return Set.copyOf(mixed);
     }
 
-    /** Read this pack up to this position. The frames after it come from another object. */
+    /**
+     * A pack whose frames are needed up to the position {@code until}. The frames after that come from another object.
+     */
     record PackRange(DataObject pack, SegmentPosition until) {}
 
     synchronized boolean hasPacksBefore(SegmentPosition limit) {

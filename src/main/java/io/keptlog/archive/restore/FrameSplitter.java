@@ -13,8 +13,9 @@ import java.util.zip.CRC32C;
 import java.util.zip.DataFormatException;
 
 /**
- * Splits a frame that is too large for a cluster into uncompressed ones, always in the same way. Each has its part of the producer's sequence, and the
- * first has the idempotency key.
+ * Splits a frame that is too large for a cluster into smaller, uncompressed frames. The result is always the same, so
+ * that a resumed restore can compare it with what was written. Each frame has its part of the producer's sequence, and
+ * the first has the idempotency key.
  */
 final class FrameSplitter {
     private static final int PART_BYTES = 1 << 20;
@@ -33,8 +34,10 @@ final class FrameSplitter {
     }
 
     /**
-     * @param frame whose checksums were verified
-     * @param parts gets headers with their bodies; those of the frame itself if it fits
+     * Splits a frame if it is larger than {@code maxBytes}.
+     *
+     * @param frame its checksums must have been verified
+     * @param parts receives the header and body of each resulting frame, or those of the original if it fits
      * @param tooLarge gets the offset of each message that fits into no frame, and is left out
      */
     static void split(

@@ -47,10 +47,10 @@ final class LogVerifier implements FrameVisitor, AutoCloseable {
     private EpochHistory epochs = EpochHistory.EMPTY;
     private long unsavedBytes;
 
-    /** Null before the first frame of the log. */
+    /** The offset and checksum after the last verified frame, or null before the first frame. */
     private @Nullable FrameChain end;
 
-    /** These describe the current segment. */
+    /** This field and the next three describe the current segment. */
     private OffsetIndex index;
 
     private long position = SegmentHeader.FIRST_FRAME_POSITION;
@@ -79,7 +79,7 @@ final class LogVerifier implements FrameVisitor, AutoCloseable {
         }
     }
 
-    /** @return null when there is no checkpoint, or a crash has left its files at different positions */
+    /** @return null when there is no checkpoint, or if a crash during saving has left its files inconsistent */
     static @Nullable LogVerifier resume(FileLayer files, PartitionPaths paths, long incarnation) throws IOException {
         MemorySegment bytes =
                 ChecksummedFile.read(files, checkpointPath(paths), ChecksummedFile.CONTENT_AT, CHECKPOINT_MAX_BYTES);
@@ -89,7 +89,8 @@ final class LogVerifier implements FrameVisitor, AutoCloseable {
         Checkpoint checkpoint = JsonMapper.shared()
                 .readValue(bytes.asSlice(ChecksummedFile.CONTENT_AT).toArray(ValueLayout.JAVA_BYTE), Checkpoint.class);
         SegmentSummary last = checkpoint.last;
-        // The index is longer if the segment was sealed later.
+        // The index file may cover more than the checkpoint, if the segment was completed after the checkpoint was
+        // saved.
         IndexFile.Content indexed =
                 IndexFile.read(files, paths.index(last.baseOffset()), incarnation, last.baseOffset());
         ProducerSnapshotFile.Content snapshot =
@@ -133,7 +134,7 @@ final class LogVerifier implements FrameVisitor, AutoCloseable {
         return new ProducerSnapshotFile.Point(summary.baseOffset(), summary.endPosition(), summary.end());
     }
 
-    /** Reads on in the current segment, for as long as the frames are whole and form a chain. */
+    /** Continues to verify the current segment, for as long as the frames are whole and form a chain. */
     void read() throws IOException {
         try (FileFrameBytes bytes = FileFrameBytes.open(files, paths.log(base()))) {
             var scanner = new FrameScanner(bytes, incarnation);
@@ -169,7 +170,7 @@ final class LogVerifier implements FrameVisitor, AutoCloseable {
         savedBytes = 0;
     }
 
-    /** The current segment must be synced. */
+    /** Saves a checkpoint. The caller must sync the current segment first. */
     void save() throws IOException {
         IndexFile.write(files, paths.index(base()), incarnation, summary(), index);
         saveProducers();
@@ -190,7 +191,7 @@ final class LogVerifier implements FrameVisitor, AutoCloseable {
         return new SegmentSummary(base(), position, firstTimeMicros, Objects.requireNonNull(end), savedBytes);
     }
 
-    /** Of the current segment. */
+    /** Returns the base offset of the segment that is being verified. */
     long base() {
         return index.baseOffset();
     }
@@ -212,17 +213,17 @@ final class LogVerifier implements FrameVisitor, AutoCloseable {
         return producerSeen;
     }
 
-    /** By compression, in the current segment. */
+    /** Returns the bytes that compression has saved in the current segment. */
     long savedBytes() {
         return savedBytes;
     }
 
-    /** What the next process would have to read again. */
+    /** Returns how many bytes were verified since the last checkpoint. A resumed restore would verify them again. */
     long unsavedBytes() {
         return unsavedBytes;
     }
 
-    /** Gives back its share of the memory for idempotency keys. */
+    /** Releases the memory that was reserved for this partition's idempotency keys. */
     @Override
     public void close() {
         producers.keys().close();

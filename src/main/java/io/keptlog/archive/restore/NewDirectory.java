@@ -11,7 +11,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** The checks behind {@code keptlog.archive.on-empty}: a data directory that is new while the archive has commits points to a lost disk. Changes nothing. */
+/**
+ * The checks behind {@code keptlog.archive.on-empty}: if the data directory is new but the archive has commits, the
+ * disk was probably lost. Changes nothing.
+ */
 public final class NewDirectory {
     private NewDirectory() {}
 
@@ -20,7 +23,11 @@ public final class NewDirectory {
         return DataDirectory.isUnused(files, dataDir) || RestoreDirectory.isUnfinished(files, dataDir);
     }
 
-    /** @throws IOException also when the place is not an archive, because its file system may not be mounted yet */
+    /**
+     * Returns whether the archive has any commit.
+     *
+     * @throws IOException also if the location is not an archive, because its file system may not be mounted yet
+     */
     public static boolean hasCommits(ObjectStore store) throws IOException {
         var unused = ArchiveMarker.read(store);
         var found = new AtomicBoolean();

@@ -23,7 +23,7 @@ import java.util.stream.Collectors;
 final class ObjectFetcher {
     private static final int NAMED_MAX = 5;
 
-    /** Is called by several threads. */
+    /** Says which frames are missing, and receives the downloaded ones. Several threads call it at once. */
     interface Receiver {
         boolean lacks(ArchivedLog log, List<Extent> extents);
 
@@ -35,7 +35,7 @@ final class ObjectFetcher {
     private final int threads;
     private final Receiver receiver;
 
-    /** Keys of the mixed objects that have nothing more to give. */
+    /** Keys of the mixed objects that have already been read. */
     private final Set<String> used = ConcurrentHashMap.newKeySet();
 
     /** Why objects could not be used, by key. */
@@ -47,9 +47,14 @@ final class ObjectFetcher {
         this.receiver = receiver;
     }
 
-    /** @param lacking those of the manifest's partitions that lack anything */
+    /**
+     * Downloads the objects that have missing frames.
+     *
+     * @param lacking the manifest's partitions that still lack frames
+     */
     void fetch(List<ArchivedLog> lacking, Manifest manifest) throws IOException {
-        // These first, so that the frames of each pack can be verified right after it.
+        // Fetch the mixed objects first. They fill the gaps between the packs, so that each pack's frames can be
+        // verified as soon as it arrives.
         fetchMixed(lacking, manifest.mixed());
         List<DataObject> packs = new ArrayList<>();
         for (ArchivedLog log : lacking) {
@@ -63,7 +68,11 @@ final class ObjectFetcher {
         Parallel.forEach(packs, threads, pack -> fetch(pack, true));
     }
 
-    /** The manifest does not say which of them has which frames. A standby lacks only the newest, so this goes back in growing steps. */
+    /**
+     * Downloads mixed objects until no frames are missing outside the packs. The manifest does not say which mixed
+     * object has which frames. A standby lacks only the newest ones, so this goes from the newest object backwards, in
+     * batches that double.
+     */
     private void fetchMixed(List<ArchivedLog> logs, List<DataObject> mixed) throws IOException {
         used.retainAll(mixed.stream().map(DataObject::key).collect(Collectors.toSet()));
         for (long step = 1; ; step *= 2) {
@@ -90,7 +99,7 @@ final class ObjectFetcher {
         }
     }
 
-    /** Call this when a partition lacks what it had, or is new. */
+    /** Allows the mixed objects to be read again. Call this when a partition is new, or has discarded its frames. */
     void forgetUsed() {
         used.clear();
     }
@@ -103,7 +112,7 @@ final class ObjectFetcher {
         return failed.containsKey(key);
     }
 
-    /** Sentences about some of them, each followed by a space. */
+    /** Returns why the first few failed objects could not be used. Each sentence is followed by a space. */
     String failures() {
         return new TreeMap<>(failed)
                 .values().stream().limit(NAMED_MAX).map(why -> why + " ").collect(Collectors.joining());

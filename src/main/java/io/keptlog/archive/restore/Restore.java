@@ -31,11 +31,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One restore: chooses a commit, fetches its frames, and makes a data directory or a cluster of them. After a failure or a kill, the same request goes
- * on. A take-over also goes on from what a {@link Standby} has left.
+ * One restore: chooses a commit, fetches its frames, and makes a data directory or a cluster of them. After a failure
+ * or a kill, running the same request again resumes it. A take-over also reuses what a {@link Standby} has fetched.
  */
 public final class Restore {
-    /** The report has to fit into ZooKeeper. */
+    /** The report of a restore into a cluster lists at most this many losses, because it must fit into ZooKeeper. */
     private static final int MISSING_IN_CLUSTER_MAX = 200;
 
     private final ObjectStore store;
@@ -45,14 +45,17 @@ public final class Restore {
     private final RestoreRequest request;
     private final Listener listener;
 
-    /** Is told how the restore gets on. */
+    /** Receives the progress of a restore. */
     public interface Listener extends ProgressListener {
         Listener NONE = new Listener() {};
 
-        /** Before anything is fetched. */
+        /** Called when the restore has chosen its commit, before it copies that commit's messages. */
         default void chose(long commit, Instant moment) {}
 
-        /** Before a restore into a cluster changes anything, it reads so many bytes of messages. */
+        /**
+         * Called before a restore into a cluster reads this many bytes of messages, to check that they fit. Nothing has
+         * been changed yet.
+         */
         default void checks(long bytes) {}
 
         @Override
@@ -62,7 +65,7 @@ public final class Restore {
         default void advanced(long bytes) {}
     }
 
-    /** The archive lacks something that the moment needs, and the loss was not accepted. */
+    /** The archive lacks something that the chosen commit needs, and the loss was not accepted. */
     public static final class LossException extends IOException {
         LossException(String reason) {
             super(reason);
@@ -89,12 +92,12 @@ public final class Restore {
 
     private record Chosen(RestorePlan plan, Commits.State state) {}
 
-    /** Into the request's directory. */
+    /** Prepares a restore into the request's data directory. */
     public Restore(ObjectStore store, FileLayer files, InstantSource clock, RestoreRequest request, Listener listener) {
         this(store, files, clock, DirectoryTarget.defaultThreads(), request, listener);
     }
 
-    /** @param threads for the store, when it is opened at the end */
+    /** @param threads creates the threads of the restored directory's store, which is opened once at the end */
     public Restore(
             ObjectStore store,
             FileLayer files,
@@ -111,7 +114,7 @@ public final class Restore {
                         store, files, Objects.requireNonNull(request.dataDir()), clock, threads, listener));
     }
 
-    /** Into a cluster. The caller closes the writer. */
+    /** Prepares a restore into a cluster. The caller closes the writer. */
     public Restore(
             ObjectStore store, ClusterWriter cluster, InstantSource clock, RestoreRequest request, Listener listener) {
         this(store, clock, request, listener, () -> new ClusterTarget(store, cluster, listener));
@@ -185,7 +188,10 @@ public final class Restore {
         return new Chosen(plan, commits.state(plan.commit()));
     }
 
-    /** Whether the archive still ends with the take-over that was made for this plan. No two take-overs have the same epoch. */
+    /**
+     * Whether the archive still ends with the take-over that was made for this plan. The epoch identifies that
+     * take-over, because no two have the same one.
+     */
     private boolean ownsArchive(Target target, ArchiveMarker marker, RestorePlan plan) throws IOException {
         LineageFile.Content own = target.lineage(marker);
         if (own == null) {
@@ -207,7 +213,7 @@ public final class Restore {
         }
         List<String> missing = new ArrayList<>();
         Commits.State state = choose(follower, span, missing);
-        // A request that cannot work must fail before anybody is fenced.
+        // Check the request first, so that an impossible one fails before the old server is fenced.
         CatalogState catalog = RestoredCatalog.of(state.manifest().catalogState(), request.only(), 0, moment(state));
         target.requireRoom(wanted(state.manifest(), catalog), state, catalog, request.acceptLoss());
         target.clear(marker);
@@ -244,7 +250,7 @@ public final class Restore {
         } catch (DamagedArchiveException e) {
             Commits.State known = follower.known();
             if (known != null && known.header().number() == number && commits.readIfIntact(number) == null) {
-                // A standby has read the commit while it was intact.
+                // The commit is damaged now, but the standby read it while it was intact, so use the standby's state.
                 return known;
             }
             Commits.State earlier = commits.intactUpTo(commits.span(), number);
@@ -309,7 +315,7 @@ public final class Restore {
         return logs;
     }
 
-    /** The first sentences, and one that counts the others. */
+    /** Returns the first {@code max} sentences. If there are more, it adds one that says how many were left out. */
     static List<String> atMost(int max, List<String> sentences) {
         return sentences.size() <= max
                 ? sentences
@@ -317,7 +323,10 @@ public final class Restore {
                         .toList();
     }
 
-    /** @return false when clean-up has overtaken the restore, and it should begin again with a newer commit */
+    /**
+     * @return false if the archive's clean-up has deleted objects of the chosen commit meanwhile, and the restore
+     *     should begin again with a newer commit
+     */
     private boolean restore(Target target, Chosen chosen, boolean resumed, boolean mayBeginAgain) throws IOException {
         Manifest manifest = chosen.state.manifest();
         listener.chose(chosen.plan.commit(), moment(chosen.state));
@@ -381,7 +390,11 @@ public final class Restore {
         return missing;
     }
 
-    /** @return whether messages are missing only because a later commit no longer needs their objects */
+    /**
+     * Fetches the commit's frames, and looks for missing ones in the objects of the newest commit.
+     *
+     * @return whether frames are still missing, and only because the archive has moved on and deleted their objects
+     */
     private boolean fetch(Transfer transfer, Commits.State state) throws IOException {
         transfer.fetch(state.manifest());
         if (request.acceptLoss()) {
@@ -395,7 +408,8 @@ public final class Restore {
         if (newest == null || newest.header().number() <= state.header().number()) {
             return false;
         }
-        // An heir of an earlier moment has written other frames in the same places.
+        // Use the newest commit's objects only if it has the same history. A take-over from an earlier commit writes
+        // different frames at the same positions.
         if (DirectoryTransfer.history(newest.header()).equals(DirectoryTransfer.history(state.header()))) {
             transfer.fetch(newest.manifest());
         }

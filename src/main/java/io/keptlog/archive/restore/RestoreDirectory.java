@@ -27,8 +27,9 @@ import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * The directory that a restore fills, locked. The work happens in {@code restoring/}, and the {@code format} file comes last, so a server refuses
- * the directory until it is complete. After a crash at any point, the same restore goes on.
+ * The directory that a restore fills. It is locked while this object is open. The work happens in {@code restoring/},
+ * and the {@code format} file comes last, so a server refuses the directory until it is complete. After a crash at any
+ * point, running the same restore again resumes it.
  */
 final class RestoreDirectory implements Closeable {
     static final String STREAMS = "streams";
@@ -52,7 +53,9 @@ final class RestoreDirectory implements Closeable {
         this.lock = lock;
     }
 
-    /** Changes nothing in a directory that it refuses. */
+    /**
+     * Locks a directory that is new, is empty or has an unfinished restore. It refuses any other without changing it.
+     */
     static RestoreDirectory open(FileLayer files, Path directory) throws IOException {
         Path root = directory.toAbsolutePath().normalize();
         if (files.exists(root) && !files.isDirectory(root)) {
@@ -60,8 +63,8 @@ final class RestoreDirectory implements Closeable {
         }
         if (files.exists(root) && !files.exists(root.resolve(WORK).resolve("done"))) {
             for (Path entry : files.list(root)) {
-                // Where the restore makes a file of the same name, finish replaces the one that a killed first start
-                // has left.
+                // Allow the files that a killed first start of a server has left. The method finish replaces those that
+                // the restore creates too.
                 if (!name(entry).equals(WORK) && !DataDirectory.isOfFirstStart(entry)) {
                     throw new IOException(root + " is not empty: it contains " + name(entry)
                             + ". A restore needs a new or empty directory.");
@@ -95,7 +98,10 @@ final class RestoreDirectory implements Closeable {
         return root;
     }
 
-    /** Where the partitions are put together, as below a data directory, and where a take-over leaves its file. */
+    /**
+     * Returns the directory in which the partitions are assembled, with the layout of a data directory. A take-over
+     * also keeps its lineage file there.
+     */
     Path work() {
         return work;
     }
@@ -147,7 +153,10 @@ final class RestoreDirectory implements Closeable {
         DurableFiles.replace(files, work.resolve(FOLLOWED), MemorySegment.ofArray(bytes.array()));
     }
 
-    /** @return null when no state was saved, or it is damaged: the archive has it too */
+    /**
+     * @return null when no state was saved, or if it is damaged. That is harmless, because the state can be read from
+     *     the archive again
+     */
     Commits.@Nullable State followed() throws IOException {
         int commitAt = Long.BYTES + HASH_BYTES;
         MemorySegment saved =
@@ -183,7 +192,10 @@ final class RestoreDirectory implements Closeable {
         return work.resolve("data");
     }
 
-    /** Undoes an interrupted attempt to build it, and keeps the segments. Those that were chained anew are no longer the archive's bytes. */
+    /**
+     * Deletes a half-built data directory, and moves its segments back for the next attempt. If a repair has changed
+     * them, they are deleted too, because they no longer match the archive.
+     */
     void discardData() throws IOException {
         boolean rechained = files.exists(data().resolve("repair"));
         if (files.exists(data().resolve(STREAMS))) {
@@ -206,7 +218,10 @@ final class RestoreDirectory implements Closeable {
         }
     }
 
-    /** From here on, only {@link #finish} is left to do. */
+    /**
+     * Saves the report, and marks the data directory as complete. Only {@link #finish} remains to be done, also after a
+     * crash.
+     */
     void complete(RestoreReport report) throws IOException {
         DurableFiles.replace(
                 files,
@@ -216,7 +231,10 @@ final class RestoreDirectory implements Closeable {
         files.syncDirectory(work);
     }
 
-    /** @return null when the data directory is not complete yet */
+    /**
+     * Moves the completed data directory's files to their final place, and returns the report. It returns null if
+     * {@link #complete} has not run yet.
+     */
     @Nullable
     RestoreReport finish() throws IOException {
         Path done = work.resolve("done");

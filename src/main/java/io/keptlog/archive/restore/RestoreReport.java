@@ -11,9 +11,9 @@ import org.jspecify.annotations.Nullable;
  * What a restore has brought back.
  *
  * @param dataDir null after a restore into a cluster
- * @param metadataUri of that cluster, otherwise null
+ * @param metadataUri the cluster's address after a restore into a cluster, otherwise null
  * @param moment when the state was taken
- * @param epoch the restored server continues above it
+ * @param epoch the restored server uses only epochs above this one
  * @param missing what the result lacks, one sentence each
  * @param lostMessages how many of that moment's messages it lacks
  */

@@ -10,9 +10,10 @@ import org.jspecify.annotations.Nullable;
  * What to restore, and where.
  *
  * @param dataDir null for a restore into a cluster
- * @param until the newest commit at or before this time; null for the newest of all
- * @param commit exactly this one, instead of a time
- * @param only null for all topics
+ * @param until restores the newest commit at or before this time. Without this and {@code commit}, the newest of all is
+ *     restored
+ * @param commit the number of the commit to restore, as an alternative to {@code until}
+ * @param only the single topic to restore, or null for all topics
  * @param acceptLoss whether to go on without what is missing or damaged in the archive
  */
 public record RestoreRequest(
@@ -22,7 +23,7 @@ public record RestoreRequest(
         @Nullable Topic only,
         boolean acceptLoss,
         boolean takeOver) {
-    /** Names or numbers, as at the restored moment. */
+    /** A stream and a topic, by the names or numbers that they had in the restored commit. */
     public record Topic(Identifier stream, Identifier topic) {}
 
     public RestoreRequest {
@@ -52,7 +53,7 @@ public record RestoreRequest(
         return until == null && commit == null;
     }
 
-    /** What must be the same for a restore to continue another one. */
+    /** Returns the request's options as text. A restore resumes an unfinished one only if this text is the same. */
     String choice() {
         return (commit == null ? String.valueOf(until) : "commit " + commit) + " " + only + " " + takeOver;
     }

@@ -64,7 +64,8 @@ final class RestoredCatalog {
                 archived.users(),
                 archived.removals(),
                 archived.revokedSessions(),
-                // The restore of one topic leaves out what the files have created.
+                // When only one topic is restored, forget which resources definitions files have created, because most
+                // of them are not restored.
                 onlyTopic == null
                         ? archived.definitions()
                         : AppliedDefinitions.NONE.withSecrets(
@@ -72,7 +73,10 @@ final class RestoredCatalog {
                 archived.issuerKeys());
     }
 
-    /** A queue must not take its missing dead letter queue for a deleted one, and discard the letters. */
+    /**
+     * Returns the groups of a topic that is restored alone, with a mark on each queue. Without the mark, a queue would
+     * conclude that its dead letter queue was deleted, and would discard its dead letters.
+     */
     private static SortedMap<Integer, GroupEntry> restoredAlone(TopicEntry topic, int nextTopicId) {
         var groups = new TreeMap<>(topic.groups());
         groups.replaceAll((id, group) -> {

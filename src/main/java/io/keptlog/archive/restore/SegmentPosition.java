@@ -8,7 +8,7 @@ import io.keptlog.archive.format.Piece;
 /**
  * A position in an archived log.
  *
- * @param segment its base offset
+ * @param segment the base offset of the segment
  */
 record SegmentPosition(long segment, long position) implements Comparable<SegmentPosition> {
     static final SegmentPosition BEFORE_ALL = new SegmentPosition(-1, 0);

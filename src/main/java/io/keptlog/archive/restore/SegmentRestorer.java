@@ -23,7 +23,7 @@ final class SegmentRestorer {
     private final RangeSet<Long> missing = TreeRangeSet.create();
     private long endPosition;
 
-    /** Of a file that has everything before this position, and nothing after it. */
+    /** Tracks an existing file that is complete up to this position, and has nothing after it. */
     SegmentRestorer(FileLayer files, Path path, long endPosition) {
         this.files = files;
         this.path = path;
@@ -76,7 +76,7 @@ final class SegmentRestorer {
         return missing.intersects(extent.range());
     }
 
-    /** @return the bytes of the piece that were still missing */
+    /** Writes the missing parts of a piece, and returns their size in bytes. */
     synchronized long put(Piece piece) throws IOException {
         long written = 0;
         for (Range<Long> range :
@@ -92,7 +92,10 @@ final class SegmentRestorer {
         return written;
     }
 
-    /** After a failed sync, the page cache may have frames that the disk never gets. So the file is deleted then, and fetched again. */
+    /**
+     * Syncs the file. If that fails, it deletes the file so that it is fetched again, because the page cache may then
+     * have frames that never reach the disk.
+     */
     void sync() throws IOException {
         StoreFile file = files.open(path, FileLayer.Mode.READ_WRITE);
         try (file) {

@@ -25,17 +25,25 @@ import org.jspecify.annotations.Nullable;
  * and may be killed at any point. One thread calls {@link #catchUp}; any may ask for the status.
  */
 public final class Standby implements Closeable {
-    /** Of the frames that a standby has, a take-over verifies at most so many bytes again; with many partitions, 1 MiB of each. */
+    /**
+     * A standby saves checkpoints so that a take-over verifies at most this many bytes again. With many partitions, the
+     * limit is 1 MiB for each.
+     */
     public static final long UNSAVED_MAX_BYTES = 32 << 20;
 
-    /** A listing costs ten times as much as a look at the next commit. */
+    /**
+     * The standby lists the archive's commits only once in this many rounds, because a listing costs ten times as much
+     * as asking for the next commit.
+     */
     private static final int SEARCH_EVERY_ROUNDS = 15;
 
     /**
-     * @param commit the newest that it has had completely; 0 before the first
-     * @param behind how long ago it last had all that the archive had, or else how long the standby has been running
-     * @param behindBytes of the newest commit that it knows
-     * @param failure why the last round failed, or null
+     * How far the standby has got.
+     *
+     * @param commit the newest commit that it has restored completely, or 0 before the first
+     * @param behind the time since it was last up to date, or since its start if it never was
+     * @param behindBytes the bytes that it still lacks of the newest commit that it knows
+     * @param failure why its last round failed, or null
      */
     public record Status(
             long commit, @Nullable Instant moment, Duration behind, long behindBytes, @Nullable String failure) {}
@@ -101,7 +109,10 @@ public final class Standby implements Closeable {
                 nanos);
     }
 
-    /** The same for a cluster. The caller closes the writer. */
+    /**
+     * Opens a standby in a cluster, which must be empty or have an unfinished restore from the same archive. The caller
+     * closes the writer.
+     */
     public static Standby open(ObjectStore store, ClusterWriter cluster, long unsavedMaxBytes, LongSupplier nanos)
             throws IOException {
         try {
@@ -133,7 +144,8 @@ public final class Standby implements Closeable {
             failure = String.valueOf(e.getMessage());
             throw e;
         } catch (KeptlogException e) {
-            // Its lock may be gone, and then the cluster may have changed.
+            // The standby may have lost its lock on the cluster, and another restore may have changed it. So forget
+            // what the transfer knows.
             target.transfer().close();
             failure = e.reason();
             throw new IOException(e.reason(), e);
@@ -145,7 +157,8 @@ public final class Standby implements Closeable {
         try {
             List<ArchivedLog> logs = List.copyOf(state.manifest().logs().values());
             if (target.kind() == Target.Kind.CLUSTER) {
-                // A message that is too large holds up only its partition.
+                // Pass true for acceptLoss, so that an oversized message stops only its own partition, and not the
+                // whole standby.
                 target.requireRoom(logs, state, state.manifest().catalogState(), true);
             }
             transfer.setTargetCommit(logs, state);

@@ -34,11 +34,12 @@ interface Target extends Closeable {
 
     Kind kind();
 
-    /** Its path or its metadata URI. */
+    /** Returns the directory's path, or the cluster's metadata URI. */
     String address();
 
     /**
-     * Does what is left after {@link #complete}. Returns null if that was not reached.
+     * Does the steps that remain after {@link #complete}, and returns the report. It returns null if the restore has
+     * not got that far.
      *
      * @param isOwn whether a plan is that of the present request
      */
@@ -48,10 +49,13 @@ interface Target extends Closeable {
     @Nullable
     RestorePlan plan() throws IOException;
 
-    /** It knows how far a standby has got. */
+    /** Returns a follower of the archive that starts from the last commit that a standby has saved here. */
     CommitFollower follower(ArchiveMarker marker) throws IOException;
 
-    /** Fails if the moment does not fit. Changes nothing. */
+    /**
+     * Fails if the target cannot hold this commit, for example for lack of disk space. It changes nothing in the
+     * target.
+     */
     void requireRoom(List<ArchivedLog> logs, Commits.State state, CatalogState catalog, boolean acceptLoss)
             throws IOException;
 
@@ -65,7 +69,7 @@ interface Target extends Closeable {
 
     void beginStandby(ArchiveMarker marker) throws IOException;
 
-    /** For a standby after a failure. Fails if the target is no longer its own. */
+    /** Called before a standby goes on after a failure. It fails if another restore has taken the target over. */
     void continueStandby(ArchiveMarker marker) throws IOException;
 
     void saveFollowed(Commits.State state) throws IOException;
@@ -74,14 +78,15 @@ interface Target extends Closeable {
 
     void keepLineage(ArchiveMarker marker, LineageFile.Content proof) throws IOException;
 
-    /** Always the same object. */
+    /** Returns the transfer that copies messages into this target. Each call returns the same instance. */
     Transfer transfer();
 
     /**
-     * Stores all else that a server needs of the moment that was fetched, and leaves gaps where the transfer is broken.
+     * Stores what a server needs besides the fetched messages, such as the consumer offsets. Messages that could not be
+     * fetched become gaps.
      *
-     * @param epoch the server must begin above it
-     * @param report for the server to show
+     * @param epoch the restored server must use only epochs above this one
+     * @param report the report of the restore, which the server will show
      */
     Built build(Manifest manifest, CatalogState catalog, long epoch, RecoveryReport report) throws IOException;
 

@@ -12,13 +12,25 @@ import java.util.List;
  * starts from scratch.
  */
 interface Transfer extends AutoCloseable {
-    /** All other partitions will be deleted. */
+    /**
+     * Sets the commit to copy, and which of its partitions are wanted. Any other partition in the target will be
+     * deleted.
+     */
     void setTargetCommit(List<ArchivedLog> logs, Commits.State commit) throws IOException;
 
-    /** @param manifest that of the commit, or a later one of its lineage: frames do not move, so its objects serve as well */
+    /**
+     * Fetches the frames that the target still lacks.
+     *
+     * @param manifest that of the target commit, or of a later commit with the same history, whose objects have the
+     *     same frames
+     */
     void fetch(Manifest manifest) throws IOException;
 
-    /** Call before a loss is accepted: frames of another history must not fill its gaps. */
+    /**
+     * In each incomplete partition, discards the frames of an earlier attempt that may not be from this commit's
+     * history, and fetches the partition again. Call this before you accept a loss, so that such frames cannot fill the
+     * gaps.
+     */
     void dropUntrusted(Manifest manifest) throws IOException;
 
     /** Whether a partition would lack messages of the commit. */
@@ -30,7 +42,10 @@ interface Transfer extends AutoCloseable {
     /** Says what is missing. Call it only if a partition is broken. */
     String loss();
 
-    /** Stores the partitions that are whole, so that the next process reads at most this many bytes again, or one share for each partition. */
+    /**
+     * Saves the progress of the complete partitions, so that a resumed restore reads at most this many bytes again.
+     * With many partitions, the limit is 1/32 of this for each.
+     */
     void save(long unsavedMaxBytes) throws IOException;
 
     @Override

@@ -28,14 +28,18 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Objects as files that only their owner can read. An object is written and synced under a temporary name in {@code tmp/}; a hard link is the
- * conditional write. Only {@link #prepare} creates directories, so nothing is written to the mount point of a file system that has gone away.
+ * Objects as files that only their owner can read. An object is written and synced under a temporary name in
+ * {@code tmp/}; a conditional write then makes a hard link, which fails if the name exists. Only {@link #prepare}
+ * creates directories, so nothing is written to the mount point of a file system that has gone away.
  */
 final class DirectoryStore implements ObjectStore {
     private static final String TEMPORARY = "tmp";
     private static final int PARALLELISM = 4;
 
-    /** The JDK copies each read and write through a native buffer of that size, and keeps it. */
+    /**
+     * Files are read and written in steps of this size. The JDK copies each step through a native buffer of the same
+     * size, and keeps that buffer.
+     */
     private static final int STEP_BYTES = 256 << 10;
 
     private static final Duration ABANDONED_AFTER = Duration.ofDays(1);
@@ -47,7 +51,10 @@ final class DirectoryStore implements ObjectStore {
     private final AtomicBoolean swept = new AtomicBoolean();
     private volatile boolean hasLinks;
 
-    /** The key of the latest write that failed or was given up. It may have its name, but not on stable storage. */
+    /**
+     * The key of the latest write that failed or was given up. Its file may exist although its directory was not
+     * synced, so a read of that key syncs the directory.
+     */
     private volatile @Nullable String inDoubt;
 
     /** Gives a temporary file the name of an object. */
@@ -90,7 +97,8 @@ final class DirectoryStore implements ObjectStore {
             } catch (AccessDeniedException | InterruptedIOException e) {
                 throw e;
             } catch (IOException e) {
-                // Not Files.exists, which also fails for a damaged inode.
+                // List the directory to find out whether the file exists. Files.exists would return false for a damaged
+                // inode.
                 var listed = new AtomicBoolean();
                 visit(key.substring(0, key.lastIndexOf('/') + 1), progress, other -> {
                     listed.set(other.equals(key));
@@ -140,8 +148,9 @@ final class DirectoryStore implements ObjectStore {
     }
 
     /**
-     * Tries a name that is free: for one that is taken, Linux says so before it asks the file system. File systems refuse with many different
-     * errors, so they are told from a passing failure by an ordinary file, which can be created between two tries.
+     * Checks that the file system supports hard links. The test uses an unused name, because Linux reports an existing
+     * name before it asks the file system. File systems refuse links with many different errors. So a refusal counts
+     * only if it happens twice, and an ordinary file can be created in between.
      */
     private void requireLinks(Path file) throws IOException {
         Path trial = file.resolveSibling(file.getFileName() + ".link");
@@ -185,7 +194,8 @@ final class DirectoryStore implements ObjectStore {
                 return false;
             } finally {
                 Files.deleteIfExists(temporary);
-                // Also for a name that is taken: an earlier try may have ended before this sync.
+                // Sync even if the name already existed, because an earlier attempt may have created it and ended
+                // before this sync.
                 syncName(target);
             }
         });
@@ -206,7 +216,7 @@ final class DirectoryStore implements ObjectStore {
         }
     }
 
-    /** Removes, once, what killed writers have left. */
+    /** At the first call, removes old temporary files that killed writers have left. */
     private void sweep() throws IOException {
         if (swept.getAndSet(true)) {
             return;
@@ -256,7 +266,10 @@ final class DirectoryStore implements ObjectStore {
         return PARALLELISM;
     }
 
-    /** Sees file systems, and several mounts of one device. Two partitions of one disk look like two devices. */
+    /**
+     * Returns whether both directories are on the same file system, or on two mounts of the same device. It cannot tell
+     * that two partitions are on the same disk.
+     */
     @Override
     public boolean sharesDeviceWith(Path directory) throws IOException {
         return call("find its device", progress -> {

@@ -14,7 +14,10 @@ import org.jspecify.annotations.Nullable;
  * throws may have taken effect. Messages of exceptions contain no secrets and no local paths. Thread-safe.
  */
 public interface ObjectStore extends Closeable {
-    /** The largest object that is read: it has the largest possible batch, and whatever was in the object before it. */
+    /**
+     * The size limit for reading an object. It has room for the largest possible batch, added to an object that was
+     * nearly full.
+     */
     int OBJECT_MAX_BYTES = 600 << 20;
 
     /** Makes the place ready for keys that begin with these prefixes, each of which ends with a slash. */
@@ -37,7 +40,7 @@ public interface ObjectStore extends Closeable {
      */
     boolean create(String key, byte[] content) throws IOException;
 
-    /** May be repeated. */
+    /** Deletes an object. It is not an error if the object does not exist. */
     void delete(String key) throws IOException;
 
     /**
@@ -52,7 +55,7 @@ public interface ObjectStore extends Closeable {
         list(prefix, key -> key.compareTo(afterKey) <= 0 || visitor.test(key));
     }
 
-    /** How many calls at the same time pay off. */
+    /** Returns how many calls in parallel give the best throughput with this store. */
     default int parallelism() {
         return 1;
     }
@@ -65,7 +68,10 @@ public interface ObjectStore extends Closeable {
     @Override
     default void close() {}
 
-    /** For example a bad sector, or an object that was moved to cold storage. A missing permission is an ordinary failure. */
+    /**
+     * An object exists but cannot be read, for example because of a bad sector or a move to cold storage. A missing
+     * permission causes an ordinary IOException instead.
+     */
     final class UnreadableObjectException extends IOException {
         private final String reason;
 
@@ -79,7 +85,7 @@ public interface ObjectStore extends Closeable {
         }
     }
 
-    /** Nothing was stored. */
+    /** The store does not support conditional writes, and has stored nothing. */
     final class ConditionRefusedException extends IOException {
         public ConditionRefusedException(Throwable cause) {
             super("The store has no conditional writes.", cause);

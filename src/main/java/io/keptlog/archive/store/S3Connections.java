@@ -26,7 +26,10 @@ public final class S3Connections implements SdkHttpService {
 
     private final Proxies proxies = new Proxies(System.getenv());
 
-    /** By scheme. The JDK keeps a connection alive only for the same authenticator. */
+    /**
+     * The authenticators for proxies, by the URL's scheme. They are cached, because the JDK reuses a connection only
+     * with the same authenticator.
+     */
     private final Map<String, Authenticator> authenticators = new ConcurrentHashMap<>();
 
     /** Makes every client of the SDK use this class, also those that the chain of credentials builds for itself. */
@@ -63,7 +66,10 @@ public final class S3Connections implements SdkHttpService {
         }
     }
 
-    /** Through a tunnel, a header would reach the store instead of the proxy. Without one, an upload cannot be repeated after a challenge. */
+    /**
+     * Logs in to the proxy. Plain HTTP gets the header at once, because an upload cannot be repeated after the proxy's
+     * challenge. HTTPS needs an authenticator, because a header would pass through the tunnel to the store.
+     */
     private void logIn(HttpURLConnection connection, String scheme, Proxies.Route route, PasswordAuthentication login) {
         if (scheme.equalsIgnoreCase("http")) {
             connection.setRequestProperty("Proxy-Authorization", route.authorization());

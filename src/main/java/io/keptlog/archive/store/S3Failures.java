@@ -26,7 +26,7 @@ final class S3Failures {
         return new IOException("The archive cannot " + what + ": " + reason(e), e);
     }
 
-    /** Empty unless the store has answered with one. */
+    /** Returns the store's error code, or an empty string if the store has not answered with one. */
     static String code(RuntimeException e) {
         return e instanceof S3Exception answer && answer.awsErrorDetails() != null
                 ? Objects.toString(answer.awsErrorDetails().errorCode(), "")
@@ -61,7 +61,10 @@ final class S3Failures {
                 + (region.isEmpty() ? "" : "; the bucket's region is " + line(region));
     }
 
-    /** The SDK lists what each source has said, after a description of the whole chain. */
+    /**
+     * Explains why no credentials were found. The SDK's message describes its whole chain of sources, and then each
+     * source's error. This keeps only the errors of sources that somebody has tried to configure.
+     */
     private static String noCredentials(String message) {
         if (message.matches("(?s).*'(sso|signin)' service module.*")) {
             return "Keptlog cannot use a profile that logs in through a browser (SSO). Run"

@@ -47,7 +47,7 @@ final class S3Store implements ObjectStore {
     private static final int TRIES = 4;
     private static final int PARALLELISM = 8;
 
-    /** The other write may take this long. */
+    /** How long a conditional write is retried while the store reports another write to the same key in progress. */
     private static final Duration CONFLICT_WAIT = Duration.ofSeconds(30);
 
     private static final Duration CONFLICT_PAUSE = Duration.ofMillis(250);
@@ -127,7 +127,10 @@ final class S3Store implements ObjectStore {
         return content.orElse(null);
     }
 
-    /** Ceph denies access to a key that it does not have, if the right to list is limited to a prefix. */
+    /**
+     * Returns whether a listing shows that the key does not exist. Ceph answers "access denied" for a missing key if
+     * the permission to list is limited to a prefix.
+     */
     private boolean isUnlisted(String key, S3Exception denial) {
         try {
             return client
@@ -152,7 +155,10 @@ final class S3Store implements ObjectStore {
         };
     }
 
-    /** An answer that ends early: a listing, or a 404, which then does not say whether the key or the whole bucket is missing. */
+    /**
+     * Returns whether the store's response was cut off, so that the request should be retried. That can be a listing,
+     * or a 404 whose missing body would have said whether the key or the bucket is absent.
+     */
     private static boolean isCutAnswer(Throwable e) {
         return e instanceof S3Exception answer
                 ? answer.awsErrorDetails() == null || answer.awsErrorDetails().errorCode() == null

@@ -17,7 +17,10 @@ import java.util.function.Predicate;
 
 /** Runs each call to a store on a thread of its own, and gives it up when it has made no progress for too long. Thread-safe. */
 final class TimedCalls {
-    /** Longer than a NAS needs to wake its disks, or an NFS server to recover its locks. */
+    /**
+     * A call is given up after this time without progress. It is longer than a NAS needs to wake its disks, or an NFS
+     * server to recover its locks.
+     */
     static final Duration SILENCE = Duration.ofMinutes(2);
 
     /** A transfer that is slower than this counts as stuck. */
@@ -34,12 +37,18 @@ final class TimedCalls {
         this.silence = silence;
     }
 
-    /** Nothing ends a call to a mount that hangs, and an interrupt would wait for it too. So its thread stays until the kernel lets it go. */
+    /**
+     * Returns an instance for calls to a file system. A call to a hanging mount cannot be aborted, and an interrupt
+     * would block too. So its thread is abandoned until the kernel releases it.
+     */
     static TimedCalls toFiles(Duration silence) {
         return new TimedCalls(Thread.ofPlatform().daemon().name("archive-file").factory(), silence);
     }
 
-    /** An interrupt closes the socket of a virtual thread. Closing a TLS socket from outside would wait for the lock of the stuck writer. */
+    /**
+     * Returns an instance for calls over the network. They run on virtual threads, because an interrupt closes such a
+     * thread's socket. Closing a TLS socket from another thread would block on the lock of the stuck writer.
+     */
     static TimedCalls toSockets(Duration silence) {
         return new TimedCalls(Thread.ofVirtual().name("archive-request").factory(), silence);
     }
@@ -59,17 +68,25 @@ final class TimedCalls {
         }
     }
 
-    /** How a call says that it is getting on, and learns that it was given up. */
+    /** Lets a call report its progress, and find out that it was given up. */
     final class Progress {
         private volatile Deadline deadline = Deadline.in(silence);
         private boolean givenUp;
 
-        /** @throws InterruptedIOException the call was given up: its caller may be using the buffers for something else */
+        /**
+         * Reports progress, which renews the call's deadline.
+         *
+         * @throws InterruptedIOException if the call was given up. It must then stop, because its caller may be reusing
+         *     the buffers
+         */
         void made() throws InterruptedIOException {
             beforeStepOf(0);
         }
 
-        /** As {@link #made}, before a step that moves so many bytes without a sign of life. */
+        /**
+         * Works like {@link #made}, and also allows time for a step that transfers this many bytes without reporting
+         * progress.
+         */
         synchronized void beforeStepOf(long bytes) throws InterruptedIOException {
             if (givenUp) {
                 throw new InterruptedIOException("the call was given up");
@@ -77,7 +94,10 @@ final class TimedCalls {
             deadline = Deadline.in(silence.plusSeconds(bytes / SLOWEST_BYTES_PER_SECOND));
         }
 
-        /** The caller's visitor never runs after the caller has gone on. */
+        /**
+         * Passes a key to the visitor, unless the call was given up. So the visitor never runs after the caller has
+         * stopped waiting.
+         */
         synchronized boolean visit(Predicate<String> visitor, String key) throws InterruptedIOException {
             made();
             return visitor.test(key);

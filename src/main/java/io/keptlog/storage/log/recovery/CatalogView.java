@@ -9,7 +9,8 @@ import java.util.List;
  * The partitions that exist according to the catalog.
  *
  * @param removals deleted partitions whose files may still be there
- * @param complete false when the catalog is damaged. Then a directory that it does not name may belong to a lost record, and is left alone
+ * @param complete false when the catalog is damaged. Recovery then leaves unknown directories alone, because the
+ *     catalog may have lost their records
  */
 public record CatalogView(List<PartitionSpec> specs, List<Tombstone> removals, boolean complete) {
     public CatalogView {

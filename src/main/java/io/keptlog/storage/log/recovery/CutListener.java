@@ -7,14 +7,15 @@ import io.keptlog.domain.PartitionSpec;
 @FunctionalInterface
 public interface CutListener {
     /**
-     * Moves everything else that refers to offsets beyond the end of the log back to the end, on stable storage when this returns. Called
-     * for every partition that becomes appendable, because a power failure can remove a tail without a trace. Must be repeatable, because a
-     * recovery that was killed starts again. Not called for a damaged partition.
+     * Lowers the stored offsets that point beyond the end of the recovered log, such as consumer offsets, and syncs
+     * them before it returns. Recovery calls this for every partition that becomes writable, because a power failure
+     * can remove a log's last messages without a trace. It must be idempotent, because a recovery that was killed
+     * starts again. It is not called for a damaged partition.
      *
      * @param endOffset exclusive
      */
     void onCut(PartitionSpec partition, long firstOffset, long endOffset);
 
-    /** Nothing else refers to offsets. */
+    /** A listener for callers that store no offsets outside the log. */
     CutListener NONE = (partition, firstOffset, endOffset) -> {};
 }

@@ -3,7 +3,7 @@ package io.keptlog.storage.log.recovery;
 
 import io.keptlog.domain.RecoveryReport.Found;
 
-/** Ends an examination where the log stops being readable. */
+/** Thrown during a {@link TailCheck} when it reaches damage, so that the check stops reading the log there. */
 final class DamageFoundException extends Exception {
     private final transient Damage damage;
 

@@ -10,17 +10,17 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The result of the check.
+ * What {@link TailCheck} has found in one partition's files.
  *
- * @param segments readable ones, oldest first, up to the damage or the tail
- * @param firstOffset first offset of the log
- * @param end the point after the last readable frame
- * @param tail null when the log is damaged
- * @param damage null when it is not
- * @param later segments beyond a torn tail, oldest first
- * @param leftovers segments below the first offset, to be deleted
- * @param evidence the checkpoints on disk
- * @param epochsOnDisk what the epochs file says, or null when it is missing or damaged
+ * @param segments the readable segments up to the log's end or its damage, oldest first
+ * @param firstOffset the first offset of the log
+ * @param end the offset and checksum after the last readable frame
+ * @param tail where the log ends; null if it is damaged
+ * @param damage null if the log is not damaged
+ * @param later the segments after the one in which the log ends, oldest first
+ * @param leftovers segments below the first offset, whose deletion a crash has interrupted
+ * @param evidence the checkpoints on disk, which say how much of the log was synced
+ * @param epochsOnDisk the content of the epochs file, or null if it is missing or damaged
  */
 public record Diagnosis(
         PartitionSpec spec,
@@ -39,12 +39,15 @@ public record Diagnosis(
         RecoveredProducers producers,
         long bytesRead) {
     /**
-     * The end of a log that is not damaged.
+     * Where an undamaged log ends. A crash may have left partly written frames after that point, which are called a
+     * torn tail.
      *
-     * @param position byte after the last frame in the segment
-     * @param contentEnd byte after the last one that is not zero; the position when nothing follows the last frame
-     * @param lostEndOffset exclusive end of the messages that frames beyond the tail mention, or −1
-     * @param acknowledgedPossible whether messages beyond the tail may have been acknowledged as persisted
+     * @param position the byte after the segment's last intact frame
+     * @param contentEnd the byte after the segment's last non-zero byte. It equals {@code position} if only zeros
+     *     follow the last frame
+     * @param lostEndOffset the highest end offset in the frame headers that were found after the log's end, or −1 if
+     *     there is none
+     * @param acknowledgedPossible whether the torn tail may have messages that were acknowledged as persisted
      */
     public record Tail(
             long segmentBase,
@@ -59,12 +62,16 @@ public record Diagnosis(
         return tail != null && (tail.contentEnd > tail.position || !later.isEmpty());
     }
 
-    /** Whether the next start cuts this position as part of a torn tail. */
+    /** Returns whether this position is in the torn tail, which the next start will remove. */
     public boolean isTorn(long segmentBase, long position) {
         return tail != null
                 && (segmentBase > tail.segmentBase || (segmentBase == tail.segmentBase && position >= tail.position));
     }
 
-    /** An index that was rebuilt from the frames and must be written; {@code damaged} is false when a crash explains that it was missing. */
+    /**
+     * An index that was rebuilt from its segment's frames, and still has to be written to its file.
+     *
+     * @param damaged whether to report the loss of the old index. It is false if a crash came before that index was due
+     */
     record RebuiltIndex(RecoveredSegment segment, boolean damaged) {}
 }

@@ -19,12 +19,13 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A segment file: its name, its header and the header of its first frame, nothing more.
+ * What recovery knows about a segment file after it has read only the file's header and the header of its first frame.
  *
- * @param baseOffset from its name
- * @param fault why the file is not a segment of this partition, or null
- * @param createdMicros from its header, 0 without one
- * @param firstFrame null when there is no intact one
+ * @param baseOffset the offset in the file's name
+ * @param fault why the file cannot be used as a segment of this partition, as the end of a sentence; null if it can
+ * @param unreadable whether reading the file has failed
+ * @param createdMicros the creation time in the file's header, or 0 if it has no valid header
+ * @param firstFrame null if the first frame is missing or its header is damaged
  */
 public record FoundSegment(
         long baseOffset,
@@ -40,12 +41,15 @@ public record FoundSegment(
     private static final String DAMAGED_HEADER = "has a damaged header";
     private static final int SECTOR_BYTES = 512;
 
-    /** Whether it is worth reading its frames. Each one proves by its own checksum that it belongs to this partition. */
+    /**
+     * Returns whether the file may have frames of this partition. A bad segment header does not rule that out, because
+     * each frame's checksum shows which partition it belongs to.
+     */
     public boolean mayHaveFrames() {
         return fault == null || fault.equals(NO_HEADER) || fault.equals(DAMAGED_HEADER);
     }
 
-    /** Returns every segment file in the directory by base offset. */
+    /** Returns every segment file in the directory sorted by base offset. */
     public static List<FoundSegment> list(FileLayer files, PartitionPaths paths, PartitionSpec spec)
             throws IOException {
         var found = new ArrayList<FoundSegment>();

@@ -53,10 +53,10 @@ final class IndexRecovery {
     }
 
     /**
-     * A segment that was read from its first frame on.
+     * The result of reading a whole segment.
      *
-     * @param summary of the readable part
-     * @param end why the readable part ends
+     * @param summary describes the segment as far as it was readable
+     * @param end where and why the reading stopped
      */
     record Rebuilt(SegmentSummary summary, OffsetIndex index, ScanEnd end, long bytesRead) {}
 
@@ -73,12 +73,18 @@ final class IndexRecovery {
         }
     }
 
-    /** The index of a full segment with a valid summary. Its entries are read when they are first needed. */
+    /**
+     * Returns the index of a full segment whose index file has a valid summary. Its entries are read when they are
+     * first needed.
+     */
     OffsetIndex onDisk(SegmentSummary summary) {
         return new OffsetIndex(summary.baseOffset(), summary.endPosition(), () -> load(summary));
     }
 
-    /** The index of a segment of which only the frames from {@code position} on were read. The rest is read when it is first needed. */
+    /**
+     * Returns an index that the caller fills from {@code position} on. The entries for earlier frames are built from
+     * the segment file when they are first needed.
+     */
     OffsetIndex from(long baseOffset, long position) {
         return new OffsetIndex(baseOffset, position, () -> walk(baseOffset, position, EpochHistory.EMPTY).index);
     }
@@ -106,7 +112,7 @@ final class IndexRecovery {
         return index;
     }
 
-    /** Adds the epochs of a segment's frames up to {@code endPosition}. */
+    /** Returns {@code before}, extended by the epochs of a segment's frames up to {@code endPosition}. */
     EpochHistory epochs(long baseOffset, long endPosition, EpochHistory before) throws IOException {
         return walk(baseOffset, endPosition, before).epochs;
     }

@@ -33,9 +33,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds and recovers all partitions at startup. Moves partitions into place that a crash left in {@code fresh/}, moves directories that the
- * catalog does not know to the quarantine, and deletes those that the catalog knows as deleted. Several partitions are recovered at a time;
- * a damaged one does not stop the others.
+ * Finds and recovers all partitions at startup. New partitions are prepared in {@code fresh/}, and this class moves
+ * those into place that a crash has left there. It quarantines directories that the catalog does not know, and deletes
+ * those of deleted partitions. Several partitions are recovered at a time; a damaged one does not stop the others.
+ *
  * <p>Used once, by one thread. If it is killed, the next start does the same again.
  */
 public final class LogLoader {
@@ -104,14 +105,18 @@ public final class LogLoader {
             // If there are no files now, recovery reports a missing partition. It never creates an empty one.
             return recovery.recover(spec, marker);
         } catch (NoDescriptorException e) {
-            // Ends the start: the partition is not damaged.
+            // Running out of file descriptors says nothing about the partition. So fail the whole start, instead of
+            // marking the partition as damaged.
             throw new UncheckedIOException(e);
         } catch (IOException | RuntimeException | Error e) {
             return recovery.refuse(spec, e);
         }
     }
 
-    /** Moves a directory to the trash if the catalog knows all its contents as deleted, otherwise to the quarantine. */
+    /**
+     * Moves a directory to the trash if the catalog lists every incarnation in it as deleted, otherwise to the
+     * quarantine.
+     */
     private void clear(
             Path directory, @Nullable PartitionRef ref, Set<Long> incarnations, Set<Tombstone> deleted, String reason)
             throws IOException {
@@ -185,7 +190,8 @@ public final class LogLoader {
         String name = environment.dataDir().relativize(directory).toString().replaceAll("[/\\\\]", "-");
         String target = "quarantine/" + name;
         try {
-            // The report first: a start that is killed in between reports the directory twice rather than never.
+            // Write the report before the move. If the server is killed in between, the directory is then reported
+            // twice instead of never.
             if (!isReported(target)) {
                 environment
                         .reports()

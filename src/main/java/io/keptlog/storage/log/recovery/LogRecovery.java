@@ -37,12 +37,18 @@ public final class LogRecovery {
         this.environment = environment;
     }
 
-    /** @param marker what {@link CleanShutdownFile#take} returned at this start */
+    /**
+     * Recovers a log at startup.
+     *
+     * @param marker says where each log ended at the last graceful stop. It comes from {@link CleanShutdownFile#take}
+     */
     RecoveredLog recover(PartitionSpec spec, CleanShutdownFile marker) throws NoDescriptorException {
         return recover(spec, marker.end(spec.ref(), spec.incarnation()), true);
     }
 
-    /** Recovers a log again that was READ_ONLY. If it still is, that is not reported again. */
+    /**
+     * Repeats the recovery of a log that was left READ_ONLY. If the log stays read-only, no second report is written.
+     */
     public RecoveredLog retry(PartitionSpec spec) throws NoDescriptorException {
         return recover(spec, null, false);
     }
@@ -109,7 +115,7 @@ public final class LogRecovery {
         return recovered(found, State.DAMAGED, damage, null);
     }
 
-    /** The result for a partition whose files could not even be examined. */
+    /** Reports a partition whose files could not even be examined, and returns it as a damaged log without segments. */
     RecoveredLog refuse(PartitionSpec spec, Throwable cause) {
         LOG.error("Cannot recover partition {}", spec.ref(), cause);
         Damage damage = new Damage(Found.READ_ERROR, 0, -1, -1, "Recovery failed: " + cause);
@@ -126,7 +132,10 @@ public final class LogRecovery {
                 RecoveredProducers.none());
     }
 
-    /** A full disk may have no room for the report either. The partition's state still shows the problem in health and status. */
+    /**
+     * Writes a report, and only logs a failure, because a full disk may have no room for it. Health and status still
+     * show the partition's problem.
+     */
     private static void tryReport(Runnable report) {
         try {
             report.run();

@@ -29,7 +29,7 @@ public final class PartitionReports {
         return count.get();
     }
 
-    /** Something that can be derived from the frames was missing or damaged, and is complete again. */
+    /** Reports that a file such as an index or a checkpoint was missing or damaged, and was rebuilt from the frames. */
     void rebuilt(Found found, long fromOffset, long toOffset, String detail) {
         add(Action.REBUILT, new Damage(found, fromOffset, toOffset, -1, detail), -1, false, null);
     }
@@ -42,13 +42,16 @@ public final class PartitionReports {
                 "The index of the segment at offset " + segment.baseOffset() + " was rebuilt from its frames.");
     }
 
-    /** The end of the log was torn, and was cut or has to wait for disk space. */
+    /** Reports a torn tail. The action says whether it was removed, or whether its removal waits for disk space. */
     void tornTail(Action action, Diagnosis.Tail tail, @Nullable String quarantineFile, String detail) {
         var torn = new Damage(Found.TORN_TAIL, tail.end().endOffset(), tail.lostEndOffset(), tail.position(), detail);
         add(action, torn, tail.contentEnd(), tail.acknowledgedPossible(), quarantineFile);
     }
 
-    /** Messages are damaged that may have been acknowledged as persisted. Does nothing if an open report says the same. */
+    /**
+     * Reports damage to messages that may have been acknowledged as persisted. It does nothing if an unresolved report
+     * already says the same.
+     */
     public void damaged(Action action, Damage damage) {
         if (reports.kept().stream()
                 .noneMatch(old -> old.isOpen()
@@ -58,7 +61,10 @@ public final class PartitionReports {
         }
     }
 
-    /** As {@link #damaged}, but reports only once what every start finds again until somebody repairs it. */
+    /**
+     * Reports damage that makes the partition refuse writes. Every start finds it again until it is repaired, so this
+     * does nothing if it was reported before.
+     */
     void refused(Damage damage) {
         if (reports.list().stream().noneMatch(old -> isAbout(old, Action.REFUSED, damage))) {
             damaged(Action.REFUSED, damage);

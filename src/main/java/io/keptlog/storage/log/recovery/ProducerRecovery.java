@@ -23,9 +23,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Restores the state of a log's producers from the snapshot and the frames after it, or from all frames. The snapshot counts only if the
- * frames after it form a chain up to the end of the log. So recovery ignores a snapshot that is ahead of the log after a power failure,
- * or that describes frames which were cut. Reads headers only and changes nothing. Used once, by one thread.
+ * Restores the state with which a log detects duplicate sends, from the snapshot and the frames after it, or from all
+ * frames. The snapshot is used only if the frames after it form a chain up to the end of the log. So recovery ignores a
+ * snapshot that is ahead of the log after a power failure, or that describes frames which were cut. Reads headers only
+ * and changes nothing. Used once, by one thread.
  */
 final class ProducerRecovery {
     private static final Logger LOG = LoggerFactory.getLogger(ProducerRecovery.class);
@@ -48,7 +49,12 @@ final class ProducerRecovery {
         return bytesRead;
     }
 
-    /** @param noneBefore a point before which no frame carries a producer, or null when there is no such point */
+    /**
+     * Restores the state from the snapshot if it matches the log, and otherwise from the frames.
+     *
+     * @param noneBefore a point before which no frame affects the state, so that reading can begin there; null if none
+     *     is known
+     */
     RecoveredProducers run(@Nullable Point noneBefore) throws IOException {
         ProducerSnapshotFile.Content snapshot = null;
         try {
@@ -72,7 +78,8 @@ final class ProducerRecovery {
         }
         replay = new Replay(new ProducerStates());
         replay.everything();
-        // Frames are deleted only when a snapshot has the state that they led to.
+        // Retention writes a snapshot before it deletes frames that affect the state. If that snapshot is unusable, the
+        // state of the deleted frames is lost.
         boolean forgotten = segments.getFirst().baseOffset() > 0 && files.exists(paths.producers());
         return new RecoveredProducers(replay.states, replay.seen, forgotten, -1);
     }
@@ -105,7 +112,11 @@ final class ProducerRecovery {
             seen |= header.isRepeatable();
         }
 
-        /** @return whether the frames after the point form a chain up to the end of the log */
+        /**
+         * Applies the frames after this point.
+         *
+         * @return whether they form an unbroken chain up to the end of the log. If not, the state is useless
+         */
         boolean from(Point point) throws IOException {
             List<Long> bases =
                     segments.stream().map(RecoveredSegment::baseOffset).toList();
@@ -113,7 +124,8 @@ final class ProducerRecovery {
             if (first >= 0) {
                 return chained(first, point.position(), point.chain(), this::apply);
             }
-            // The point may be the end of a segment that was deleted, which is the beginning of the next one.
+            // Retention may have deleted the segment that the point names. If the point was at that segment's end, go
+            // on with the next one.
             first = bases.indexOf(point.chain().endOffset());
             return first >= 0
                     ? chained(first, SegmentHeader.FIRST_FRAME_POSITION, point.chain(), this::apply)
@@ -121,8 +133,9 @@ final class ProducerRecovery {
         }
 
         /**
-         * The point may be the beginning of a segment that recovery removed while it was empty, so that the segment before it went on.
-         * Looks for the frame that ends at the point.
+         * Handles a point at the start of a segment that an earlier recovery removed because it was empty. The log then
+         * went on in the previous segment, so this looks there for the frame that ends at the point, and applies the
+         * frames after it.
          */
         private boolean fromFrameBefore(FrameChain point) throws IOException {
             int first = (int) segments.stream()
@@ -157,7 +170,10 @@ final class ProducerRecovery {
                     && chain.lastHeaderCrc() == logEnd.lastHeaderCrc();
         }
 
-        /** A frame below the checkpoint may be damaged; the readable frames on both sides of it count. */
+        /**
+         * Applies all frames of the log. If a segment has a damaged frame, this skips the rest of that segment, and
+         * goes on with the next one.
+         */
         void everything() throws IOException {
             FrameChain chain = null;
             for (RecoveredSegment segment : segments) {

@@ -21,8 +21,9 @@ import java.util.Objects;
  */
 final class Quarantine {
     /**
-     * Copies of torn tails in the quarantine. When it is full, partitions with a torn tail stay read-only until somebody makes space. What is
-     * moved to the quarantine instead of copied (unknown directories, segments, repaired partitions) needs no new space and is not counted.
+     * The limit for all copies of torn tails together. When it is reached, partitions with a torn tail stay read-only
+     * until somebody makes space. What is moved to the quarantine instead of copied (unknown directories, segments,
+     * repaired partitions) needs no new space and is not counted.
      */
     private static final long QUARANTINE_COPIES_MAX_BYTES = 4L << 30;
 
@@ -44,9 +45,10 @@ final class Quarantine {
     }
 
     /**
-     * Copies a range of a file.
+     * Copies a range of a file into the quarantine.
      *
-     * @return the copy, relative to the data directory
+     * @param endOffset the log's end offset, which becomes a part of the copy's name
+     * @return the path of the copy, relative to the data directory
      * @throws NoSpaceException the disk is full or the copies have reached their limit; there is no partial copy
      */
     String copy(Path source, long from, long to, long endOffset) throws IOException {
@@ -74,7 +76,10 @@ final class Quarantine {
         return dataDir.relativize(target).toString().replace('\\', '/');
     }
 
-    /** Only copies count: files that were moved here take no more space than before. */
+    /**
+     * Throws if a further copy would exceed the limit. Files that were moved here are not counted, because they take no
+     * more space than before.
+     */
     private void requireRoom(long bytes) throws IOException {
         long taken = 0;
         if (files.isDirectory(directory())) {
@@ -108,7 +113,10 @@ final class Quarantine {
         files.syncDirectory(Objects.requireNonNull(file.getParent()));
     }
 
-    /** Syncs the names of everything here, including what a recovery that was killed has moved. */
+    /**
+     * Syncs the quarantine's directory, because an earlier recovery may have been killed between moving a file here and
+     * syncing that.
+     */
     void sync() throws IOException {
         if (files.isDirectory(directory())) {
             files.syncDirectory(directory());

@@ -9,7 +9,7 @@ import io.keptlog.storage.log.format.PartitionPaths;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** The whole directory, for the operator. Thread-safe. */
+/** Lets an operator see the size of the quarantine, and delete files from it. Thread-safe. */
 public final class QuarantineDirectory implements QuarantineFiles {
     private final FileLayer files;
     private final Path dataDir;

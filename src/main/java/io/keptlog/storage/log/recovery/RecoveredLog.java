@@ -16,13 +16,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * A log after recovery. Holds no open file.
  *
- * @param state what can be done with the log: OPEN, DAMAGED (nothing was changed), or READ_ONLY (there was no room for a copy of the torn
- *     tail; recover again when there is space)
+ * @param state what can be done with the log: OPEN, DAMAGED (nothing was changed), or READ_ONLY (there was no room for
+ *     a copy of the torn tail; recover again when there is space)
  * @param damage null when the state is OPEN
- * @param segments oldest first. The last one takes the next frame when the state is OPEN. May be empty when it is DAMAGED
+ * @param segments oldest first. The last one takes the next frame when the state is OPEN. May be empty when it is
+ *     DAMAGED
  * @param firstOffset first readable offset
- * @param end the point after the last readable frame. When the state is OPEN, everything before it is on stable storage
- * @param checkpoint the newest one on disk, or null
+ * @param end the offset and checksum after the last readable frame. When the state is OPEN, everything before it is on
+ *     stable storage
+ * @param checkpoint the newest checkpoint on disk, or null if there is none
  * @param producers empty when the state is not OPEN
  */
 public record RecoveredLog(
@@ -58,7 +60,7 @@ public record RecoveredLog(
                 RecoveredProducers.none());
     }
 
-    /** Exclusive. */
+    /** Returns the offset after the last readable message. */
     public long endOffset() {
         return end.endOffset();
     }

@@ -9,8 +9,8 @@ import java.nio.file.Path;
  * One segment of a recovered log.
  *
  * @param createdMicros from the header of its file, 0 when that is unknown
- * @param sealed whether the segment is full; only the last one may not be
- * @param index loads or rebuilds its missing part when that is first needed
+ * @param sealed whether the segment is full; all but the last one are
+ * @param index may be incomplete. It loads or rebuilds the missing entries when they are first needed
  */
 public record RecoveredSegment(
         SegmentSummary summary, Path file, long createdMicros, boolean sealed, OffsetIndex index) {
@@ -18,12 +18,12 @@ public record RecoveredSegment(
         return summary.baseOffset();
     }
 
-    /** Exclusive. */
+    /** Returns the offset after the segment's last message. */
     public long endOffset() {
         return summary.endOffset();
     }
 
-    /** Byte after the last frame. */
+    /** Returns the position of the byte after the segment's last frame. */
     public long endPosition() {
         return summary.endPosition();
     }

@@ -13,10 +13,10 @@ final class SegmentTally implements FrameVisitor {
     final OffsetIndex index;
     EpochHistory epochs;
     long firstAppendTimeMicros;
-    /** Whether a frame carries a producer. */
+    /** Whether any frame affects the state with which duplicate sends are detected. */
     boolean producerSeen;
 
-    /** By compression. Counted only by a scan that reads the bodies. */
+    /** The bytes that compression has saved. A scan that reads only the frames' headers does not count them. */
     long savedBytes;
 
     SegmentTally(OffsetIndex index, EpochHistory epochs, long firstAppendTimeMicros) {

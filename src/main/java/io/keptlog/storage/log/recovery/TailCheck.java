@@ -74,16 +74,20 @@ public final class TailCheck {
     }
 
     /**
-     * Finds out what the next start would find.
+     * Examines a partition as the next start would, for tools that must not change its files.
      *
-     * @param cleanEnd where the log ended at the last graceful stop, when that is known
+     * @param cleanEnd where the log ended at the last graceful stop, or null if that is unknown
      */
     public static Diagnosis preview(FileLayer files, Path dataDir, PartitionSpec spec, @Nullable Checkpoint cleanEnd)
             throws NoDescriptorException {
         return new TailCheck(files, PartitionPaths.inPlace(dataDir, spec.ref()), spec, cleanEnd, summary -> {}).run();
     }
 
-    /** @throws NoDescriptorException says nothing about the files, unlike other errors of reading */
+    /**
+     * Examines the partition. A read error counts as damage.
+     *
+     * @throws NoDescriptorException if the process has too many open files, which is not the partition's fault
+     */
     Diagnosis run() throws NoDescriptorException {
         Damage damage = null;
         try {
@@ -191,8 +195,9 @@ public final class TailCheck {
     }
 
     /**
-     * An index file is written soon after its segment is full, oldest first, and at the latest by a graceful stop. So a crash explains a missing
-     * one only if no index of a later segment exists.
+     * Records a rebuilt index, and decides whether its loss is reported as damage. Index files are written soon after
+     * their segments are full, oldest first, and at the latest during a graceful stop. So a missing one is harmless
+     * only after a crash, and only if neither this segment nor a later one has an index file.
      */
     private void noteRebuilt(RecoveredSegment segment) {
         boolean damaged = cleanEnd != null
@@ -270,7 +275,10 @@ public final class TailCheck {
         }
     }
 
-    /** Takes the epochs below the start of the scan from their file if it matches the start, otherwise from the frames. */
+    /**
+     * Finds the epochs of the frames before the start of the scan. They come from the epochs file if it agrees with the
+     * log at that point, and are otherwise rebuilt from the frames.
+     */
     private void readEpochs(FoundSegment segment, long position, FrameChain start) throws IOException {
         boolean nothingBelow = start.endOffset() == firstOffset;
         boolean matches = epochsOnDisk != null
@@ -287,7 +295,9 @@ public final class TailCheck {
         epochs = indexes.epochs(segment.baseOffset(), position, below);
     }
 
-    /** Costs nothing as long as no producer has ever written. */
+    /**
+     * Restores the state with which duplicate sends are detected. This reads nothing if no frame affects that state.
+     */
     private void readProducers(ScanStart start) throws IOException {
         if (!start.producersBelow && !producerSeen) {
             return;
@@ -346,11 +356,12 @@ public final class TailCheck {
     }
 
     /**
-     * Where reading frames begins.
+     * Where the check begins to read frames. Earlier frames are trusted without being read.
      *
      * @param segment index of the segment in {@link #kept}
-     * @param chain null at the beginning of a segment: its first frame follows the end of the segment before it
-     * @param producersBelow whether frames below may carry a producer
+     * @param chain what the first frame must follow. It is null at the start of a segment, where that is the end of the
+     *     previous segment
+     * @param producersBelow whether earlier frames may affect the detection of duplicate sends
      * @param missingBase base offset of the checkpoint's segment when it is missing, otherwise −1
      */
     private record ScanStart(
@@ -361,9 +372,9 @@ public final class TailCheck {
             long missingBase,
             long savedBytes) {
         /**
-         * Starts at the older of the two checkpoints if possible. So the frames just below the newest checkpoint are read as well, and a log that
-         * lost them is not taken for intact. Starts at the beginning of the segment if one read covers it anyway. Without a checkpoint, starts
-         * at the newest segment.
+         * Starts at the older of the two checkpoints if possible. The frames just before the newest checkpoint are then
+         * read as well, so that their loss is noticed. Starts at the beginning of the segment if one read covers it
+         * anyway. Without a checkpoint, starts at the newest segment.
          */
         static ScanStart choose(CheckpointFile.Content evidence, List<FoundSegment> kept) {
             Checkpoint newest = evidence.newest();
@@ -380,7 +391,8 @@ public final class TailCheck {
                     .filter(s -> s.baseOffset() < from.segmentBase())
                     .count();
             long missingBase = exists(kept, from.segmentBase()) ? -1 : from.segmentBase();
-            // If the log consists of one empty segment, only the checkpoint knows what its first frame must follow.
+            // If the log consists of one empty segment, only the checkpoint has the checksum to which the next frame
+            // must be chained.
             boolean onlyCheckpointKnows = before == 0
                     && missingBase < 0
                     && from.position() == SegmentHeader.FIRST_FRAME_POSITION

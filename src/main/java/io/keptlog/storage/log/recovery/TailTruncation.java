@@ -25,9 +25,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes a checked log appendable: copies a torn tail to the quarantine, removes it from the log, and puts the rest on stable storage.
- * <p>Each step is synced before the next one begins, so a recovery that was killed at any point can start again and leads to the same log.
- * After an IOException, the log is as good as before but not appendable. Used once, by one thread.
+ * Makes a checked log appendable: copies a torn tail to the quarantine, removes it from the log, and puts the rest on
+ * stable storage.
+ *
+ * <p>Each step is synced before the next one begins, so a recovery that was killed at any point can start again and
+ * leads to the same log. After an IOException, the log has lost no intact frame, but must not take appends. Used once,
+ * by one thread.
  */
 final class TailTruncation {
     private static final Logger LOG = LoggerFactory.getLogger(TailTruncation.class);
@@ -42,7 +45,7 @@ final class TailTruncation {
     private final long firstOffset;
     private final long endOffset;
 
-    /** @param found a log without damage */
+    /** @param found the diagnosis of the log, which must not be damaged */
     TailTruncation(
             FileLayer files, PartitionPaths paths, Quarantine quarantine, PartitionReports reports, Diagnosis found) {
         this.files = files;
@@ -90,8 +93,8 @@ final class TailTruncation {
     }
 
     /**
-     * Syncs changes of an earlier recovery that may have been killed before it could sync them. They are in the page cache, so there is nothing
-     * left to change, but a power failure would undo them.
+     * Syncs what an earlier recovery may have changed just before it was killed. Such changes are visible through the
+     * page cache, so this recovery does not repeat them, but a power failure would still undo them.
      */
     private void syncEarlierChanges() throws IOException {
         quarantine.sync();
@@ -116,7 +119,8 @@ final class TailTruncation {
                         + (later == 0 ? "." : " and " + later + " later segments."));
         Checkpoint lowered = evidence;
         if (evidence != null && evidence.newestSegmentBase() > tail.segmentBase()) {
-            // Otherwise, after a kill below, the next start would miss the removed segments.
+            // Take the later segments out of the checkpoint before they are moved. Otherwise, if this recovery is
+            // killed, the next start would report them as missing.
             lowered = evidence.next(
                     evidence.firstOffset(),
                     tail.segmentBase(),
@@ -149,10 +153,10 @@ final class TailTruncation {
     }
 
     /**
-     * Writes every byte above the checkpoint again and syncs it. An fsync alone would prove nothing: after a failed write-back, the kernel may
-     * hold bytes in clean pages that are not on the disk.
+     * Writes every byte after the checkpoint again and syncs it. An fsync alone would prove nothing: after a failed
+     * write-back, the kernel may hold bytes in clean pages that are not on the disk.
      *
-     * @return whether there were any
+     * @return whether there were any such bytes
      */
     private boolean rewriteAbove(@Nullable Checkpoint evidence) throws IOException {
         long fromBase = evidence == null ? found.segments().getLast().baseOffset() : evidence.segmentBase();
@@ -188,7 +192,10 @@ final class TailTruncation {
         return true;
     }
 
-    /** Runs before the checkpoint is written, which must not pass the first frame of an epoch that is not in the file. */
+    /**
+     * Brings the epochs file up to date. This must happen before the checkpoint is written, because the next start
+     * relies on the file for all epochs before the checkpoint.
+     */
     private void writeEpochs() throws IOException {
         if (found.epochsDamaged()) {
             reports.rebuilt(
@@ -223,7 +230,8 @@ final class TailTruncation {
             files.syncDirectory(paths.directory());
         }
         if (evidence == null) {
-            // Both slots were damaged. Write the other one too, so that the next start does not report it again.
+            // The checkpoint file has two slots, and neither was valid. Write the second one too, so that the next
+            // start does not report the damage again.
             now = now.after(now);
             CheckpointFile.put(files, paths.checkpoint(), now);
         }

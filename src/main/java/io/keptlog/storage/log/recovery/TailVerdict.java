@@ -25,10 +25,11 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides what it means that the chain of frames ends at some position: the end of the log, a tail that a crash tore, or damage. Nothing else
- * decides this. Changes nothing.
+ * Decides why a log's intact frames end at some position: the log really ends there, a crash has interrupted a write (a
+ * torn tail), or the log is damaged. No other class makes this decision. Changes nothing.
  *
- * <p>It is damage if anything on disk shows that messages beyond the position were persisted, or that the frame there was once whole.
+ * <p>It is damage if anything on disk shows that messages beyond the position were persisted, or that the frame there
+ * was once whole.
  */
 final class TailVerdict {
     private final FileLayer files;
@@ -55,9 +56,11 @@ final class TailVerdict {
     }
 
     /**
-     * @param checkpoint the newest one, or null
+     * Returns where the log ends, and how much of a torn tail follows.
+     *
+     * @param checkpoint the newest checkpoint, or null if there is none
      * @param cleanEnd where the log ended at the last graceful stop, or null after a crash
-     * @throws DamageFoundException the log was longer
+     * @throws DamageFoundException if the files show that the log is damaged, and not just torn
      */
     Diagnosis.Tail judge(FileFrameBytes bytes, @Nullable Checkpoint checkpoint, @Nullable Checkpoint cleanEnd)
             throws IOException, DamageFoundException {
@@ -80,7 +83,10 @@ final class TailVerdict {
                 cleanEnd == null && (frameLike || highestEnd > endOffset));
     }
 
-    /** Collects what intact headers beyond the end say, in this segment and in later ones. */
+    /**
+     * Searches the rest of this segment and the later segments for intact frame headers, and records the highest
+     * offsets in them.
+     */
     private void readBeyondEnd(FrameScanner scanner) throws IOException {
         scanner.search(scanned.position(), this::note);
         for (FoundSegment other : later) {
@@ -117,9 +123,10 @@ final class TailVerdict {
     }
 
     /**
-     * Whether a segment without a header is a new one that was never synced. A checkpoint names a segment only when its header and its name
-     * are on stable storage. So a power failure may leave a name without a header beyond the checkpoint's newest segment, and nothing in that
-     * segment was ever persisted. A graceful stop may also come right after a new segment was created; that segment is empty.
+     * Returns whether a segment lacks its header only because it was new and had never been synced. Such a segment has
+     * no persisted messages. A checkpoint names a segment only after its header is synced, so after a crash this
+     * applies to segments that are newer than the checkpoint. After a graceful stop, it applies to an empty segment at
+     * the log's end.
      */
     private static boolean isUnsyncedRoll(
             FoundSegment other, @Nullable Checkpoint checkpoint, @Nullable Checkpoint cleanEnd) {
@@ -183,9 +190,10 @@ final class TailVerdict {
     }
 
     /**
-     * Distinguishes a frame that a crash tore from a complete frame that was damaged later. Frames are written to space that is all zeros,
-     * and a disk writes a sector completely or not at all. So a torn frame has a sector that is still zero, or ends in zeros. A complete frame
-     * has neither, even if some of its bytes are wrong; to cut it would hide damage.
+     * Distinguishes a frame that a crash tore from a complete frame that was damaged later. Frames are written to space
+     * that is all zeros, and a disk writes a sector completely or not at all. So a torn frame has a sector that is
+     * still zero, or ends in zeros. A complete frame has neither, even if some of its bytes are wrong; removing it as
+     * torn would hide damage.
      */
     static final class BadFrame {
         private static final int SECTOR_BYTES = 512;
@@ -221,11 +229,15 @@ final class TailVerdict {
             var frame = new BadFrame(bytes, position);
             boolean lengthsAgree =
                     frameLength == ((bodyEnd + FrameHeader.ALIGNMENT_BYTES - 1) & -FrameHeader.ALIGNMENT_BYTES);
-            // If they do not, one of them may be damaged: the frame is complete if it is complete by either length.
+            // If the two lengths disagree, either may be the damaged one. So the frame counts as complete if it is
+            // complete by either of them.
             return frame.isWholeByBody(bodyEnd) || (!lengthsAgree && frame.isWholeByLength(frameLength));
         }
 
-        /** Whether at least two of the four fields with a known value have it. One wrong bit changes only one of them. */
+        /**
+         * Returns whether these bytes were once a frame header. Four of its fields are predictable, and two of them
+         * must match. A single flipped bit spoils only one.
+         */
         private static boolean isRecognisable(MemorySegment head, FrameChain expected, long incarnation) {
             int signs = 0;
             signs += head.get(U32, FrameHeader.MAGIC) == FrameHeader.MAGIC_VALUE ? 1 : 0;
@@ -235,7 +247,10 @@ final class TailVerdict {
             return signs >= 2;
         }
 
-        /** A zero proves nothing, because it may never have been written. */
+        /**
+         * Returns whether a field has its expected value. A zero never counts as a match, because unwritten space is
+         * zero too.
+         */
         private static boolean isNumber(long found, long expected) {
             return found == expected && found != 0;
         }
