@@ -129,8 +129,9 @@ class JobQueryController {
             throw invalid(
                     REASON, "'reason' finds only unfinished jobs, because a finished job does not keep its reason.");
         } else {
-            EndedJobs.Page page = finished.list(name, new EndedJobs.Filter(end, key, inMessages), place(cursor), limit);
-            EndedJobs.Place next = page.next();
+            EndedJobs.Page page =
+                    finished.list(name, new EndedJobs.Filter(end, key, inMessages), sortKey(cursor), limit);
+            EndedJobs.SortKey next = page.next();
             replies.finished(
                     page.jobs(),
                     next == null
@@ -185,7 +186,7 @@ class JobQueryController {
         replies.found(
                 scan
                         ? search.find(stream, wanted, mayPoll, cursor == null ? null : SearchCursor.parse(cursor))
-                        : search.findByHint(stream, wanted, mayPoll),
+                        : search.findWithoutScan(stream, wanted, mayPoll),
                 exactBytes,
                 response);
     }
@@ -241,12 +242,12 @@ class JobQueryController {
         return new Position(Long.parseLong(parts.group(1)), Long.parseLong(parts.group(2)));
     }
 
-    private static EndedJobs.Place place(@Nullable String cursor) {
+    private static EndedJobs.SortKey sortKey(@Nullable String cursor) {
         if (cursor == null) {
-            return EndedJobs.Place.START;
+            return EndedJobs.SortKey.START;
         }
         Matcher parts = parts(FINISHED_CURSOR, cursor);
-        return new EndedJobs.Place(
+        return new EndedJobs.SortKey(
                 Long.parseLong(parts.group(1), 16), Integer.parseInt(parts.group(2)), Long.parseLong(parts.group(3)));
     }
 

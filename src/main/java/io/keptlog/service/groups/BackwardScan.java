@@ -17,10 +17,16 @@ import java.util.function.Predicate;
 final class BackwardScan {
     private static final int FIRST_CHUNK_OFFSETS = 512;
 
-    /** A chunk that needs more reads is given up for a smaller one, so that a page of a search can end in time. */
+    /**
+     * If a chunk needs more reads than this, the scan retries with a smaller one, so that a page of a search can end in
+     * time.
+     */
     private static final int CHUNK_MAX_READS = 16;
 
-    /** A chunk shrinks by this factor. It doubles if it has needed at most this part of the allowed reads. */
+    /**
+     * A chunk that needs too many reads is divided by this number. The next chunk is twice as large if one has needed
+     * at most a quarter of the allowed reads.
+     */
     private static final int SHRINK_FACTOR = 4;
 
     private final MessageScan scan;
@@ -51,7 +57,7 @@ final class BackwardScan {
         return toOffset > fromOffset;
     }
 
-    /** Returns the offset from which on all messages of the range have been searched. */
+    /** Returns the lowest offset that has been searched. All later messages of the range have been searched too. */
     long searchedFrom() {
         return toOffset;
     }

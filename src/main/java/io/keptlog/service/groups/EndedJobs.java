@@ -28,11 +28,11 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lists the finished jobs of a group, beginning with the newest message of all its partitions. The list has the
- * messages that are still in the log, and the lost jobs. Thread-safe.
+ * Lists the finished jobs of a group, beginning with the newest message of all its partitions. A job is listed only
+ * while its message is still in the log, except that lost jobs are listed without their messages. Thread-safe.
  */
 public final class EndedJobs {
-    /** The time of a place that comes before all others. Lost jobs have it too, because their messages are gone. */
+    /** An append time that sorts before all real ones. Lost jobs get it, because their messages and times are gone. */
     private static final long NO_TIME = Long.MAX_VALUE;
 
     private static final int FIRST_READ_MIN = 2;
@@ -45,69 +45,76 @@ public final class EndedJobs {
         this.lookup = lookup;
     }
 
-    /** The place of a message in the list, which is in descending order of these three numbers. */
-    public record Place(long appendMicros, int partitionId, long offset) {
-        public static final Place START = new Place(NO_TIME, Integer.MAX_VALUE, 0);
+    /**
+     * Orders the jobs in the list, which is sorted by these three numbers in descending order. It is also the list's
+     * cursor.
+     */
+    public record SortKey(long appendMicros, int partitionId, long offset) {
+        public static final SortKey START = new SortKey(NO_TIME, Integer.MAX_VALUE, 0);
 
-        private static final Comparator<Place> ORDER = Comparator.comparingLong(Place::appendMicros)
-                .thenComparingInt(Place::partitionId)
-                .thenComparingLong(Place::offset)
+        private static final Comparator<SortKey> ORDER = Comparator.comparingLong(SortKey::appendMicros)
+                .thenComparingInt(SortKey::partitionId)
+                .thenComparingLong(SortKey::offset)
                 .reversed();
     }
 
     /** @param key null for any key */
     public record Filter(JobEnd end, byte @Nullable [] key, MessageSearch search) {}
 
-    /** @param next the last place that this page has looked at; null if no job follows */
-    public record Page(List<FoundJob> jobs, @Nullable Place next) {}
+    /** @param next the sort key of the last job that this page has looked at; null if no job follows */
+    public record Page(List<FoundJob> jobs, @Nullable SortKey next) {}
 
-    /** Lists the jobs that follow a place. A search that takes long returns a short page. */
-    public Page list(GroupName name, Filter filter, Place after, int limit) {
+    /**
+     * Lists the jobs that come after a sort key. If that takes long, the page may have fewer jobs than the limit
+     * although more follow.
+     */
+    public Page list(GroupName name, Filter filter, SortKey after, int limit) {
         return LongComputation.run(() -> listInSlices(name, filter, after, limit));
     }
 
-    private Page listInSlices(GroupName name, Filter filter, Place after, int limit) {
+    private Page listInSlices(GroupName name, Filter filter, SortKey after, int limit) {
         Group group = Group.find(catalog.state(), name);
         lookup.requireUpgraded();
-        var sources = new PriorityQueue<Source>(Comparator.comparing(source -> source.first().place, Place.ORDER));
+        var readers = new PriorityQueue<PartitionReader>(
+                Comparator.comparing(reader -> reader.first().sortKey, SortKey.ORDER));
         int firstRead = Math.max(
                 FIRST_READ_MIN, limit / Math.max(1, group.topic().partitions().size()) + 1);
         for (PartitionSpec partition : group.topic().specs()) {
-            var source = new Source(group, lookup.open(partition), filter, after, firstRead);
-            if (source.hasMore()) {
-                sources.add(source);
+            var reader = new PartitionReader(group, lookup.open(partition), filter, after, firstRead);
+            if (reader.hasMore()) {
+                readers.add(reader);
             }
         }
-        var enough = Deadline.inMillis(JobService.LISTING_MAX_MILLIS);
+        var pageEnd = Deadline.inMillis(JobService.LISTING_MAX_MILLIS);
         var jobs = new ArrayList<FoundJob>();
         long bytes = 0;
-        Place last = after;
-        while (!sources.isEmpty()) {
-            Source source = sources.remove();
-            Candidate next = source.candidates.removeFirst();
+        SortKey last = after;
+        while (!readers.isEmpty()) {
+            PartitionReader reader = readers.remove();
+            Candidate next = reader.candidates.removeFirst();
             if (next.matches) {
                 if (jobs.size() == limit || bytes >= JobService.PAGE_MAX_BYTES) {
                     return new Page(jobs, last);
                 }
-                jobs.add(source.job(next.place.offset));
+                jobs.add(reader.job(next.sortKey.offset));
                 bytes += next.payloadBytes;
             }
-            last = next.place;
-            if (source.hasMore()) {
-                sources.add(source);
+            last = next.sortKey;
+            if (reader.hasMore()) {
+                readers.add(reader);
             }
-            if (enough.passed() && !sources.isEmpty()) {
+            if (pageEnd.passed() && !readers.isEmpty()) {
                 return new Page(jobs, last);
             }
         }
         return new Page(jobs, null);
     }
 
-    /** An offset that the list has looked at. One that does not match still moves the cursor on. */
-    private record Candidate(Place place, boolean matches, int payloadBytes) {}
+    /** A message that may belong in the list. Even if it does not match the filter, it moves the cursor forward. */
+    private record Candidate(SortKey sortKey, boolean matches, int payloadBytes) {}
 
     /** Reads the candidates of one partition from the newest to the oldest, in batches that grow. */
-    private final class Source {
+    private final class PartitionReader {
         private final Group group;
         private final PartitionLog log;
         private final Filter filter;
@@ -119,10 +126,10 @@ public final class EndedJobs {
         private int batch;
         private long historyMillis;
 
-        /** The time of the last candidate, which also stands in for the time of a message that is gone. */
+        /** The append time of the previous candidate. It is used for the next one if that one's message is gone. */
         private long micros;
 
-        Source(Group group, PartitionLog log, Filter filter, Place after, int firstRead) {
+        PartitionReader(Group group, PartitionLog log, Filter filter, SortKey after, int firstRead) {
             this.group = group;
             this.log = log;
             this.filter = filter;
@@ -134,7 +141,8 @@ public final class EndedJobs {
                     ? 0
                     : Math.max(log.status().firstOffset(), isUnknown ? GroupStart.passed(group.entry(), log) : 0);
             int partitionId = log.spec().ref().partitionId();
-            // The partitions after the cursor's have already listed their messages of the cursor's time.
+            // Among messages with the same time, higher partitions come first. So they have already listed their
+            // messages with the cursor's time.
             micros = partitionId > after.partitionId ? after.appendMicros - 1 : after.appendMicros;
             if (partitionId == after.partitionId) {
                 toOffset = after.offset;
@@ -167,6 +175,8 @@ public final class EndedJobs {
             if (isEmpty && toOffset <= fromOffset) {
                 return;
             }
+            // If this batch has no job, add a candidate that does not match, so that the cursor still moves past the
+            // offsets that were searched.
             long[] offsets = isEmpty
                     ? new long[] {toOffset}
                     : Arrays.stream(found.offsets()).sorted().toArray();
@@ -175,20 +185,20 @@ public final class EndedJobs {
                     .forEach((index, message, attributes) -> read.put(
                             offsets[index],
                             new Candidate(
-                                    place(message.timestampMicros(), offsets[index]),
+                                    sortKey(message.timestampMicros(), offsets[index]),
                                     matches(message),
                                     message.payloadLength())));
             boolean matchesWithoutMessage = isLost && filter.key == null && filter.search.equals(MessageSearch.ANY);
             for (int i = offsets.length - 1; i >= 0; i--) {
                 Candidate one = read.getOrDefault(
-                        offsets[i], new Candidate(place(micros, offsets[i]), matchesWithoutMessage, 0));
-                micros = one.place.appendMicros;
-                candidates.addLast(isEmpty ? new Candidate(one.place, false, 0) : one);
+                        offsets[i], new Candidate(sortKey(micros, offsets[i]), matchesWithoutMessage, 0));
+                micros = one.sortKey.appendMicros;
+                candidates.addLast(isEmpty ? new Candidate(one.sortKey, false, 0) : one);
             }
         }
 
-        private Place place(long appendMicros, long offset) {
-            return new Place(isLost ? NO_TIME : appendMicros, log.spec().ref().partitionId(), offset);
+        private SortKey sortKey(long appendMicros, long offset) {
+            return new SortKey(isLost ? NO_TIME : appendMicros, log.spec().ref().partitionId(), offset);
         }
 
         private boolean matches(RecordReader message) {

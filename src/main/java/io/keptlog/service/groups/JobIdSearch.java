@@ -42,11 +42,16 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the jobs of all messages in a stream that have an id or a key. An id that the server has made says when its message was
- * sent, so a few reads find the original. Only its dead letter topics are then scanned for copies, unless a copy may
- * have gone elsewhere. Messages have no index, so a key or any other id needs a scan. A scan begins with the most recent period
- * in all partitions, goes on with ever older ones, and returns a page whenever its time is over. In each partition, it
- * takes the newest messages of a period first. Thread-safe.
+ * Finds the jobs of all messages in a stream that have a given id or key. Messages have no index, so a search has up to
+ * two steps. Thread-safe.
+ *
+ * <p>First, if the server made the id, the id says when its message was sent. A few reads around that time then find
+ * the <i>original</i>, which is the message as it was sent, and not a copy in a dead letter topic.
+ *
+ * <p>Second, a <i>scan</i> reads messages from the newest to the oldest. It divides the past into periods, and finishes
+ * one period in all partitions before it begins the next. It returns a page with a cursor whenever its time is over. If
+ * the original was found, the scan looks for its copies, and reads only its dead letter topics unless a copy may have
+ * gone elsewhere. Otherwise it reads all topics.
  */
 public final class JobIdSearch {
     private static final int PAGE_MAX_MILLIS = 2_000;
@@ -65,11 +70,17 @@ public final class JobIdSearch {
             Duration.ofDays(2),
             Duration.ofDays(14));
 
-    /** The most by which the clocks of two brokers are assumed to differ, and a send to be delayed. */
+    /**
+     * A message's append time is assumed to differ from the time in its id by at most this much, through a delayed send
+     * or the different clocks of two brokers.
+     */
     private static final Duration SKEW_MAX = Duration.ofMinutes(1);
 
-    /** How far from the time in its id a message is looked for, in one attempt after another. */
-    private static final List<Duration> HINT_DISTANCES =
+    /**
+     * The search for the original reads this far around the time in the id. It tries each distance in all partitions
+     * before the next one.
+     */
+    private static final List<Duration> DISTANCES_FROM_ID_TIME =
             List.of(Duration.ofMillis(50), Duration.ofSeconds(2), SKEW_MAX);
 
     private final Catalog catalog;
@@ -84,13 +95,13 @@ public final class JobIdSearch {
         this.clock = clock;
     }
 
-    /** A partition that could not be read, so that it may have further jobs. */
+    /** A partition that could not be searched completely. It may have jobs that the search has not found. */
     public record Unsearched(String topic, int partitionId, String reason) {}
 
     /**
      * @param jobs only those that this page has found
      * @param next null on the last page
-     * @param complete whether this is the last page, and no page has left out a partition
+     * @param complete whether this is the last page, and every page could search all its partitions
      * @param searchedBackTo if further pages follow, all messages since this time have been searched. It is null while
      *     the first period is not finished
      */
@@ -108,31 +119,31 @@ public final class JobIdSearch {
     public Page find(
             Identifier stream, MessageSearch wanted, Predicate<TopicEntry> mayPoll, @Nullable SearchCursor cursor) {
         Search search = prepare(stream, wanted, mayPoll);
-        return LongComputation.run(() -> cursor != null ? search.scan(cursor) : search.begin());
+        return LongComputation.run(() -> cursor != null ? search.scan(cursor) : search.firstPage());
     }
 
     /**
-     * Looks only around the time in the id, so it finds no copy of the message and no task. The page has no cursor, and
-     * is never complete.
+     * Looks only for the original message, around the time in its id. So it finds neither copies nor messages whose
+     * task has this id. The page has no cursor, and is never marked as complete.
      *
      * @param mayPoll the search leaves out all other topics
      */
-    public Page findByHint(Identifier stream, MessageSearch id, Predicate<TopicEntry> mayPoll) {
-        return LongComputation.run(prepare(stream, id, mayPoll)::hintOnly);
+    public Page findWithoutScan(Identifier stream, MessageSearch id, Predicate<TopicEntry> mayPoll) {
+        return LongComputation.run(prepare(stream, id, mayPoll)::withoutScan);
     }
 
     private Search prepare(Identifier stream, MessageSearch wanted, Predicate<TopicEntry> mayPoll) {
         StreamEntry searched = CatalogLookup.stream(catalog.state(), stream, CatalogLookup.Missing.SPECIFIC);
-        List<Place> places = searched.topics().values().stream()
+        List<TopicPartition> partitions = searched.topics().values().stream()
                 .filter(topic -> !topic.groups().isEmpty() && mayPoll.test(topic))
                 .sorted(Comparator.comparingInt(TopicEntry::id))
-                .flatMap(topic -> topic.specs().stream().map(partition -> new Place(topic, partition)))
+                .flatMap(topic -> topic.specs().stream().map(partition -> new TopicPartition(topic, partition)))
                 .toList();
         lookup.requireUpgraded();
-        return new Search(searched, wanted, places);
+        return new Search(searched, wanted, partitions);
     }
 
-    private record Place(TopicEntry topic, PartitionSpec partition) {
+    private record TopicPartition(TopicEntry topic, PartitionSpec partition) {
         int partitionId() {
             return partition.ref().partitionId();
         }
@@ -142,92 +153,98 @@ public final class JobIdSearch {
         }
     }
 
-    private record Hit(Place place, long offset, long appendMicros) {}
+    private record Original(TopicPartition where, long offset, long appendMicros) {}
 
-    /** The work for one page. */
+    /** The state of a search while it builds one page. */
     private final class Search {
         private final StreamEntry stream;
         private final MessageSearch wanted;
-        private final List<Place> places;
+        private final List<TopicPartition> partitions;
         private final List<FoundJob> jobs = new ArrayList<>();
         private final Map<PartitionSpec, Unsearched> unsearched = new LinkedHashMap<>();
 
         /** The partitions whose reads have failed. This page does not wait for them again. */
         private final Set<PartitionSpec> failed = new HashSet<>();
 
-        /** The partition in which the time for the hint has run out; null if it has not. */
-        private @Nullable Place hintEndedIn;
+        /** The partition in which the search for the original ran out of time; null if it did not. */
+        private @Nullable TopicPartition timedOutIn;
 
-        Search(StreamEntry stream, MessageSearch wanted, List<Place> places) {
+        Search(StreamEntry stream, MessageSearch wanted, List<TopicPartition> partitions) {
             this.stream = stream;
             this.wanted = wanted;
-            this.places = places;
+            this.partitions = partitions;
         }
 
-        Page begin() {
+        Page firstPage() {
             long nowMicros = Micros.now(clock);
-            Hit hit = byHint(nowMicros);
-            if (hit == null) {
+            Original original = findOriginal(nowMicros);
+            if (original == null) {
                 return scan(SearchCursor.first(nowMicros));
             }
-            jobs.addAll(lookup.ofMessage(hit.place.topic, hit.place.partition, hit.offset));
+            // The scan must read all topics if the original is no group's job, or if the text may be the id of a task.
+            jobs.addAll(lookup.ofMessage(original.where.topic, original.where.partition, original.offset));
             return scan(SearchCursor.forCopies(
                     nowMicros,
-                    hit.appendMicros - micros(SKEW_MAX),
-                    hit.place.topic.id(),
-                    hit.place.partitionId(),
-                    hit.offset,
+                    original.appendMicros - micros(SKEW_MAX),
+                    original.where.topic.id(),
+                    original.where.partitionId(),
+                    original.offset,
                     jobs.isEmpty()
                             || (wanted.idText() != null && wanted.idText().hasMoreThanUuid())));
         }
 
-        Page hintOnly() {
-            Hit hit = byHint(Micros.now(clock));
-            if (hintEndedIn != null) {
+        Page withoutScan() {
+            Original original = findOriginal(Micros.now(clock));
+            if (timedOutIn != null) {
                 unsearched.putIfAbsent(
-                        hintEndedIn.partition,
-                        hintEndedIn.unsearched(
+                        timedOutIn.partition,
+                        timedOutIn.unsearched(
                                 "The search without a scan ran out of time here. Search again with a scan."));
             }
-            return hit == null
+            return original == null
                     ? new Page(List.of(), null, false, null, List.copyOf(unsearched.values()))
                     : new Page(
-                            lookup.ofMessage(hit.place.topic, hit.place.partition, hit.offset),
+                            lookup.ofMessage(original.where.topic, original.where.partition, original.offset),
                             null,
                             false,
                             null,
                             List.of());
         }
 
-        /** Looks for the original message around the time in the id, and first in the topic to which the id points. */
-        private @Nullable Hit byHint(long nowMicros) {
+        /**
+         * Looks for the original message around the time in the id, and returns null if it finds none. The id also has
+         * some bits of its topic's id, so matching topics are read first.
+         */
+        private @Nullable Original findOriginal(long nowMicros) {
             UUID id = wanted.id();
             long madeMicros = id == null ? Long.MAX_VALUE : TimeUnit.MILLISECONDS.toMicros(TimedIds.millis(id));
+            // The server cannot have made this id, so the time in it means nothing.
             if (id == null || !TimedIds.hasTheForm(id) || madeMicros > nowMicros + micros(SKEW_MAX)) {
                 return null;
             }
-            List<Place> likeliestFirst = places.stream()
-                    .sorted(Comparator.comparing(place -> !TimedIds.pointsToTopic(id, place.topic.id())))
+            List<TopicPartition> likeliestFirst = partitions.stream()
+                    .sorted(Comparator.comparing(where -> !TimedIds.pointsToTopic(id, where.topic.id())))
                     .toList();
-            // Waits for a place do not count, because other searches must not make the hint miss its message.
+            // Time spent waiting behind other searches does not count. Otherwise a busy server would make this search
+            // miss its message.
             long endNanos = Deadline.inMillis(PAGE_MAX_MILLIS).atNanos();
             BooleanSupplier isOver = () -> new Deadline(endNanos + LongComputation.waitedNanos()).passed();
-            for (Duration distance : HINT_DISTANCES) {
+            for (Duration distance : DISTANCES_FROM_ID_TIME) {
                 // With one clock, a message is appended after its id was made. So the first attempt looks only forward.
                 long fromMicros =
-                        distance.equals(HINT_DISTANCES.getFirst()) ? madeMicros : madeMicros - micros(distance);
-                for (Place place : likeliestFirst) {
-                    Hit hit = between(
-                            place,
+                        distance.equals(DISTANCES_FROM_ID_TIME.getFirst()) ? madeMicros : madeMicros - micros(distance);
+                for (TopicPartition where : likeliestFirst) {
+                    Original original = findOriginalBetween(
+                            where,
                             fromMicros,
                             madeMicros + micros(distance),
-                            distance.equals(HINT_DISTANCES.getLast()),
+                            distance.equals(DISTANCES_FROM_ID_TIME.getLast()),
                             isOver);
-                    if (hit != null) {
-                        return hit;
+                    if (original != null) {
+                        return original;
                     }
                     if (isOver.getAsBoolean()) {
-                        hintEndedIn = place;
+                        timedOutIn = where;
                         return null;
                     }
                 }
@@ -235,49 +252,59 @@ public final class JobIdSearch {
             return null;
         }
 
-        private @Nullable Hit between(
-                Place place, long fromMicros, long toMicros, boolean orCarried, BooleanSupplier isOver) {
-            var hits = new ArrayList<Hit>();
-            search(place, scan -> {
+        /**
+         * Looks for the original among the messages that one partition received between two times.
+         *
+         * @param orCarried whether to include the messages that retention has moved to the carry log, if they may be in
+         *     that range
+         */
+        private @Nullable Original findOriginalBetween(
+                TopicPartition where, long fromMicros, long toMicros, boolean orCarried, BooleanSupplier isOver) {
+            var found = new ArrayList<Original>();
+            readPartition(where, scan -> {
                 long end = scan.offsetAt(toMicros, false);
                 for (long at = scan.offsetAt(fromMicros, orCarried);
-                        at < end && hits.isEmpty() && !isOver.getAsBoolean(); ) {
+                        at < end && found.isEmpty() && !isOver.getAsBoolean(); ) {
                     at = scan.visitSome(at, end, message -> {
-                        if (wanted.isIdOf(message) && !isCopy(message, place.topic)) {
-                            hits.add(new Hit(place, message.offset(), message.timestampMicros()));
+                        if (wanted.isIdOf(message) && !isCopy(message, where.topic)) {
+                            found.add(new Original(where, message.offset(), message.timestampMicros()));
                         }
                     });
                 }
                 return null;
             });
-            return hits.isEmpty() ? null : hits.getFirst();
+            return found.isEmpty() ? null : found.getFirst();
         }
 
+        /** Scans from the cursor until all periods are done, the page is full, or its time is over. */
         Page scan(SearchCursor start) {
-            var enough = Deadline.inMillis(PAGE_MAX_MILLIS);
+            var pageEnd = Deadline.inMillis(PAGE_MAX_MILLIS);
             Set<Integer> deadLetterTopics = deadLetterTopicsOf(start.originalTopicId());
             SearchCursor at = start;
             while (true) {
-                for (Place place : places) {
-                    SearchCursor here = at.in(place.topic.id(), place.partitionId());
-                    if (here == null || !at.covers(deadLetterTopics.contains(place.topic.id()))) {
+                for (TopicPartition where : partitions) {
+                    SearchCursor here = at.inPartition(where.topic.id(), where.partitionId());
+                    // An earlier page has done this partition for this period, or its topic is not being read now.
+                    if (here == null || !at.covers(deadLetterTopics.contains(where.topic.id()))) {
                         continue;
                     }
-                    Long stop = search(place, scan -> scanPeriod(place, scan, here, enough));
-                    if (stop != null || enough.passed()) {
-                        return unfinishedPage(
-                                widened(stop != null ? here.at(stop) : here.nextPartition(), deadLetterTopics));
+                    Long stop = readPartition(where, scan -> scanPeriod(where, scan, here, pageEnd));
+                    // The page ends here. The next one continues inside this partition, or with the next partition.
+                    if (stop != null || pageEnd.passed()) {
+                        return unfinishedPage(withOtherTopicsIfNeeded(
+                                stop != null ? here.withOffset(stop) : here.nextPartition(), deadLetterTopics));
                     }
                 }
-                at = widened(at, deadLetterTopics);
+                at = withOtherTopicsIfNeeded(at, deadLetterTopics);
                 if (isLastPeriod(at) && !at.needsOtherTopics()) {
                     return new Page(
                             jobs,
                             null,
-                            !start.hasSkipped() && unsearched.isEmpty(),
+                            !start.hasUnsearched() && unsearched.isEmpty(),
                             null,
                             List.copyOf(unsearched.values()));
                 }
+                // After the oldest period of the dead letter topics, start again with the newest period of the others.
                 at = isLastPeriod(at) ? at.toOtherTopics() : at.nextPeriod();
             }
         }
@@ -298,20 +325,24 @@ public final class JobIdSearch {
                     .toList();
         }
 
-        private SearchCursor widened(SearchCursor cursor, Set<Integer> deadLetterTopics) {
+        /** Extends the scan beyond the dead letter topics if one of this page's jobs may have a copy elsewhere. */
+        private SearchCursor withOtherTopicsIfNeeded(SearchCursor cursor, Set<Integer> deadLetterTopics) {
             return jobs.stream().anyMatch(job -> mayHaveCopiesElsewhere(job, deadLetterTopics))
-                    ? cursor.widened()
+                    ? cursor.withOtherTopics()
                     : cursor;
         }
 
         /**
-         * Returns the offset below which the next page must go on, or null if the partition is finished for this period.
+         * Scans one partition for one period, and adds the jobs that it finds to the page.
+         *
+         * @return the offset below which the next page must continue, or null if the partition is done for this period
          */
-        private @Nullable Long scanPeriod(Place place, MessageScan scan, SearchCursor cursor, Deadline enough) {
+        private @Nullable Long scanPeriod(
+                TopicPartition where, MessageScan scan, SearchCursor cursor, Deadline pageEnd) {
             if (scan.endsAtDamage()) {
                 unsearched.put(
-                        place.partition,
-                        place.unsearched(
+                        where.partition,
+                        where.unsearched(
                                 "The partition is damaged, and the messages behind the damage cannot be read."));
             }
             long end = Math.min(cursor.offset(), scan.offsetAt(periodEnd(cursor), false));
@@ -320,18 +351,18 @@ public final class JobIdSearch {
                     scan.offsetAt(Math.max(periodStart(cursor), cursor.sinceMicros()), isLastPeriod(cursor)),
                     end,
                     wanted::matches,
-                    damage -> unsearched.put(place.partition, place.unsearched(damage)));
+                    damage -> unsearched.put(where.partition, where.unsearched(damage)));
             while (backwards.hasMore()) {
                 for (long offset : backwards.next()) {
                     if (jobs.size() >= PAGE_MAX_JOBS) {
                         return offset + 1;
                     }
-                    if (!cursor.hasReported(place.topic.id(), place.partitionId(), offset)) {
+                    if (!cursor.isOriginal(where.topic.id(), where.partitionId(), offset)) {
                         LongComputation.awaitTimeSlice();
-                        jobs.addAll(lookup.ofMessage(place.topic, place.partition, offset));
+                        jobs.addAll(lookup.ofMessage(where.topic, where.partition, offset));
                     }
                 }
-                if (backwards.hasMore() && enough.passed()) {
+                if (backwards.hasMore() && pageEnd.passed()) {
                     return backwards.searchedFrom();
                 }
             }
@@ -341,7 +372,7 @@ public final class JobIdSearch {
         private Page unfinishedPage(SearchCursor next) {
             return new Page(
                     jobs,
-                    unsearched.isEmpty() ? next : next.skipping(),
+                    unsearched.isEmpty() ? next : next.withUnsearched(),
                     false,
                     next.period() == 0 || next.isAmongDeadLetterTopics()
                             ? null
@@ -353,24 +384,25 @@ public final class JobIdSearch {
          * Runs a search in one partition. If the partition cannot be read, the page says so, and the others are still
          * searched.
          */
-        private @Nullable Long search(Place place, Function<MessageScan, @Nullable Long> work) {
+        private @Nullable Long readPartition(TopicPartition where, Function<MessageScan, @Nullable Long> work) {
             LongComputation.awaitTimeSlice();
             try {
-                return failed.contains(place.partition)
+                return failed.contains(where.partition)
                         ? null
                         : work.apply(new MessageScan(
-                                lookup.open(place.partition), () -> openLogs.carryLog(catalog, place.partition)));
+                                lookup.open(where.partition), () -> openLogs.carryLog(catalog, where.partition)));
             } catch (KeptlogException e) {
-                failed.add(place.partition);
-                unsearched.put(place.partition, place.unsearched(e.reason()));
+                failed.add(where.partition);
+                unsearched.put(where.partition, where.unsearched(e.reason()));
                 return null;
             }
         }
     }
 
     /**
-     * A dead letter names its origin. A moved message has a recipient, as has a copy of SNS, whose id points to its own
-     * topic.
+     * Returns whether a message is a copy of one with the same id. Dead letters and moved messages are copies, and the
+     * server has given them a {@link Routing}. A message that SNS has delivered has one too, but it is an original,
+     * which shows in an id that was made for this topic.
      */
     private static boolean isCopy(RecordReader message, TopicEntry topic) {
         Routing routing = message.attributes().routing();
@@ -379,12 +411,15 @@ public final class JobIdSearch {
                         && !TimedIds.pointsToTopic(new UUID(message.idHigh(), message.idLow()), topic.id()));
     }
 
+    /** Returns whether a job may have a copy outside these dead letter topics. */
     private static boolean mayHaveCopiesElsewhere(FoundJob job, Set<Integer> deadLetterTopics) {
         JobStatus status = job.status();
         JobPage.Listed open = status.open();
         DeadLetterCopy copy = open == null ? null : open.copy();
         boolean mayHaveMoved = status.wasMoved()
                 || (status.end() == JobEnd.FINISHED && job.group().claimed());
+        // The job was handed to another queue, or its known copy is in another topic, or it may have been copied to a
+        // dead letter topic that its group no longer has.
         return status.end() == JobEnd.HANDED_OVER
                 || (copy != null && !deadLetterTopics.contains(copy.place().topicId()))
                 || (mayHaveMoved && job.group().options().deadLetterTopic() == null);

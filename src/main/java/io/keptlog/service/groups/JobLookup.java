@@ -109,7 +109,7 @@ public final class JobLookup {
         Group group = Group.find(catalog.state(), address.group());
         if (group.entry().createdAtMicros() != first.group().createdAtMicros()
                 || !catalog.state().has(first.partition())) {
-            // Another message or another group may have the job's place by now.
+            // Another message or another group may have the job's offset or the group's id by now.
             throw new KeptlogException(
                     ErrorCode.NOT_FOUND,
                     "The job's partition was purged, or its group was deleted, during the wait.",
@@ -118,14 +118,18 @@ public final class JobLookup {
         return find(address);
     }
 
-    /** Waits for a moment, and returns whether the whole wait is over. */
+    /**
+     * Waits up to half a second for the job to end. It returns true if the job has ended, or if an error makes further
+     * waiting useless.
+     */
     private boolean awaitEnd(FoundJob job, Deadline deadline) {
         long waitMillis = Math.min(WAIT_STEP_MILLIS, TimeUnit.NANOSECONDS.toMillis(deadline.remainingNanos()) + 1);
         var step = Deadline.inMillis(waitMillis);
         try {
             return call(job.partition(), job.group(), new ClaimCall.AwaitEnd(job.offset(), waitMillis));
         } catch (KeptlogException e) {
-            // The wait outlasts a change of the partition's owner. The last lookup reports any error that remains.
+            // After a temporary error, such as a change of the partition's owner, pause and keep waiting. After any
+            // other error, stop, so that the final lookup reports it.
             boolean passes = e.retryAfterSeconds() > 0;
             step.parkUntil(() -> !passes);
             return !passes;

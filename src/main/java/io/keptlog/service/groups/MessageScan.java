@@ -28,8 +28,8 @@ final class MessageScan {
     }
 
     /**
-     * Returns the offset of the first message that was appended at this time or later. If that may be a carried
-     * message, the result is 0 when {@code orCarried} is true.
+     * Returns the offset of the first message that was appended at this time or later. With {@code orCarried}, it
+     * returns 0 if that message may be before the log's first offset, so that a scan from there includes the carry log.
      *
      * @param micros Unix time, or {@link Long#MAX_VALUE} for the end of the log
      */

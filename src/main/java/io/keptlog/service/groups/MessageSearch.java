@@ -12,11 +12,13 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The filters of a list of jobs that need the jobs' messages. A job must pass each one that is not null.
+ * The filters of a list of jobs that can only be tested by reading the jobs' messages. A job must pass each one that is
+ * not null.
  *
- * @param id that of the message, of its task or of its SNS message, because people cannot tell them apart. It is null if {@code idText} has no UUID
+ * @param id the id of the message, of its task or of its SNS Publish. All three are tried, because users rarely know
+ *     which one they have. It is null if {@code idText} has no UUID
  * @param idText the same id as it was written, because a sender can choose a task id of any form
- * @param task a part of the task's name, or its whole id, in any case
+ * @param task a part of the task's name, or its whole id. Case is ignored
  * @param key the whole key of the message
  */
 public record MessageSearch(

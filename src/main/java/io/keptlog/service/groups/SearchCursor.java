@@ -9,13 +9,14 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where a {@link JobIdSearch} goes on with its next page.
+ * Says where a {@link JobIdSearch} continues its scan on the next page.
  *
  * @param beganMicros when the search began. Its periods count back from this time
  * @param sinceMicros the search leaves out the messages that were appended before this time
- * @param original the message that the first page has found by its hint, or {@link Position#NONE}
- * @param next the partition in which the period goes on, and the offset below which it has not been searched
- * @param hasSkipped whether an earlier page could not read a partition
+ * @param original the message that the first page has found by the time in its id, or {@link Position#NONE}
+ * @param period which period is being scanned, counted from 0 for the newest
+ * @param next the partition in which the scan continues, and the offset below which it has not been read yet
+ * @param hasUnsearched whether an earlier page could not read a partition
  */
 public record SearchCursor(
         long beganMicros,
@@ -24,16 +25,16 @@ public record SearchCursor(
         Scope scope,
         int period,
         Position next,
-        boolean hasSkipped) {
+        boolean hasUnsearched) {
     private static final int BYTES = 4 * Long.BYTES + 4 * Integer.BYTES + 4;
 
     /**
-     * The cursors of 0.7.0 lack the last byte, which is this number. They describe a scan in the other direction, so
-     * neither release may take the other's cursor for its own.
+     * The value of a cursor's last byte. The cursors of 0.7.0 lack that byte. Their position belongs to a scan in the
+     * opposite direction, so the length keeps each release from using the other's position.
      */
     private static final byte VERSION = 1;
 
-    /** Stands for the end of a partition, at which its search begins. */
+    /** An offset that stands for the end of a partition, where its scan begins. */
     private static final long NEWEST = Long.MAX_VALUE;
 
     public record Position(int topicId, int partitionId, long offset) {
@@ -49,7 +50,9 @@ public record SearchCursor(
         }
     }
 
-    /** Which topics the search reads. Without an original, no topic counts as a dead letter topic. */
+    /**
+     * Which topics the scan is reading. A search that has found no original reads all topics as {@code OTHER_TOPICS}.
+     */
     public enum Scope {
         DEAD_LETTER_TOPICS,
         DEAD_LETTER_TOPICS_AND_THEN_THE_OTHERS,
@@ -71,14 +74,14 @@ public record SearchCursor(
                 0,
                 Position.FIRST,
                 false);
-        return everywhere ? cursor.widened() : cursor;
+        return everywhere ? cursor.withOtherTopics() : cursor;
     }
 
     int originalTopicId() {
         return original.topicId;
     }
 
-    boolean hasReported(int topicId, int partitionId, long offset) {
+    boolean isOriginal(int topicId, int partitionId, long offset) {
         return original.equals(new Position(topicId, partitionId, offset));
     }
 
@@ -86,13 +89,14 @@ public record SearchCursor(
         return scope != Scope.OTHER_TOPICS;
     }
 
+    /** Returns whether the scan is now reading topics of this kind. */
     boolean covers(boolean isDeadLetterTopic) {
         return isDeadLetterTopic == isAmongDeadLetterTopics();
     }
 
-    /** Returns a cursor whose search does not end with the dead letter topics. */
-    SearchCursor widened() {
-        return isAmongDeadLetterTopics() ? to(Scope.DEAD_LETTER_TOPICS_AND_THEN_THE_OTHERS, period, next) : this;
+    /** Returns a cursor whose scan goes on with all other topics when the dead letter topics are done. */
+    SearchCursor withOtherTopics() {
+        return isAmongDeadLetterTopics() ? with(Scope.DEAD_LETTER_TOPICS_AND_THEN_THE_OTHERS, period, next) : this;
     }
 
     boolean needsOtherTopics() {
@@ -100,39 +104,42 @@ public record SearchCursor(
     }
 
     SearchCursor toOtherTopics() {
-        return to(Scope.OTHER_TOPICS, 0, Position.FIRST);
+        return with(Scope.OTHER_TOPICS, 0, Position.FIRST);
     }
 
-    /** Returns where the search of this period begins in a partition, or null if it has passed that partition. */
+    /**
+     * Returns the cursor for scanning a partition in the current period, or null if that partition is already done for
+     * this period.
+     */
     @Nullable
-    SearchCursor in(int topicId, int partitionId) {
+    SearchCursor inPartition(int topicId, int partitionId) {
         int order = topicId != next.topicId
                 ? Integer.compare(topicId, next.topicId)
                 : Integer.compare(partitionId, next.partitionId);
-        return order < 0 ? null : order == 0 ? this : to(scope, period, new Position(topicId, partitionId, NEWEST));
+        return order < 0 ? null : order == 0 ? this : with(scope, period, new Position(topicId, partitionId, NEWEST));
     }
 
     long offset() {
         return next.offset;
     }
 
-    SearchCursor at(long offset) {
-        return to(scope, period, new Position(next.topicId, next.partitionId, offset));
+    SearchCursor withOffset(long offset) {
+        return with(scope, period, new Position(next.topicId, next.partitionId, offset));
     }
 
     SearchCursor nextPartition() {
-        return to(scope, period, new Position(next.topicId, next.partitionId + 1, NEWEST));
+        return with(scope, period, new Position(next.topicId, next.partitionId + 1, NEWEST));
     }
 
     SearchCursor nextPeriod() {
-        return to(scope, period + 1, Position.FIRST);
+        return with(scope, period + 1, Position.FIRST);
     }
 
-    private SearchCursor to(Scope newScope, int newPeriod, Position position) {
-        return new SearchCursor(beganMicros, sinceMicros, original, newScope, newPeriod, position, hasSkipped);
+    private SearchCursor with(Scope newScope, int newPeriod, Position position) {
+        return new SearchCursor(beganMicros, sinceMicros, original, newScope, newPeriod, position, hasUnsearched);
     }
 
-    SearchCursor skipping() {
+    SearchCursor withUnsearched() {
         return new SearchCursor(beganMicros, sinceMicros, original, scope, period, next, true);
     }
 
@@ -142,7 +149,7 @@ public record SearchCursor(
         next.write(out);
         out.put((byte) List.of(Scope.values()).indexOf(scope))
                 .put((byte) period)
-                .put((byte) (hasSkipped ? 1 : 0))
+                .put((byte) (hasUnsearched ? 1 : 0))
                 .put(VERSION);
         return Base64.getUrlEncoder().withoutPadding().encodeToString(out.array());
     }
@@ -169,8 +176,8 @@ public record SearchCursor(
                         Byte.toUnsignedInt(in.get()),
                         next,
                         in.get() != 0);
-                // A search that has begun on 0.7.0 reads its topics again, and may report a job twice.
-                return in.hasRemaining() ? cursor : cursor.to(cursor.scope, 0, Position.FIRST);
+                // A cursor of 0.7.0 restarts the scan of its topics, so the search may report a job twice.
+                return in.hasRemaining() ? cursor : cursor.with(cursor.scope, 0, Position.FIRST);
             }
         }
         throw new KeptlogException(

@@ -70,7 +70,7 @@ final class TailTruncation {
             // be lost once the segments are gone.
             CheckpointFile.put(files, paths.checkpoint(), evidence);
         }
-        for (FoundSegment leftover : found.leftovers()) { // Oldest first, so that a kill leaves no hole.
+        for (FoundSegment leftover : found.leftovers()) { // Oldest first, so that a crash leaves no gap in the files.
             deleteIndex(leftover.baseOffset());
             files.delete(leftover.file());
             files.syncDirectory(paths.directory());
