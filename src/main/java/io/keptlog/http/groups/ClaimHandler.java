@@ -49,7 +49,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -132,24 +131,33 @@ class ClaimHandler {
         }
     }
 
-    /** @param group where the caller may poll; checked again after each wait */
-    void serve(GroupName group, HttpServletRequest request, HttpServletResponse response)
+    /** What a request asks for, without its body. */
+    private record Parsed(ClaimRequest wanted, Worker worker, MediaType form, boolean exactBytes, boolean waitOnly) {}
+
+    /** This is a method of its own, so that the results in the body do not stay in memory while the claim waits. */
+    private Parsed parseAndAcknowledge(GroupName group, HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
-        // The acknowledgement takes the results out again, so that they do not stay in memory while the claim waits.
-        var results = new AtomicReference<@Nullable List<JobValue>>(
-                bodies.withResults(request, List.of(WorkerBodies.RESULTS), ClaimHandler::parameters)
-                        .values());
+        List<JobValue> results = bodies.withResults(request, List.of(WorkerBodies.RESULTS), ClaimHandler::parameters)
+                .values();
         Extras.refuseAll(request, KNOWN);
         MediaType form = Accept.of(request).choose(OFFERED);
-        boolean raw = form.equals(MediaType.APPLICATION_OCTET_STREAM);
         boolean exactBytes = ReadEventsHandler.exactBytes(request.getParameter("payload"));
-        ClaimRequest wanted = claimRequest(group, raw, request);
+        ClaimRequest wanted = claimRequest(group, form.equals(MediaType.APPLICATION_OCTET_STREAM), request);
         boolean waitOnly = WireValues.flag(request.getParameter(WAIT_ONLY), WAIT_ONLY);
 
         Worker worker = worker(wanted.userId(), request);
-        acknowledge(wanted, worker, request.getParameter("ack"), results.getAndSet(null), response);
+        acknowledge(wanted, worker, request.getParameter("ack"), results, response);
+        return new Parsed(wanted, worker, form, exactBytes, waitOnly);
+    }
+
+    /** @param group where the caller may poll; checked again after each wait */
+    void serve(GroupName group, HttpServletRequest request, HttpServletResponse response)
+            throws IOException, HttpMediaTypeNotAcceptableException {
+        Parsed parsed = parseAndAcknowledge(group, request, response);
+        ClaimRequest wanted = parsed.wanted;
         RequestBudget.releaseBody(request);
-        Claimed claimed = workers.claiming(group, worker, () -> await(wanted, waitOnly, request, response));
+        Claimed claimed =
+                workers.claiming(group, parsed.worker, () -> await(wanted, parsed.waitOnly, request, response));
         if (claimed == null) {
             response.setStatus(HttpServletResponse.SC_NO_CONTENT);
             return;
@@ -168,10 +176,10 @@ class ClaimHandler {
         try {
             // The claim may have waited for the owner of a partition.
             CallerCheck.current().ifOld();
-            if (raw) {
+            if (parsed.form.equals(MediaType.APPLICATION_OCTET_STREAM)) {
                 replyRaw(claimed, response);
             } else {
-                reply(claimed, form, exactBytes, response);
+                reply(claimed, parsed.form, parsed.exactBytes, response);
             }
             // Otherwise a short reply is sent, and fails, only after this method.
             response.getOutputStream().flush();
