@@ -17,7 +17,7 @@ def worker(*options):
 
 def test_a_handler_that_holds_the_interpreters_lock_keeps_its_job_and_holds_no_other(api):
     before = [hazards.quick.send() for _ in range(30)]
-    holder = hazards.hold_lock.send(3)
+    holder = hazards.hold_lock.send(6)
     after = [hazards.quick.send() for _ in range(5)]
 
     with worker("--concurrency", "1"):
@@ -92,11 +92,16 @@ def test_a_job_that_kills_whole_workers_makes_no_dead_letters_of_its_neighbours(
         with program("hazards.py") as process:
             eventually(lambda: process.poll() is not None or have_ended())
             if process.poll() is None:
-                process.terminate()
-                assert process.wait(PATIENCE) == 0
                 break
 
     assert [job.status().state for job in jobs] == ["done", "done", "dead"]
+
+
+def test_work_in_the_main_thread_returns_at_sigterm(keptlog_server):
+    with program("hazards.py") as process:
+        assert hazards.quick.send().result(PATIENCE) == process.pid
+        process.terminate()
+        assert process.wait(PATIENCE) == 0
 
 
 @pytest.mark.parametrize(

@@ -239,8 +239,10 @@ def test_https_trusts_only_the_given_certificates(keptlog_server, own_clients, t
         with pytest.raises(keptlog.RequestFailed, match="CERTIFICATE_VERIFY_FAILED"):
             keptlog.Queue("jobs", client=keptlog.Client(proxy.url)).send("t")
         job = keptlog.Queue("jobs", client=keptlog.Client(proxy.url, ca_file=certificate)).send("t")
-        with pytest.raises(TimeoutError) as timeout:
-            asyncio.run(job.result_async(1))
-        assert timeout.value.__cause__ is None
+        with ThreadPoolExecutor() as threads:
+            waiting = threads.submit(asyncio.run, job.result_async(PATIENCE))
+            eventually(lambda: proxy.paths("wait="))
+            job.cancel()
+        assert waiting.exception().state == "skipped"
     finally:
         proxy.close()

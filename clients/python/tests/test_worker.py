@@ -96,11 +96,11 @@ def test_the_hour_of_an_unknown_task_begins_when_the_job_is_due():
 
 
 def test_a_handler_that_computes_for_three_leases_keeps_its_job(keptlog_server):
-    queue = keptlog.Queue("jobs", lease="1s")
+    queue = keptlog.Queue("jobs", lease="2s")
 
     @queue.task
     def compute():
-        until = time.monotonic() + 3
+        until = time.monotonic() + 6
         while time.monotonic() < until:
             pass
         return keptlog.current_job().delivery_count

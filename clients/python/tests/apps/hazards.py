@@ -9,7 +9,7 @@ from pathlib import Path
 
 import keptlog
 
-queue = keptlog.Queue("hazards", lease="1s", backoff="10ms", max_deliveries=2)
+queue = keptlog.Queue("hazards", lease="2s", backoff="10ms", max_deliveries=2)
 
 
 @queue.task

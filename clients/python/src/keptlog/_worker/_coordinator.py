@@ -90,10 +90,12 @@ class Coordinator:
         feeds: Sequence[Feed],
         host: Host,
         suspects: Suspects,
+        shutdown: Shutdown,
         until_empty: bool = False,
     ) -> None:
         self._queues = queues
         self._host = host
+        self._shutdown = shutdown
         self._stopping = threading.Event()
         self._has_ended_runner = False
         self._has_stuck_handler = False
@@ -103,26 +105,26 @@ class Coordinator:
         self._threads: list[threading.Thread] = []
         self._control_lock = threading.Lock()
 
-    def run(self, concurrency: int, shutdown: Shutdown) -> None:
+    def run(self, concurrency: int) -> None:
         """Returns after the shutdown, or when the runner has died or must be replaced."""
         ours, theirs = zip(*(socket.socketpair() for _ in range(1 + concurrency)), strict=True)
         self._control, *channels = map(Channel, ours)
         self._host.start(theirs[0], theirs[1:])
         try:
-            if self._await_runner(shutdown):
+            if self._await_runner():
                 self._start_slots(channels)
-                self._wait(lambda: shutdown.requested.is_set() or self._stopping.is_set())
+                self._wait(self._is_stopping)
                 self._stopping.set()
                 began = time.monotonic()
-                self._wait(lambda: time.monotonic() - began >= shutdown.seconds)
+                self._wait(lambda: time.monotonic() - began >= self._shutdown.seconds)
         finally:
             self._end(channels)
         if self._failure is not None:
             raise self._failure
 
-    def _await_runner(self, shutdown: Shutdown) -> bool:
+    def _await_runner(self) -> bool:
         with contextlib.suppress(EOFError):
-            while not shutdown.requested.is_set():
+            while not self._shutdown.requested.is_set():
                 if READY in self._control.read(_POLL_SECONDS):
                     return True
         return False
@@ -173,7 +175,7 @@ class Coordinator:
 
     def _is_stopping(self) -> bool:
         # A job that reaches a process which has just died must not count as its cause.
-        if self._host.exit_text():
+        if self._shutdown.requested.is_set() or self._host.exit_text():
             self._stopping.set()
         return self._stopping.is_set()
 

@@ -73,7 +73,7 @@ def work_in_processes(load: Loader, options: argparse.Namespace) -> None:
         try:
             while not shutdown.requested.is_set():
                 child = _Child(load, options.log_level)
-                Coordinator(queues, feeds, child, suspects).run(options.concurrency, shutdown)
+                Coordinator(queues, feeds, child, suspects, shutdown).run(options.concurrency)
                 if not shutdown.requested.wait(_RESTART_SECONDS):
                     log.warning("%s Starting another.", child.exit_text())
         finally:
@@ -81,6 +81,8 @@ def work_in_processes(load: Loader, options: argparse.Namespace) -> None:
 
     with shutdown.on_signals(), ThreadPoolExecutor(options.processes, "keptlog-coordinator") as executor:
         set_up_all(queues, shutdown.requested)
+        if shutdown.requested.is_set():
+            return
         for queue in queues:
             log.info("Working on the queue %s, with these tasks: %s", queue.name, ", ".join(queue._tasks) or "none")
         keepers = [executor.submit(keep_one_child) for _ in range(options.processes)]

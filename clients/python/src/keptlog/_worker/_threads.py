@@ -52,7 +52,7 @@ def work_in_threads(
     with shutdown.on_signals() if takes_signals else contextlib.nullcontext():
         set_up_all(queues, shutdown.requested)
         host = _ThisProcess(queues, starts_lanes=True)
-        Coordinator(queues, feeds_for(queues), host, Suspects()).run(concurrency, shutdown)
+        Coordinator(queues, feeds_for(queues), host, Suspects(), shutdown).run(concurrency)
 
 
 def drain(queues: Sequence["Queue"]) -> None:
@@ -61,9 +61,9 @@ def drain(queues: Sequence["Queue"]) -> None:
         set_options(queue)
     shutdown = Shutdown(None, 0)
     host = _ThisProcess(queues, starts_lanes=False)
-    coordinator = Coordinator(queues, feeds_for(queues), host, Suspects(), until_empty=True)
+    coordinator = Coordinator(queues, feeds_for(queues), host, Suspects(), shutdown, until_empty=True)
     with ThreadPoolExecutor(1, "keptlog-coordinator") as executor:
-        coordinating = executor.submit(coordinator.run, 1, shutdown)
+        coordinating = executor.submit(coordinator.run, 1)
         try:
             host.runner.result(_START_SECONDS).lanes[0].run()
         finally:
