@@ -26,10 +26,12 @@ def test_a_failure_is_retried_and_shows_its_reason_and_traceback(api, queue, cap
         raise ValueError("é" * 9000 + "\udc80")
 
     with working(queue):
-        status = in_state(fail.send(), "dead")
+        job = fail.send()
+        # The server stores a failure's detail just after the release.
+        status = eventually(lambda: len((status := job.status()).failures) == 3 and status)
         (worker,) = api.call("GET", "topics/jobs/consumer-groups/jobs/workers")["workers"]
 
-    assert status.delivery_count == 3
+    assert (status.state, status.delivery_count) == ("dead", 3)
     assert [failure.reason[:13] for failure in status.failures] == ["ValueError: é", "SystemExit: 3", "ValueError: é"]
     assert "in fail" in status.failures[0].detail
     assert "_runner.py" not in status.failures[0].detail
