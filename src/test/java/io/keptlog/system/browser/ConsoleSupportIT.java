@@ -175,6 +175,26 @@ class ConsoleSupportIT extends ConsoleFixture {
         look("tries");
     }
 
+    @Test
+    void aLimitForEachKeyIsSetOnTheBoardWhichThenNamesTheKeysThatWait() {
+        WorkGroup group = WorkGroup.create(client, client.newTopic(1), "'order': 'none', 'lease': '1h'")
+                .fill("big", "big", "big", "small");
+        logIn();
+        browser.page(boardOf(group));
+        browser.button("Edit");
+        browser.type("max_in_flight_per_key", "1");
+        browser.type("rate_limit_per_key", "10/s");
+        browser.button("dialog", "Save");
+        browser.awaitText(".facts", "10/s");
+        assertThat(WorkGroup.offsets(group.claim("max_messages=4"))).containsExactly(0L, 3L);
+
+        browser.find("h2", "Keys at their limit");
+        browser.find("td[data-label='Jobs waiting']", "2");
+        browser.awaitText("main", "2 ready jobs wait for a key’s limit");
+        browser.find(".page-head .pill", "at its limit");
+        look("limits");
+    }
+
     private static void send(WorkGroup group, String key, String task, String json) {
         String query = "?partition_id=0&key=" + Client.encoded(key) + "&task=" + Client.encoded(task);
         client.send("POST", group.topic() + "/events" + query, json, "Content-Type", "application/json")
