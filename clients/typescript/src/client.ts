@@ -2,13 +2,16 @@
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { type Duration, millis } from "./duration.js";
-import type { Login, Secret } from "./http/credentials.js";
+import type { Login } from "./http/credentials.js";
 import { Log, type Logger } from "./http/log.js";
 import { Transport } from "./http/transport.js";
 import { checkOptions } from "./options.js";
 
 /** The build sets this to the package's version. */
 declare const VERSION: string;
+
+/** A token or a password, or a function that returns the present one. The library calls the function often. */
+export type Secret = string | (() => string | Promise<string>);
 
 /** Each option that is left out comes from the variable that its description names. */
 export interface ClientOptions {

@@ -38,19 +38,19 @@ const INPUT_MAX_BYTES = 1 << 20;
 /** The id for a repeated send whose first job no longer exists. The send has succeeded, but nothing finds that job. */
 const NIL_UUID = "00000000-0000-0000-0000-000000000000";
 
-/** Stores one job. Every try has the same idempotency key, so a lost reply stores no second job. */
+/** @internal Stores one job. Every try has the same idempotency key, so a lost reply stores no second job. */
 export async function send(
   queue: RemoteQueue,
   task: { name: string; schema?: Schema | undefined },
   input: unknown,
   options: SendOptions,
 ): Promise<SentJob> {
-  const query = queryOf(task.name, options);
   const body = encodeInput(input, task.name);
-  const headers = { "Idempotency-Key": idempotencyKeyOf(task.name, options.idempotencyKey) };
-  injectTrace(headers);
   // The schema checks the parsed JSON, because that is what a worker will check.
   if (task.schema !== undefined) await validate(task.schema, JSON.parse(body), task.name);
+  const query = queryOf(task.name, options);
+  const headers = { "Idempotency-Key": idempotencyKeyOf(task.name, options.idempotencyKey) };
+  injectTrace(headers);
   const receipt = await store(queue, query, headers, body);
   const [{ partition_id: partition, base_offset: offset, message_id: id = NIL_UUID }] = receipt.confirmations;
   return new Job(queue, id, { partition, offset }) as SentJob;

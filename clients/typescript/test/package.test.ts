@@ -44,6 +44,11 @@ test("the installed package", async (t) => {
     await run(process.execPath, inPackage("node_modules/typescript/bin/tsc"));
   });
 
+  await t.test("has types that need no other package", async () => {
+    const options = ["--ignoreConfig", "--strict", "--module", "nodenext", "--noEmit", "--skipDefaultLibCheck"];
+    await run(process.execPath, inPackage("node_modules/typescript/bin/tsc"), ...options, "contract.ts");
+  });
+
   await t.test("works through import", async () => {
     assert.match(await run(process.execPath, "out/contract.js"), /^[\da-f-]{36} { url: 'cat.png\?w=200' } done\n$/);
   });
@@ -70,6 +75,6 @@ test("the installed package", async (t) => {
     await fetch(`${long.url}/cancel`, { method: "POST" });
     await shows(long, /skipped/);
     await worker.printed(/Told <b> that the report is ready/);
-    assert.deepEqual([(await order("customer=acme")).status, (await fetch(`${url}/jobs/7`)).status], [400, 404]);
+    assert.deepEqual([(await order("pages=1")).status, (await fetch(`${url}/jobs/7`)).status], [400, 404]);
   });
 });

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+import type { Secret } from "../client.js";
 import { KeptlogError, messageOf, RequestFailed } from "../errors.js";
 import type { Log } from "./log.js";
 import { reloadedFile } from "./reloaded-file.js";
 import { bodyOf } from "./replies.js";
 import type { Server } from "./server.js";
-
-/** A token or a password, or a function that returns the present one. The library calls the function often. */
-export type Secret = string | (() => string | Promise<string>);
 
 /** How a client proves who it is. It has a token's file, or a password with a username, or a token, or nothing. */
 export interface Login {
