@@ -32,6 +32,8 @@ public final class ChangeWarnings {
     private static final String COMPRESSION = "compression_algorithm";
     private static final Set<String> OF_DEAD_LETTERS =
             Set.of("queue", "max_deliveries", "dead_letter_topic", "dead_letter_queue");
+    private static final Set<String> OF_OVERLAPPING_RUNS =
+            Set.of("queue", "order", "max_in_flight", "max_in_flight_per_key");
     private static final long SHORT_MICROS = TimeUnit.SECONDS.toMicros(1);
 
     /** Any retention that was meant in seconds is below this, and up to 41 days that were meant in milliseconds. */
@@ -168,7 +170,7 @@ public final class ChangeWarnings {
     public static List<Notice> ofGroup(
             TopicEntry topic, GroupEntry group, @Nullable TopicEntry deadLetterTopic, Set<String> named) {
         var found = new ArrayList<Notice>();
-        if ((named.contains("queue") || named.contains("order"))
+        if (!Collections.disjoint(named, OF_OVERLAPPING_RUNS)
                 && topic.schedules().values().stream()
                         .anyMatch(one -> one.settings().key() != null)) {
             found.addAll(ofScheduleKey(group));

@@ -174,6 +174,11 @@ class ScheduleTest {
         assertThat(root.put(topic + "/schedules/a", keyed).header("Keptlog-Warning"))
                 .contains("runs_can_overlap", "workers", "max_in_flight_per_key=1", "every key");
 
+        assertThat(root.put(group, "{'options': {'max_in_flight_per_key': 1}}").header("Keptlog-Warning"))
+                .isEmpty();
+        assertThat(root.put(group, "{'options': {'max_in_flight_per_key': 3}}").header("Keptlog-Warning"))
+                .contains("runs_can_overlap");
+
         root.put(group, "{'options': {'max_in_flight': '1'}}").expect(204);
         assertThat(root.put(topic + "/schedules/a", keyed).header("Keptlog-Warning"))
                 .isEmpty();
