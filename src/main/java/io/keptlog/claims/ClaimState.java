@@ -82,7 +82,7 @@ final class ClaimState {
     static ClaimState replay(List<ClaimRecord> records, GroupOptions options, Now now) {
         var state = new ClaimState(options.order(), records.getFirst().offset() + 1);
         Window window = state.window;
-
+        window.lines.prepareForReplay(options);
         List<byte[]> pages = records.stream()
                 .map(ClaimRecord::body)
                 .takeWhile(JobCodec::isPage)

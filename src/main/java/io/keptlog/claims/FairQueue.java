@@ -13,6 +13,7 @@ import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.TreeSet;
 import java.util.function.LongSupplier;
+import java.util.function.LongToIntFunction;
 
 /**
  * Serves the keys of a {@link Window}'s ready jobs round robin. One instance has either the fresh jobs or the jobs that
@@ -52,7 +53,7 @@ final class FairQueue {
     /** The queue holds all jobs of its category before this offset. Later jobs have not been added yet. */
     long endOffset;
 
-    private final KeyLimits limits;
+    private final LongToIntFunction room;
     private final Map<Long, Key> keys = new HashMap<>();
     private final TreeSet<Key> line =
             new TreeSet<>((a, b) -> a.round != b.round ? Long.compare(a.round, b.round) : Long.compare(a.next, b.next));
@@ -63,12 +64,13 @@ final class FairQueue {
     private int limitedJobs;
     private boolean hasRounds = true;
 
-    FairQueue(JobCategory category, KeyLimits limits) {
+    /** @param room tells how many more jobs of a key may be handed out now */
+    FairQueue(JobCategory category, LongToIntFunction room) {
         this.category = category;
-        this.limits = limits;
+        this.room = room;
     }
 
-    /** Empties the queue. Without rounds, it then serves all jobs in the order of their offsets. */
+    /** Empties the queue, and sets how it serves jobs from now on: round robin by key if {@code withRounds} is true, and otherwise oldest first. */
     void restart(boolean withRounds) {
         clear();
         hasRounds = withRounds;
@@ -113,7 +115,7 @@ final class FairQueue {
         return line.size();
     }
 
-    /** Returns how many of the jobs belong to keys that have no room. */
+    /** Returns how many of the jobs belong to keys that are at their limit. */
     int limitedJobs() {
         return limitedJobs;
     }
@@ -126,7 +128,7 @@ final class FairQueue {
         void visit(long keyHash, long oldestOffset, int jobs);
     }
 
-    /** Visits every key, whether it has room or not. */
+    /** Visits every key that has a job in this queue, including the keys that are at their limit. */
     void forEachKey(KeyVisitor visitor) {
         keys.forEach((hash, key) -> visitor.visit(hash, key.offsets.get(0), key.offsets.size()));
     }
@@ -148,7 +150,7 @@ final class FairQueue {
     }
 
     /**
-     * Does nothing if the queue lacks the job, because memory was short for its key.
+     * Removes a job. It is no error if the job is missing, because jobs of new keys are not added while memory is short.
      *
      * @param delivered whether the job leaves because it was handed out, which uses up its key's place in this round
      */
@@ -173,7 +175,7 @@ final class FairQueue {
         }
     }
 
-    /** Call this when the key's room may have changed. Returns true if the key was at its limit, and no longer is. */
+    /** Call this when the number of jobs that the key's limits allow may have changed. Returns true if the key was at its limit, and no longer is. */
     boolean roomChanged(long keyHash) {
         Key key = keys.get(keyHash);
         if (key == null) {
@@ -189,9 +191,9 @@ final class FairQueue {
         return wasLimited && key.offered > 0;
     }
 
-    /** Puts the key into the line if it has room, or else takes it out, and adds it to the counts. */
+    /** Puts the key into the line if its limits allow a job, and otherwise takes it out. The caller has subtracted the key's jobs from the counts, and this adds them again. */
     private void offer(long keyHash, Key key) {
-        int offered = Math.min(key.offsets.size(), limits.room(keyHash));
+        int offered = Math.min(key.offsets.size(), room.applyAsInt(keyHash));
         if (offered == 0) {
             leaveLine(key);
         } else if (key.offered == 0) {

@@ -158,7 +158,11 @@ final class JobIntake {
 
     /** Whether reading further can find a job that is ready. */
     boolean readingCanHelp() {
+        // Memory that has become free is kept for the keys that wait for it. Reading would use it up again, and those
+        // keys would wait for as long as the other keys have a backlog.
+        boolean keepsMemoryFree = !memoryShort && window.lines.hasLeftOutKeys();
         return !restIsDelayed()
+                && !keepsMemoryFree
                 && (options.order() != GroupOptions.Order.PARTITION
                         || window.count(JobCategory.DUE) - window.count(JobCategory.UNREAD) < JOBS_MAX_SMALL);
     }

@@ -79,7 +79,7 @@ final class JobPicker {
         return failing != null && failing.isEmpty() && machine.mayHandOut(wanted.kind()) ? null : failing;
     }
 
-    /** Returns true if a batch of jobs was sorted by key, and the next batch needs another step. */
+    /** Adds one batch of ready jobs to the {@link KeyLines}. Returns true if more must be added before jobs are picked, which the caller does in another step. */
     private boolean isStillLiningUp(ClaimMachine machine, Window.PickRequest wanted) {
         KeyLines lines = machine.state().window.lines;
         return (lines.isFair() && lookahead.advance(machine))

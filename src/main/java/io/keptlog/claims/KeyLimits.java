@@ -23,12 +23,12 @@ import org.jspecify.annotations.Nullable;
  * the deliveries are stored as {@link Change.KeysDelivered}. All times are Unix times. Not thread-safe.
  */
 final class KeyLimits {
-    /** A key's deliveries are summed in this many time slices, so a busy key can get one such part less than its rate. */
+    /** The span of the rate is divided into this many time slices. All deliveries in a slice count until its last one is too old, so a busy key can get up to 5 % less than its rate. */
     private static final int SLICES = 20;
 
     private static final int SLICES_PER_CHANGE = 4_096;
 
-    /** Reports count a key as limited for this long after it has got room again, because a busy key soon uses that room. */
+    /** A key is still reported as limited for this long after it has dropped below its limit. Otherwise the status of a busy key would change with every job. */
     private static final long RECENT_MILLIS = 10_000;
 
     private static final int RECENT_KEYS_MAX = 4_096;
@@ -41,7 +41,7 @@ final class KeyLimits {
         final long key;
         int running;
 
-        /** Null while the key has no delivery that counts. */
+        /** Null while the key has no delivery within the rate's span. */
         @Nullable
         DeliveryLog delivered;
 
@@ -57,7 +57,7 @@ final class KeyLimits {
     private final TreeSet<Usage> byOldestDelivery = new TreeSet<>(
             Comparator.<Usage>comparingLong(usage -> usage.oldestMillis).thenComparingLong(usage -> usage.key));
 
-    /** When each of the keys that were recently at their limit got room again, oldest first. */
+    /** For each key that has recently dropped below its limit, the time when it did. The oldest entry comes first. */
     private final LinkedHashMap<Long, Long> freedMillis = new LinkedHashMap<>();
 
     private final LongConsumer roomChanged;
@@ -103,7 +103,7 @@ final class KeyLimits {
         return (int) Math.max(0, room);
     }
 
-    /** Returns the number of keys that have a running job or a delivery that counts. */
+    /** Returns the number of keys that have a running job, or a delivery within the rate's span. */
     int keysAtWork() {
         return keys.size();
     }
@@ -117,7 +117,7 @@ final class KeyLimits {
         return maxInFlight > 0 && job.read && job.phase.isRunning() ? job.key : Job.NO_KEY;
     }
 
-    /** Adds 1 or -1 to the running jobs of a {@link #runningKey}. */
+    /** Adds 1 or -1 to the number of running jobs of a key. It ignores {@link Job#NO_KEY}, so callers can pass any result of {@link #runningKey}. */
     void addRunning(long key, int change) {
         if (key != Job.NO_KEY) {
             Usage usage = keys.computeIfAbsent(key, Usage::new);
@@ -190,7 +190,7 @@ final class KeyLimits {
      * Sets the time, and forgets the deliveries that no longer count.
      *
      * @param clockSetByMillis how far somebody has set the wall clock since the last call
-     * @return whether the times of the deliveries were corrected for that, which only a snapshot can store
+     * @return true if the times of the deliveries were shifted to follow the clock. No change records that, so the caller must store a snapshot
      */
     boolean advance(long wallMillis, long clockSetByMillis) {
         nowMillis = wallMillis;
@@ -223,7 +223,7 @@ final class KeyLimits {
                 : byOldestDelivery.first().oldestMillis + rate.spanMillis() + RateLimiter.JITTER_MILLIS;
     }
 
-    /** Returns the changes that restate all deliveries. */
+    /** Returns the changes with which a snapshot stores the deliveries of all keys. */
     List<Change> snapshot() {
         List<KeySlice> all = byOldestDelivery.stream()
                 .flatMap(usage -> Objects.requireNonNull(usage.delivered).slices().stream()

@@ -2,6 +2,8 @@
 package io.keptlog.claims;
 
 import io.keptlog.domain.claims.GroupOptions;
+import java.util.HashSet;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,22 +15,25 @@ final class KeyLines {
     /** One call adds at most this many jobs to a queue, so that the memory budget is checked between the batches. */
     private static final int LINED_UP_AT_ONCE = 16_384;
 
-    /** After memory was short for new keys, it must have had room for this long before the queues are filled again. */
+    /** New keys are admitted again once memory has not been short for this long. Admitting them rebuilds both queues, which must not happen at every step. */
     private static final long AFTER_SHORTAGE_MILLIS = 1_000;
 
     final KeyLimits limits = new KeyLimits(this::roomChanged);
-    final FairQueue fresh = new FairQueue(JobCategory.READY_FRESH, limits);
-    final FairQueue failing = new FairQueue(JobCategory.READY_FAILING, limits);
+    final FairQueue fresh = new FairQueue(JobCategory.READY_FRESH, limits::room);
+    final FairQueue failing = new FairQueue(JobCategory.READY_FAILING, this::roomForFailingJobs);
+
+    /** The keys whose next delivery must be a fresh job. Each of them has a job in {@link #fresh}. See {@link #alternate}. */
+    private final Set<Long> freshGoesFirst = new HashSet<>();
 
     private final Window window;
     private boolean fair;
 
-    /** Until this monotonic time, only keys that are in a queue or at work get their jobs added. */
+    /** Until this monotonic time, a job is added to a queue only if its key is in that queue already, or is known to the {@link KeyLimits}. */
     private long newKeysWaitUntilMillis = Long.MIN_VALUE;
 
     private boolean admitsNewKeys = true;
 
-    /** Whether a queue lacks jobs before its end offset, because their keys were new while memory was short. */
+    /** Whether ready jobs were not added to their queue, because their keys were new and memory was short. Only rebuilding the queues adds them. */
     private boolean hasLeftOutKeys;
 
     KeyLines(Window window) {
@@ -38,11 +43,10 @@ final class KeyLines {
     /**
      * Applies the group's present options and the time. Call it at the beginning of each step.
      *
-     * @return whether the times of the keys' deliveries were corrected, which only a snapshot can store
+     * @return true if the wall clock was set, so that the times of the keys' deliveries were shifted. The caller must then store a snapshot
      */
     boolean advance(GroupOptions options, Now now, long clockSetByMillis, boolean memoryIsShort) {
-        // With the order "partition", no job may overtake another.
-        boolean isFair = options.fair() && options.order() != GroupOptions.Order.PARTITION;
+        boolean isFair = isFair(options);
         boolean hasNewLimits = limits.setLimits(options);
         if (memoryIsShort && limits.keysAtWork() >= JobIntake.JOBS_MIN) {
             newKeysWaitUntilMillis = now.millis() + AFTER_SHORTAGE_MILLIS;
@@ -51,6 +55,7 @@ final class KeyLines {
         if (hasNewLimits || isFair != fair || (hasLeftOutKeys && admitsNewKeys)) {
             fair = isFair;
             hasLeftOutKeys = false;
+            freshGoesFirst.clear();
             fresh.restart(fair);
             failing.restart(true);
         }
@@ -58,6 +63,36 @@ final class KeyLines {
             window.all(JobCategory.RUNNING, 0).forEach(job -> limits.addRunning(limits.runningKey(job), 1));
         }
         return limits.advance(now.wallMillis(), clockSetByMillis);
+    }
+
+    private static boolean isFair(GroupOptions options) {
+        // With the order "partition", no job may overtake another.
+        return options.fair() && options.order() != GroupOptions.Order.PARTITION;
+    }
+
+    /** Call this before stored records are replayed, because the window chooses the size of its pages by {@link #isFair()}. */
+    void prepareForReplay(GroupOptions options) {
+        fair = isFair(options);
+    }
+
+    private int roomForFailingJobs(long key) {
+        return freshGoesFirst.contains(key) ? 0 : limits.room(key);
+    }
+
+    /**
+     * Makes the failing and the fresh jobs of a key take turns when the key is at its limit. Otherwise a few jobs that fail for ever could get
+     * every delivery that the limit allows. Call it after a job has left one of the two queues, and the limits have counted that.
+     *
+     * @param delivered whether the job has left because it was handed out
+     */
+    void alternate(FairQueue left, long key, boolean delivered) {
+        if (left.category == JobCategory.READY_FAILING) {
+            if (delivered && limits.room(key) == 0 && fresh.hasKey(key)) {
+                freshGoesFirst.add(key);
+            }
+        } else if (!freshGoesFirst.isEmpty() && (delivered || !fresh.hasKey(key)) && freshGoesFirst.remove(key)) {
+            roomChanged(key);
+        }
     }
 
     private void roomChanged(long key) {
@@ -87,7 +122,7 @@ final class KeyLines {
         return hasLeftOutKeys;
     }
 
-    /** Returns how many of the jobs in the queues belong to keys that have no room. */
+    /** Returns how many of the jobs in the queues belong to keys that are at their limit. */
     int limitedJobs() {
         return fresh.limitedJobs() + failing.limitedJobs();
     }
@@ -105,12 +140,12 @@ final class KeyLines {
         return Math.max(1, fresh.keysInLine() / Math.max(1, failing.keysInLine()));
     }
 
-    /** Adds further ready jobs to both queues, until each offers so many. Returns true if it stopped after one batch, and must be called again. */
+    /** Adds further ready jobs to {@link #fresh} and {@link #failing}, until each has {@code jobs} jobs that their keys' limits allow. Returns true if it stopped after one batch, and must be called again. */
     boolean lineUp(int jobs) {
         return areUsed() && (lineUp(fresh, jobs) || lineUp(failing, jobs));
     }
 
-    /** The same for one queue. */
+    /** Does what {@link #lineUp(int)} does, for one of the two queues. */
     boolean lineUp(FairQueue line, int jobs) {
         for (int added = 0; line.offeredJobs() < jobs && line.endOffset < window.endOffset(); added++) {
             if (added == LINED_UP_AT_ONCE) {
@@ -131,7 +166,7 @@ final class KeyLines {
         return fresh.covers(job) ? fresh : failing.covers(job) ? failing : null;
     }
 
-    /** Adds a job that has just become ready, unless its queue has not got that far. */
+    /** Adds a job that has just become ready to its queue. A job beyond {@link FairQueue#endOffset} is not added now, because {@link #lineUp} will find it. */
     void join(Job job) {
         FairQueue line = lineOf(job);
         if (line != null) {
@@ -157,6 +192,11 @@ final class KeyLines {
         // The backlogs of limited keys are meant to be large, and refilling would only add them again.
         if ((limits.areOn() ? line.keysInLine() : line.jobs()) > Lookahead.JOBS_MAX + LINED_UP_AT_ONCE) {
             line.clear();
+            if (!freshGoesFirst.isEmpty()) {
+                // Refilling offers the failing jobs again that were waiting for a fresh job of their key.
+                freshGoesFirst.clear();
+                failing.clear();
+            }
         }
     }
 

@@ -411,7 +411,8 @@ final class Window {
             }
         }
         count(job, chainNow, 1);
-        if (lines.lineOf(job) != lineBefore) {
+        boolean changesLine = lines.lineOf(job) != lineBefore;
+        if (changesLine) {
             if (lineBefore != null) {
                 lineBefore.remove(keyBefore, offset, job.phase.isRunning());
             }
@@ -421,6 +422,9 @@ final class Window {
         if (runningNow != runningBefore) {
             lines.limits.addRunning(runningBefore, -1);
             lines.limits.addRunning(runningNow, 1);
+        }
+        if (changesLine && lineBefore != null) {
+            lines.alternate(lineBefore, keyBefore, job.phase.isRunning());
         }
         lines.shrink();
         pages.trim();

@@ -3,6 +3,7 @@ package io.keptlog.claims;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
@@ -11,6 +12,7 @@ import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.domain.claims.HandleResults;
 import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.claims.RateLimit;
+import io.keptlog.domain.message.Slice.Gap;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.stream.IntStream;
@@ -175,5 +177,82 @@ class KeyLimitsTest {
             }
         }
         assertThat(served).isEqualTo(3_000);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void jobsThatFailForEverTakeTurnsWithTheFreshJobsOfTheirKeyWhileOtherKeysAreServed(boolean fair) {
+        node = new ClaimsNode(
+                1, Durability.PERSISTED, QueueClient.options(false, "maxInFlightPerKey", 1, "fair", fair));
+        var queue = new QueueClient(node);
+        produce("a", 2);
+        for (int i = 0; i < 8; i++) {
+            queue.receive(1, 1_000);
+            node.passes(1_001);
+        }
+        produce("a", 5);
+
+        var served = new ArrayList<Long>();
+        for (int round = 0; round < 14; round++) {
+            Grant ofA = queue.receive(1, 1_000);
+            served.add(ofA.offsets()[0]);
+            node.produce("b");
+            Grant ofB = queue.receive(1, 1_000);
+            queue.delete(ofB, ofB.offsets()[0]);
+            if (ofA.offsets()[0] > 1) {
+                queue.delete(ofA, ofA.offsets()[0]);
+            }
+            node.passes(1_001);
+        }
+
+        assertThat(served.subList(0, 11)).contains(0L, 1L, 2L, 3L, 4L, 5L, 6L);
+        assertThat(served.subList(11, 14)).containsOnly(0L, 1L);
+    }
+
+    @Test
+    void newKeysThatWaitForMemoryGetItBeforeTheLaterJobsOfKnownKeys() {
+        start("order", Order.NONE, "rateLimitPerKey", new RateLimit(1, 1_000));
+        node.memoryBytes = 1 << 20;
+        node.restart(false);
+        int busyKeys = 200;
+        node.produce(IntStream.range(0, busyKeys).mapToObj(Integer::toString).toArray(String[]::new));
+        node.ack(node.claim(busyKeys));
+        for (int batch = 0; batch < 2; batch++) {
+            node.produce(IntStream.range(0, 50_000)
+                    .mapToObj(i -> i % 100 == 0 ? "new " + (node.keys.size() + i) : Integer.toString(i % busyKeys))
+                    .toArray(String[]::new));
+        }
+
+        for (int poll = 0; poll < 1_000; poll++) {
+            Grant claim = node.claim(1_000);
+            if (!claim.isEmpty()) {
+                node.ack(claim);
+            }
+            node.passes(500);
+        }
+
+        assertThat(node.counts().done()).isGreaterThan(60_000);
+        assertThat(node.progress().nextOffset()).as("the oldest unfinished job").isGreaterThan(50_000);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void jobsThatAreSetAsideCanBeSkippedAndDeletedAndTheirKeyGoesOn(boolean fair) {
+        start("order", Order.NONE, "rateLimitPerKey", new RateLimit(1, SPAN), "fair", fair);
+        produce("a", 30_000);
+        node.ack(node.claim(10));
+        node.log.sealActive(Deadline.inMillis(60_000));
+        node.produce("a", "a", "b");
+        assertThat(node.claim(10).offsets()).containsExactly(30_002);
+
+        assertThat(node.decide(ClaimCall.Decide.Action.SKIP, ClaimsNode.named(1, 30_000)))
+                .isEqualTo(2);
+        assertThat(node.counts().limitedJobs()).isEqualTo(29_999);
+        node.log.deleteSegments(30_000, Gap.Reason.RETENTION);
+        node.passes(SPAN + 1_000);
+
+        assertThat(node.claim(10).offsets()).contains(30_001);
+        assertThat(node.progress().lost()).isEqualTo(29_998);
+        assertThat(node.counts().limitedJobs()).isZero();
     }
 }

@@ -134,7 +134,7 @@ public record GroupOptions(
         return rateLimit != null || maxInFlight > 0;
     }
 
-    /** Whether each key has limits of its own. The owner of the key's partition enforces them, so they need no permit. */
+    /** Whether each key has limits of its own. Each partition enforces these alone, unlike the limits of the whole group, for which it asks partition 0. */
     public boolean limitsKeys() {
         return rateLimitPerKey != null || maxInFlightPerKey > 0;
     }
