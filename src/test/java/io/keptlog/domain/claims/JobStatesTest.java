@@ -59,7 +59,7 @@ class JobStatesTest {
     void theConsoleHasATabColumnsAndActionsForEveryState(JobState state) throws IOException {
         String name = state.wireName();
         assertThat(Files.readString(CONSOLE.resolve("job-states.js")))
-                .containsPattern(name + ": \\{title: .* count: '" + state.countMember() + "'");
+                .containsPattern(name + ": \\{\\s*title: [^}]* count: '" + state.countMember() + "'");
         assertThat(Files.readString(CONSOLE.resolve("job-board.js")))
                 .containsPattern("MOST_URGENT_FIRST = .*'" + name + "'");
         assertThat(Files.readString(CONSOLE.resolve("job-rows.js"))).contains(name + ": [");
