@@ -14,6 +14,7 @@ import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.JobStatus;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Answers what has become of single jobs of a group in one partition, and lists the finished ones. A call reports the
@@ -56,9 +57,7 @@ final class HistoryCalls {
         if (status.end() != null || status.isCancelled()) {
             executor.await(step, deadline);
         }
-        boolean mayHaveResult = status.end() == JobEnd.DONE || status.end() == JobEnd.FINISHED;
-        JobResult result =
-                mayHaveResult && Boolean.TRUE.equals(call.withResult()) ? results.find(step.result().result) : null;
+        JobResult result = Boolean.TRUE.equals(call.withResult()) ? resultOf(step) : null;
         if (result == null) {
             return status;
         }
@@ -69,6 +68,18 @@ final class HistoryCalls {
     }
 
     private record Found(JobStatus status, ResultStore.Lookup result) {}
+
+    /** Returns the job's result, {@link JobResult#GONE} if it may have had one, or null if it has none. */
+    private @Nullable JobResult resultOf(Step<Found> step) {
+        JobEnd end = step.result().status.end();
+        if (end != JobEnd.DONE && end != JobEnd.FINISHED) {
+            return null;
+        }
+        JobResult result = results.find(step.result().result);
+        // A reset or a stored offset makes the group forget both how its earlier jobs have ended and their results.
+        // Only a group that has never claimed is sure to have had none.
+        return result == null && end == JobEnd.FINISHED && step.group().entry().claimed() ? JobResult.GONE : result;
+    }
 
     private JobStatus status(ClaimMachine machine, ClaimCall.FindJob call) {
         ClaimState state = machine.state();

@@ -10,15 +10,22 @@ import org.jspecify.annotations.Nullable;
  * Not thread-safe.
  */
 final class ProgressTable {
-    /** This has room for the largest progress of one job in each claim that a partition can have. */
+    /**
+     * The most heap that the progress of all jobs may take. It is enough for every open claim of the partition to report
+     * the largest allowed progress for one job.
+     */
     private static final int MAX_BYTES = 5 << 18;
 
-    /** The limit while the group is among the largest ones, and the memory for claims is short. */
+    /** Replaces {@link #MAX_BYTES} while the server's memory for claims is short and this group is among its largest users. */
     private static final int MAX_BYTES_SHORT = 16 << 10;
 
     private static final int ENTRY_BYTES = 112;
 
-    /** @param mark identifies the delivery, so that a job that runs again does not show its earlier progress */
+    /**
+     * The progress that a worker has last reported for one job.
+     *
+     * @param mark identifies the delivery, so that a job that runs again does not show its earlier progress
+     */
     private record Entry(Mark mark, byte[] json) {
         long heapBytes() {
             return (long) ENTRY_BYTES + json.length;

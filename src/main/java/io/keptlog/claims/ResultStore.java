@@ -29,7 +29,10 @@ import org.slf4j.LoggerFactory;
 final class ResultStore {
     private static final Logger LOG = LoggerFactory.getLogger(ResultStore.class);
 
-    /** The background work moves the pending results when they take this much heap, or after {@link #PENDING_MAX_MILLIS}. */
+    /**
+     * Results wait in memory and in the group's records until a background task moves them to the result log. It does so
+     * when they take this much heap, or after {@link #PENDING_MAX_MILLIS}.
+     */
     private static final int MOVE_AT_BYTES = 64 << 10;
 
     private static final long PENDING_MAX_MILLIS = 10_000;

@@ -21,7 +21,10 @@ import org.jspecify.annotations.Nullable;
  * its record is stored. Thread-safe.
  */
 final class WorkerCalls {
-    /** Stands for the number of acknowledged messages if the pending results had to be moved first, and nothing was acknowledged. */
+    /**
+     * An acknowledgement's step returns this instead of a count if it has acknowledged nothing, because the results in
+     * memory must first be moved to the result log.
+     */
     private static final int NO_ROOM = -1;
 
     private final StepExecutor executor;

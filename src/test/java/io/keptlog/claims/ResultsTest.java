@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
@@ -17,14 +18,20 @@ import io.keptlog.domain.claims.JobStatus;
 import io.keptlog.domain.claims.JobValue;
 import io.keptlog.domain.claims.Settled;
 import io.keptlog.storage.ClaimRecord;
+import io.keptlog.storage.results.ResultIndex;
+import io.keptlog.storage.results.ResultLog;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
+import java.util.TreeMap;
 import java.util.function.LongFunction;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A job that is done shows the result of the acknowledgement that finished it, and no other. */
 class ResultsTest {
@@ -175,6 +182,46 @@ class ResultsTest {
         moveToTheLog();
         node.kill();
         assertThat(results()).containsExactly(null, null, "again");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aJobThatAResetDoesNotRunAgainSaysThatItsResultIsGone(boolean byStoredOffset) {
+        node.produce("a");
+        ack(node.claim(1), offset -> "logged");
+        moveToTheLog();
+        node.produce("b");
+        ack(node.claim(1), offset -> "pending");
+        node.passes(1_000);
+        long resetToMicros = node.wallMillis * 1_000;
+        node.produce("c");
+        ack(node.claim(1), offset -> "first run");
+
+        if (byStoredOffset) {
+            node.offsets.store(node.spec, ClaimsNode.GROUP, 1);
+        } else {
+            node.call(new ClaimCall.Rewind(resetToMicros, false));
+        }
+        node.ack(node.claim(1));
+
+        assertThat(results()).containsExactly(GONE, GONE, null);
+    }
+
+    @Test
+    void theTreeGrowsAboveARootThatARepairHasCutOff() {
+        ResultLog log = node.createResultLog(node.spec, 0);
+        var beforeTheRepair = new ResultIndex(500, 1, 100);
+        var result = new JobResult(node.wallMillis, "new".getBytes(UTF_8));
+
+        ResultIndex index = log.add(
+                beforeTheRepair,
+                new TreeMap<>(Map.of(200L, result)),
+                node.catalog.state().findTopic(0, 0).options(),
+                Deadline.inMillis(60_000));
+
+        assertThat(log.find(index, 99)).isSameAs(JobResult.GONE);
+        assertThat(log.find(index, 100)).isNull();
+        assertThat(log.find(index, 200).json()).isEqualTo(result.json());
     }
 
     @Test

@@ -101,6 +101,8 @@ class FindJobCommandTest {
         assertThat(user.run(job).out()).contains("Its result is: [1.10,", "It waits for a worker");
         assertThat(user.run(job + " -o json").out()).contains("\"result\":[1.10,");
         assertThat(user.run(ofFirst + " --cancel").err()).contains("was not stopped", "done");
+        root.post(first.path() + "/reset", "{'to': 'now'}").expect(204);
+        assertThat(user.run(ofFirst).out()).contains("finished", "If it had a result");
 
         CommandRun skipped = user.run(ofSecond + " --cancel --wait 1m -o json");
         assertThat(skipped.exitCode()).isZero();

@@ -31,9 +31,13 @@ final class FoundJobCalls {
         this.client = client;
     }
 
-    /** Adds the result of a job that is done, because a search leaves results out. */
+    /**
+     * Adds the job's result, because a search leaves results out. A job whose end the group has forgotten has the state
+     * {@code finished}, and may have had a result too.
+     */
     JsonNode withResult(JsonNode job) throws IOException, InterruptedException {
-        if (!job.path("state").asString().equals("done") || !job.has("message_id")) {
+        String state = job.path("state").asString();
+        if (!(state.equals("done") || state.equals("finished")) || !job.has("message_id")) {
             return job;
         }
         try {

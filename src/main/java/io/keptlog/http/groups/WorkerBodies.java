@@ -38,7 +38,11 @@ class WorkerBodies {
      */
     record Report(JsonNode rest, @Nullable List<JobValue> values) {}
 
-    /** @param members those that the body may have, including {@link #RESULTS} */
+    /**
+     * Reads a body that may have the results of jobs, and refuses it if one of them is too large.
+     *
+     * @param members the names of the JSON members that the body may have, including {@link #RESULTS}
+     */
     Report withResults(HttpServletRequest request, List<String> members, Supplier<List<Setting>> elsewhere)
             throws IOException {
         JobValues body = JobValues.split(StrictBody.text(request), RESULTS, "result");

@@ -34,7 +34,7 @@ final class RepeatedMessages {
 
     /**
      * @param endOffset exclusive; everything before it must be visible
-     * @throws io.keptlog.domain.KeptlogException what a read throws
+     * @throws io.keptlog.domain.KeptlogException if the log cannot be read at that offset, for example because it is damaged
      */
     static Content compare(MessageBatch batch, PartitionLog log, long baseOffset, long endOffset, Deadline deadline) {
         RecordReader sent = reader(batch);

@@ -149,7 +149,11 @@ public final class DetailFiles {
         search(groupName, null, visitor);
     }
 
-    /** @param nearMillis if it is not null, the search visits only the few files that were written around this Unix time */
+    /**
+     * Visits the records that the detail files have for this group.
+     *
+     * @param nearMillis if it is not null, only the few files that were written around this Unix time are read
+     */
     void search(String groupName, @Nullable Long nearMillis, Visitor visitor) throws IOException {
         List<String> names;
         lockAndLoad();

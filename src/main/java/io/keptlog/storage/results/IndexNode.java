@@ -15,10 +15,10 @@ import java.util.Arrays;
  * 1 plus the distance from the child's position to the node's own.
  */
 final class IndexNode {
-    /** No job in the slot's range has a result. */
+    /** A node has this in place of a child's position if none of the jobs that the child would cover has a result. */
     static final long NONE = -1;
 
-    /** The jobs in the slot's range may have had results, which are deleted. */
+    /** A node has this in place of a child's position if the child is deleted, so its jobs may have had results. */
     static final long GONE = -2;
 
     private static final int BITS = 7;

@@ -38,7 +38,8 @@ final class ResultWriter implements AutoCloseable {
 
     ResultIndex write(ResultIndex base, NavigableMap<Long, JobResult> results) {
         long endOffset = Math.max(base.endOffset(), results.lastKey() + 1);
-        long root = base.root();
+        // A repair may have cut the root off the log, and a node can refer only to earlier positions.
+        long root = base.root() < batchPosition ? base.root() : IndexNode.GONE;
         int height = base.height();
         // The tree grows at its top: the former root becomes the first child of the new one.
         while (IndexNode.span(height) < endOffset) {
