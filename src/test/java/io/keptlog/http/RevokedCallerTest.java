@@ -6,6 +6,7 @@ import static org.mockito.Mockito.mock;
 
 import io.keptlog.domain.ComputePlaces;
 import io.keptlog.domain.LongComputation;
+import io.keptlog.http.read.ReadEventsHandler;
 import io.keptlog.http.send.Confirmations;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.JobLookup;
@@ -77,7 +78,7 @@ class RevokedCallerTest {
             listMoveTasks listOptions listOwnedPartitions listPartitionOwners listPersonalAccessTokens listQueues
             listRecoveryReports listSignInIssuers listSnsTopics listStreams listTopics listUserAccessKeys listUserTokens
             listUsers listWorkers listZooKeeperServers login loginWithPersonalAccessToken logout pauseSchedule ping
-            purgeStream purgeTopic readEventPayload refreshToken releaseClaim removeBookie removePersistence
+            purgeStream purgeTopic refreshToken releaseClaim removeBookie removePersistence
             repairReplication resolveRecoveryReport resumeSchedule retryBlockedMessage rotateSigningKey runSchedule
             setBookieRack setPersistence setSchedule skipBlockedMessage sns:CREATE_TOPIC sns:DELETE_TOPIC
             sns:GET_SUBSCRIPTION_ATTRIBUTES sns:GET_TOPIC_ATTRIBUTES sns:LIST_SUBSCRIPTIONS
@@ -95,7 +96,7 @@ class RevokedCallerTest {
     private static final String WITH_THE_WAIT_OF_ANOTHER =
             """
             applyDefinitions createConsumerGroup getConsumerGroup listAllConsumerGroups sns:PUBLISH_BATCH
-            storeConsumerOffset updateConsumerGroup
+            updateConsumerGroup
             """;
 
     private record Route(String name, String waitsFor, Consumer<RevokedCallerTest> isRefused) {
@@ -115,6 +116,8 @@ class RevokedCallerTest {
             new Route("makeCalls", "a job", RevokedCallerTest::callAwaitsJob),
             new Route("sqs:RECEIVE_MESSAGE", "a job", RevokedCallerTest::receiveAwaitsJob),
             new Route("getJob", "the job's end", RevokedCallerTest::awaitsEnd),
+            new Route("getJob", "the group", RevokedCallerTest::lookupAwaitsGroup),
+            new Route("readEventPayload", "the partition", RevokedCallerTest::payloadAwaitsPartition),
             new Route("cancelJob", "the group", RevokedCallerTest::cancelAwaitsGroup),
             new Route("pollMessages", "a stream", t -> t.streams(t.topic + "/messages")),
             new Route("readEvents", "a stream", t -> t.streams(t.topic + "/events")),
@@ -150,11 +153,14 @@ class RevokedCallerTest {
             new Route("listAllSchedules", "a place", t -> t.schedulesAwaitPlace("", 503)),
             new Route("listConsumerGroups", "a place", RevokedCallerTest::groupsAwaitPlace),
             new Route("resetConsumerGroup", "a place", RevokedCallerTest::resetAwaitsPlace),
+            new Route("storeConsumerOffset", "a place", RevokedCallerTest::offsetAwaitsPlace),
             new Route("sns:PUBLISH", "a place", RevokedCallerTest::publishAwaitsPlace));
 
     private enum Loss {
         SECRET,
-        PERMISSION
+        PERMISSION,
+        /** The user may still poll, but no longer has manage_topic. */
+        MANAGEMENT
     }
 
     @Autowired
@@ -196,7 +202,13 @@ class RevokedCallerTest {
     }
 
     static Stream<Arguments> cases() {
-        return ROUTES.stream().flatMap(route -> Stream.of(Loss.values()).map(loss -> Arguments.of(route, loss)));
+        Stream<Route> movesOfAGroup = ROUTES.stream()
+                .filter(route ->
+                        List.of("resetConsumerGroup", "storeConsumerOffset").contains(route.name));
+        return Stream.concat(
+                ROUTES.stream().flatMap(route -> Stream.of(Loss.SECRET, Loss.PERMISSION)
+                        .map(loss -> Arguments.of(route, loss))),
+                movesOfAGroup.map(route -> Arguments.of(route, Loss.MANAGEMENT)));
     }
 
     @ParameterizedTest
@@ -225,7 +237,8 @@ class RevokedCallerTest {
         if (loss == Loss.SECRET) {
             secrets.forEach(secret -> root.delete(secret).expect(204));
         } else {
-            root.put(userPath + "/permissions", "{'permissions': null}").expect(204);
+            String left = loss == Loss.MANAGEMENT ? "{'global': {'poll_messages': true}}" : "null";
+            root.put(userPath + "/permissions", "{'permissions': " + left + "}").expect(204);
         }
     }
 
@@ -334,12 +347,27 @@ class RevokedCallerTest {
         }
     }
 
+    /** Works like the method above, and the replaced part gives its usual answers. */
+    private Reply revokedDuringCall(Class<?> bean, String field, Supplier<Reply> request) {
+        Object real = ReflectionTestUtils.getField(beans.getBean(bean), field);
+        return revokedDuringCall(bean, field, AdditionalAnswers.delegatesTo(real), request);
+    }
+
+    private void lookupAwaitsGroup() {
+        group.fill("secret");
+        revokedDuringCall(JobLookup.class, "router", () -> user.get(group.path() + "/jobs/0/0"))
+                .expect(refusal(403));
+    }
+
+    private void payloadAwaitsPartition() {
+        group.fill("secret");
+        revokedDuringCall(ReadEventsHandler.class, "events", () -> user.get(topic + "/events/0/0"))
+                .expect(refusal(403));
+    }
+
     private void cancelAwaitsGroup() {
         group.fill("a");
-        Answer<?> asBefore =
-                AdditionalAnswers.delegatesTo(ReflectionTestUtils.getField(beans.getBean(JobLookup.class), "router"));
-        revokedDuringCall(JobLookup.class, "router", asBefore, () -> group.as(user)
-                        .post("/jobs/0/0/cancel", ""))
+        revokedDuringCall(JobLookup.class, "router", () -> group.as(user).post("/jobs/0/0/cancel", ""))
                 .expect(refusal(403));
         group.claim("").expect(200);
     }
@@ -439,11 +467,24 @@ class RevokedCallerTest {
     }
 
     private void resetAwaitsPlace() {
+        moveAwaitsPlace(() -> group.as(user).post("/reset", "{'to': 'now'}"));
+    }
+
+    private void offsetAwaitsPlace() {
+        String name = group.path().substring(group.path().lastIndexOf('/') + 1);
+        moveAwaitsPlace(() -> user.put(
+                topic + "/consumer-offsets",
+                "{'consumer_kind': 'consumer_group', 'consumer_id': '" + name + "', 'offset': 120000}"));
+    }
+
+    /** The request first counts the jobs that the group would lose. It needs manage_topic, because the group has an option. */
+    private void moveAwaitsPlace(Supplier<Reply> request) {
+        root.put(group.path(), "{'options': {'max_deliveries': 5}}").expect(204);
         for (int i = 0; i < 2; i++) {
             root.send("POST", topic + "/events", "1\n".repeat(60_000), "Content-Type", Client.NDJSON)
                     .expect(201);
         }
-        awaitsPlace(() -> group.as(user).post("/reset", "{'to': 'now'}"), 403);
+        awaitsPlace(request, 403);
         group.claim("").expect(200);
     }
 

@@ -20,7 +20,7 @@ public interface CallerCheck {
         return () -> scope.run(task);
     }
 
-    /** Sets the test of the permission that the request needs. It does not run yet; each later check runs it. */
+    /** Adds the test of a permission that the request needs. It does not run yet; each later check runs all such tests. */
     default void needs(Runnable permission) {}
 
     /** Replaces the check of the Authorization header, for a request whose header has a signature instead of a login. */

@@ -64,7 +64,10 @@ final class RequestCallerCheck implements CallerCheck, BoundedRequest.Watch {
         return caller;
     }
 
-    /** Until the handler names the permission that it needs, a check then refuses any change of the caller's permissions. */
+    /**
+     * Saves the caller's present permissions. Later checks refuse the request if these have changed in any way, unless
+     * the handler has named the permissions that matter with {@link #needs}.
+     */
     void rememberPermissions() {
         if (caller != null && earlierPermissions == null) {
             earlierPermissions = authenticator.permissionsOf(caller);
@@ -72,8 +75,14 @@ final class RequestCallerCheck implements CallerCheck, BoundedRequest.Watch {
     }
 
     @Override
-    public void needs(Runnable permission) {
-        this.permission = permission;
+    public void needs(Runnable added) {
+        Runnable earlier = permission;
+        permission = earlier == null
+                ? added
+                : () -> {
+                    earlier.run();
+                    added.run();
+                };
     }
 
     @Override
@@ -117,13 +126,14 @@ final class RequestCallerCheck implements CallerCheck, BoundedRequest.Watch {
         ended();
     }
 
-    /** The empty last chunk of a body can come long after its last byte. */
+    /** Checks the caller at the end of the body too, because the empty last chunk can come long after the last byte. */
     @Override
     public void ended() {
         // This broker may have been paused, or cut off from ZooKeeper, since the request began.
         long revision = catalog.getAsLong();
         if (revision != checkedRevision || isOld()) {
-            // The handler may have checked several permissions before it read the body, so all of them are compared.
+            // Before it read the body, the handler may have checked permissions without passing them to needs(). So
+            // refuse the request after any change of the caller's permissions.
             check(null);
             checkedNanos = System.nanoTime();
             checkedRevision = revision;

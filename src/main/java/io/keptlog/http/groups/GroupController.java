@@ -6,6 +6,7 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
@@ -267,13 +268,15 @@ public class GroupController {
         if (Objects.requireNonNullElse(request.keepScheduled(), false)) {
             resources.topic(http, AccessControl::manageTopic);
         }
+        int userId = access.caller().userId();
+        CallerCheck.current().needs(() -> groups.requireMayMove(name, userId));
         warn(
                 resets.reset(
                         name,
                         Objects.requireNonNullElse(request.to(), ""),
                         request.keepScheduled(),
                         Objects.requireNonNullElse(request.dryRun(), false),
-                        access.caller().userId()),
+                        userId),
                 response);
     }
 

@@ -7,6 +7,7 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.claims.JobChoice;
 import io.keptlog.domain.claims.JobEnd;
@@ -158,6 +159,8 @@ class JobQueryController {
                 ClaimHandler.waitFor(parameter(request, WAIT)),
                 userId,
                 wait -> budget.whileWaiting(userId, wait));
+        // The lookup may have waited for the owner of the partition.
+        CallerCheck.current().ifOld();
         replies.one(job, exactBytes, response);
     }
 

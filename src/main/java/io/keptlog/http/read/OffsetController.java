@@ -10,6 +10,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionContext;
+import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.http.FindingReply;
 import io.keptlog.http.LagReply;
 import io.keptlog.http.ResourceAccess;
@@ -196,9 +197,10 @@ public class OffsetController {
         ConsumerKey.Kind kind = kind(consumerKind);
         boolean changes = http.getMethod().equals("PUT") || http.getMethod().equals("DELETE");
         if (changes && kind == ConsumerKey.Kind.CONSUMER_GROUP) {
-            groups.requireMayMove(
-                    new GroupName(at.stream(), at.topic(), consumer),
-                    access.caller().userId());
+            int userId = access.caller().userId();
+            Runnable mayMove = () -> groups.requireMayMove(new GroupName(at.stream(), at.topic(), consumer), userId);
+            mayMove.run();
+            CallerCheck.current().needs(mayMove);
         }
         RouteExtras.check(http, response, () -> {
             String where = http.getMethod().equals("PUT") ? "the member" : "the query parameter";

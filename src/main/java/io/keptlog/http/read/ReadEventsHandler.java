@@ -188,6 +188,8 @@ public class ReadEventsHandler {
         Extras.refuseAll(request, KNOWN_FOR_PAYLOAD);
         Visibility visibility = PollHandler.visibility(request.getParameter("visibility"));
         try (Slice slice = events.one(at.stream(), at.topic(), partitionId, offset, visibility)) {
+            // The read may have waited for the owner of the partition.
+            CallerCheck.current().ifOld();
             RecordReader message = Objects.requireNonNull(slice.first());
             describeDownload(partitionId, message, response);
             writer.writePayload(message, response.getOutputStream());
