@@ -68,7 +68,8 @@ public final class LongComputation {
         try {
             T result = ScopedValue.where(CURRENT, computation).call(work::get);
             if (computation.slice != null) {
-                // The last step may have waited for another broker, and the work may have caught an earlier refusal.
+                // Check the caller once more. It may have lost access during the last step, and the work may have
+                // caught and ignored the exception of an earlier check.
                 CallerCheck.current().ifOld();
             }
             return result;

@@ -48,7 +48,7 @@ public class ResourceAccess {
         return at;
     }
 
-    /** The variables of the path that Spring has matched are cheaper than converted parameters. */
+    /** Returns the stream and the topic that the path names. It reads the path's variables directly, which is cheaper than Spring's conversion of parameters. */
     private static Topic named(HttpServletRequest request) {
         if (request.getAttribute(HandlerMapping.URI_TEMPLATE_VARIABLES_ATTRIBUTE) instanceof Map<?, ?> variables
                 && variables.get("stream_id") instanceof String stream

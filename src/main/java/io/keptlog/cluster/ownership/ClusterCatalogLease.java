@@ -66,7 +66,10 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
 
     /** Whether somebody has relied on the copies, or asked for a refresh, since the last refresh began. */
     private final AtomicBoolean used = new AtomicBoolean(true);
-    /** Whether the copies were used since the trust was last extended. Only the refreshing thread uses this field. */
+    /**
+     * Whether the catalog or the keys were used since the last write to ZooKeeper, so that a refresh should write again
+     * to extend the trust in them. Only the refreshing thread uses this field.
+     */
     private boolean isExtensionDue;
 
     /** Once this has passed without a refresh, requests are refused at once. It is null while no request waits. */
@@ -166,7 +169,8 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
 
     /** Asks for a refresh that begins after this call. The future never fails, but it may never complete. */
     public CompletableFuture<Void> refreshSoon() {
-        // The flag comes first, so that the refresh of this future, or an earlier one, sees it.
+        // Set the flag before taking the future. Otherwise the refresh that completes the future could miss the flag,
+        // and skip the write to ZooKeeper that extends the trust.
         used.set(true);
         CompletableFuture<Void> refreshed = Objects.requireNonNull(nextRefresh.get());
         task.wake();

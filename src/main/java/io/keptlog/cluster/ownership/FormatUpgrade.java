@@ -56,7 +56,8 @@ public final class FormatUpgrade implements AutoCloseable {
         if (!isPending()) {
             return;
         }
-        // Both questions use the same list, because an old node could otherwise register between them.
+        // Find the absent nodes and the oldest format from one list. With two lists, an old node could register in
+        // between, and count as present although its format was not seen.
         List<Broker> registered = brokers.registered();
         if (catalog.isNew() || absentNodes(registered).isEmpty()) {
             catalog.raiseFormat(registered.stream()
@@ -80,7 +81,8 @@ public final class FormatUpgrade implements AutoCloseable {
         }
         var names = new TreeSet<String>();
         listedNodes.forEach(node -> names.add(node.toString()));
-        // BookKeeper remembers the bookie of a further node until that node is removed.
+        // Nodes that have joined later are not in the setting. BookKeeper lists their bookies, even while they are
+        // down, until an operator removes them.
         bookies.all(Deadline.inMillis(LIST_BOOKIES_MILLIS))
                 .forEach(bookie -> names.add(NodeAddress.ofBookie(bookie).toString()));
         present.forEach(broker -> names.remove(broker.name()));

@@ -21,12 +21,12 @@ final class ReplayShortener implements AutoCloseable {
     private static final Duration ROUND_PAUSE = Duration.ofMillis(500);
     /** The broker is busy if the {@link ReplayCost} of what it has written since the last round is greater than this. */
     private static final int QUIET_COST_MAX = 75;
-    /** A partition is left alone for this many rounds after its turn, because writers of offsets wait for a snapshot. */
+    /** After a partition's snapshot, it gets no other for this many rounds, because each one holds up its claims and offsets. */
     private static final int REST_ROUNDS = 20;
 
     private final PartitionOwnership ownership;
     private final PeriodicTask task = new PeriodicTask("replay-shortener", ROUND_PAUSE, this::round);
-    /** For each of the last rounds, the name of the partition that had its turn, if there was one. */
+    /** For each of the last {@link #REST_ROUNDS} rounds, the partition that was chosen for a snapshot, or empty if none was. */
     private final Deque<Optional<String>> recentTurns = new ArrayDeque<>();
 
     private long writtenBefore;

@@ -33,7 +33,10 @@ public enum CatalogUse {
         String onlyFor() default "";
     }
 
-    /** The declarations of all routes. They are matched against the raw path, because the firewall later refuses an ambiguous one. */
+    /**
+     * Finds the declared use for a request. Matching the undecoded path is safe, because Spring Security's firewall
+     * later refuses any path that can be read in two ways.
+     */
     static final class Routes {
         private record Route(String method, Pattern path, CatalogUse use) {}
 

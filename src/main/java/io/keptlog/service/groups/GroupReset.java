@@ -190,8 +190,9 @@ public final class GroupReset {
     /** The scheduled events that a group passes because of its option {@code start}, if it has not begun yet. */
     public ScheduledEvents.Count passedAtStart(GroupView group) {
         GroupOptions options = group.entry().options();
-        // The change is already stored, and a definitions file may have replaced its sender's own token, so the count
-        // must not refuse the request.
+        // Count without checking the caller again. The request has already stored its change, and this count only
+        // yields a warning. If that change was a definitions file that replaced the caller's own token, a check would
+        // turn the success into an error.
         return options.keepScheduled() || group.entry().claimed()
                 ? ScheduledEvents.Count.NONE
                 : ScopedValue.where(CallerCheck.CURRENT, CallerCheck.NONE)

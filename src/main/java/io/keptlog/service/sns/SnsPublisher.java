@@ -91,7 +91,8 @@ public final class SnsPublisher {
     public List<Published> publish(Publication publication, Invocation invocation) {
         SnsTopicEntry topic = topicOf(publication);
         SnsMessage.requireFit(topic, publication.messages());
-        // A failure during an append would count against its queue, so the lookup is repeated after the appends.
+        // Do nothing if an append finds a newer catalog, because an error at that point would count as a failure of
+        // that queue. Instead, deliverToNewSubscribers looks at the newer catalog after the appends.
         CallerCheck.current().onNewerCatalog(() -> {});
         try {
             if (!topic.fifo()) {
