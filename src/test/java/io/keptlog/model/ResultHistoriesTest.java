@@ -96,6 +96,21 @@ class ResultHistoriesTest extends WrittenHistory {
     }
 
     @Test
+    void aShortDiskSoonGetsTheSpaceOfALargeSegmentThoughNoNewerResultsFollow() {
+        Group group = group(topic("t0"), "g", "order", "none");
+        runWithResults(group, 80);
+        model.node().machine.leaveFree(50 << 20);
+        model.disturbed = true;
+
+        idle("2m");
+
+        assertThat(filesWithResults(group.topic)).isEmpty();
+        assertThat(hasResult(group, 0)).isFalse();
+        model.calm();
+        delete(group);
+    }
+
+    @Test
     void aFullDiskDropsAResultButLetsItsJobFinish() {
         Group group = group(topic("t0"), "g", "order", "none");
         List<Long> offsets = LongStream.range(0, 30).boxed().toList();

@@ -44,6 +44,14 @@ public final class ResultRetention {
     private static final long RECENT_BYTES = 1 << 20;
 
     private static final long RECENT_MICROS = TimeUnit.HOURS.toMicros(1);
+    /**
+     * A segment of this size is kept only for {@link #LARGE_RECENT_MICROS}, even if it has the newest results. A full disk
+     * takes no newer ones, and workers need the space to finish their jobs.
+     */
+    private static final long LARGE_BYTES = 4 * RECENT_BYTES;
+
+    private static final long LARGE_RECENT_MICROS = TimeUnit.MINUTES.toMicros(1);
+
     private static final Duration SEAL_WAIT = Duration.ofSeconds(5);
 
     private final Catalog catalog;
@@ -134,7 +142,8 @@ public final class ResultRetention {
         var spare = new ArrayList<AgedSegment>();
         for (AgedSegment segment : segments) {
             newerBytes -= segment.sizeBytes();
-            if (!segment.active() && (newerBytes >= RECENT_BYTES || segment.ageMicros() > RECENT_MICROS)) {
+            long keptMicros = segment.sizeBytes() < LARGE_BYTES ? RECENT_MICROS : LARGE_RECENT_MICROS;
+            if (!segment.active() && (newerBytes >= RECENT_BYTES || segment.ageMicros() > keptMicros)) {
                 spare.add(segment);
             }
         }
