@@ -306,6 +306,15 @@ def test_several_queues_serve_as_priorities(proxy):
     assert all("wait_only=true" in path for path in proxy.paths("/claims?") if "wait=" in path)
 
 
+def test_a_queue_can_limit_each_key(api):
+    queue = keptlog.Queue("jobs", max_in_flight_per_key=2, rate_limit_per_key="10/1s")
+
+    queue.send("t", {}, key="acme")
+
+    assert api.options("jobs")["max_in_flight_per_key"] == "2"
+    assert api.options("jobs")["rate_limit_per_key"].startswith("10/")
+
+
 def test_the_start_sets_what_differs_and_keeps_pauses(api, proxy, caplog):
     caplog.set_level(logging.INFO)
     api.create_queue("jobs", lease="1m", rate_limit="10/s", paused=True, max_in_flight=5)

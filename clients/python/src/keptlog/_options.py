@@ -20,6 +20,8 @@ class QueueOptions(TypedDict, total=False):
     result_expiry: Duration
     rate_limit: str
     max_in_flight: int
+    rate_limit_per_key: str
+    max_in_flight_per_key: int
     fair: bool
     pause_after: int
     on_dead_letter: Literal["block", "skip"]
