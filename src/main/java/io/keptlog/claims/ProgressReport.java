@@ -112,7 +112,13 @@ final class ProgressReport {
                 window.count(JobCategory.RETRYING) - window.count(JobCategory.BACKOFF),
                 dueMillis,
                 firstOffset,
-                untouchedOffset);
+                untouchedOffset,
+                window.all(JobCategory.RETRYING, firstKept)
+                        .limit(AGED_MAX)
+                        .filter(job -> job.followers > 0)
+                        .map(job -> job.offset)
+                        .findFirst()
+                        .orElse(null));
     }
 
     /**

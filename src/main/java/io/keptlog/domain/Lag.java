@@ -11,6 +11,7 @@ import io.keptlog.domain.claims.JobCounts;
  * @param oldestAgeMillis since the append of the oldest of these messages
  * @param dueRetries retrying jobs whose pause is over
  * @param readyAgeMillis how long the oldest ready job or due retry has waited for a worker
+ * @param heldAgeMillis for how long at most jobs have been held behind a retry of their key
  * @param heldOffset the first message that is kept for it beyond the topic's limits, in the first partition that has one; else {@link #HOLDS_NOTHING}
  * @param complete false if a partition could not be asked in time, so that the other values may be too low
  */
@@ -27,11 +28,12 @@ public record Lag(
         JobCounts jobs,
         long dueRetries,
         long readyAgeMillis,
+        long heldAgeMillis,
         long heldOffset,
         boolean complete) {
     public static final long HOLDS_NOTHING = -1;
-    public static final Lag NONE = new Lag(0, 0, 0, 0, 0, 0, 0, 0, 0, JobCounts.NONE, 0, 0, HOLDS_NOTHING, true);
-    public static final Lag UNKNOWN = new Lag(0, 0, 0, 0, 0, 0, 0, 0, 0, JobCounts.NONE, 0, 0, HOLDS_NOTHING, false);
+    public static final Lag NONE = new Lag(0, 0, 0, 0, 0, 0, 0, 0, 0, JobCounts.NONE, 0, 0, 0, HOLDS_NOTHING, true);
+    public static final Lag UNKNOWN = new Lag(0, 0, 0, 0, 0, 0, 0, 0, 0, JobCounts.NONE, 0, 0, 0, HOLDS_NOTHING, false);
 
     private static final double MILLIS_PER_SECOND = 1_000;
 
@@ -49,6 +51,7 @@ public record Lag(
                 jobs.plus(other.jobs),
                 dueRetries + other.dueRetries,
                 Math.max(readyAgeMillis, other.readyAgeMillis),
+                Math.max(heldAgeMillis, other.heldAgeMillis),
                 holdsBackRetention() ? heldOffset : other.heldOffset,
                 complete && other.complete);
     }

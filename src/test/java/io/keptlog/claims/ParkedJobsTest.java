@@ -267,7 +267,7 @@ class ParkedJobsTest {
             node.tick();
         }
 
-        assertThat(node.progress().backlog()).isEqualTo(new Progress.Backlog(0, dueMillis, 4_001, 4_001L));
+        assertThat(node.progress().backlog()).isEqualTo(new Progress.Backlog(0, dueMillis, 4_001, 4_001L, null));
     }
 
     @Test

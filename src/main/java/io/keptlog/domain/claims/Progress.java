@@ -62,6 +62,12 @@ public record Progress(
      * @param dueMillis the earliest Unix time at which one of them was retried, or its pause, schedule or lease has ended
      * @param firstOffset of those that have no such time, and have waited since their message was due. It may lie behind the log
      * @param untouchedOffset the first of those that no worker has had, which is older if the message at {@code firstOffset} was scheduled; null from a broker of release 0.4.0
+     * @param holderOffset the oldest retrying job behind which other jobs of its key wait; null if there is none, and from a broker before 0.8.0
      */
-    public record Backlog(int dueRetries, long dueMillis, long firstOffset, @Nullable Long untouchedOffset) {}
+    public record Backlog(
+            int dueRetries,
+            long dueMillis,
+            long firstOffset,
+            @Nullable Long untouchedOffset,
+            @Nullable Long holderOffset) {}
 }

@@ -208,6 +208,7 @@ public final class PartitionLags {
             long next = afterStored(consumer);
             long ageMillis = 0;
             long readyAgeMillis = 0;
+            long heldAgeMillis = 0;
             Progress claims = null;
             String failure = null;
             boolean atLimit = false;
@@ -233,6 +234,7 @@ public final class PartitionLags {
                         ? ageMillis(next, null, false)
                         : ageMillis(Objects.requireNonNullElse(claims.oldestDue(), next), group, claims.lag() > 0);
                 readyAgeMillis = group == null ? 0 : readyAgeMillis(claims, next, group);
+                heldAgeMillis = group == null || claims == null ? 0 : heldAgeMillis(claims, group, ageMillis);
                 atLimit = group != null && claims != null && waitsForLimit(group, claims);
             } catch (KeptlogException e) {
                 failure = e.reason();
@@ -261,6 +263,7 @@ public final class PartitionLags {
                     atLimit ? jobs.waitingForLimit() : jobs,
                     backlog == null ? 0 : backlog.dueRetries(),
                     readyAgeMillis,
+                    heldAgeMillis,
                     holder == null ? Lag.HOLDS_NOTHING : holder.offset(),
                     // The messages behind the damage cannot be counted.
                     failure == null && status.state() != LogStatus.State.DAMAGED);
@@ -281,6 +284,18 @@ public final class PartitionLags {
                                     || group.options().keepScheduled()
                                     || isUnlikeTheRest(next)
                                     || isUnlikeTheRest(firstJob(group))));
+        }
+
+        /**
+         * The age of the group's oldest job is a good bound, unless that job may only be waiting for its key's limit. Then
+         * the age of the oldest retrying job that holds others is read instead.
+         */
+        private long heldAgeMillis(Progress claims, GroupEntry group, long oldestAgeMillis) {
+            if (claims.jobs() == null || claims.jobs().limitedJobs() == 0) {
+                return oldestAgeMillis;
+            }
+            Long holder = claims.backlog() == null ? null : claims.backlog().holderOffset();
+            return holder == null ? 0 : ageMillis(holder, group, false);
         }
 
         private boolean waitsForLimit(GroupEntry group, Progress claims) {

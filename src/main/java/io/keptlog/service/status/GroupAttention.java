@@ -190,13 +190,10 @@ public final class GroupAttention {
     /** A job that fails again and again holds up its key, in a queue without a limit of deliveries for ever. */
     private static Optional<Finding> ofHeld(Lag lag) {
         long held = lag.jobs().held();
-        return held == 0
-                        || lag.blocked() > 0
-                        || lag.jobs().waitsForAnyLimit()
-                        || lag.oldestAgeMillis() < WAIT_MAX.toMillis()
+        return held == 0 || lag.blocked() > 0 || lag.jobs().waitsForLimit() || lag.heldAgeMillis() < WAIT_MAX.toMillis()
                 ? Optional.empty()
                 : Optional.of(warning(
                         Reason.BEHIND,
-                        count(held, "job") + " held behind retries for up to " + span(lag.oldestAgeMillis())));
+                        count(held, "job") + " held behind retries for up to " + span(lag.heldAgeMillis())));
     }
 }

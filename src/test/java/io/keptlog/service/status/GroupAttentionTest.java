@@ -2,6 +2,7 @@
 package io.keptlog.service.status;
 
 import static io.keptlog.service.ServiceFixture.id;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.ArgumentMatchers.anyInt;
@@ -14,6 +15,7 @@ import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimEnvironment;
 import io.keptlog.claims.GroupActions;
 import io.keptlog.claims.Now;
+import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Finding;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.Permissions;
@@ -22,6 +24,9 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Ending;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.domain.claims.Worker;
+import io.keptlog.domain.message.BatchBuilder;
+import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService;
@@ -224,6 +229,33 @@ class GroupAttentionTest {
         failForAnHour();
         assertThat(findingsAfter(4)).isEmpty();
         assertThat(findingsAfter(2)).containsExactly("2 jobs held behind retries for up to 6 min");
+    }
+
+    @Test
+    void aKeyAtItsLimitNeitherHidesNorAgesTheHeldJobsOfAnotherKey() {
+        groups.update(GROUP, Map.of("rate_limit_per_key", "2/1h"), Set.of(), 0);
+        produceWithKeys("limited", "limited", "limited");
+        for (int i = 0; i < 2; i++) {
+            claims.settle(GROUP, claim(), token -> new ClaimCall.Acknowledge(0, token, null));
+        }
+        assertThat(findingsAfter(10)).isEmpty();
+
+        produceWithKeys("fails", "fails");
+        failForAnHour();
+        assertThat(findingsAfter(4)).isEmpty();
+        assertThat(findingsAfter(2)).containsExactly("1 job held behind retries for up to 6 min");
+    }
+
+    private void produceWithKeys(String... keys) {
+        try (var batch = new BatchBuilder(new BufferPool(), 1024)) {
+            for (String key : keys) {
+                batch.attributes(EventAttributes.NONE.withKey(key.getBytes(UTF_8)));
+                batch.begin();
+                batch.payload(new byte[1], 0, 1);
+                batch.end(0, 1, 0);
+            }
+            server.log(0).append(batch.build(), Deadline.in(LONG));
+        }
     }
 
     @Test
