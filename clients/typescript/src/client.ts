@@ -35,6 +35,9 @@ export interface ClientOptions {
   logger?: Logger | undefined;
 }
 
+/** Node's timers cannot count much longer. */
+const RETRY_TIMEOUT_MAX = 24 * 86_400_000;
+
 const OPTIONS: (keyof ClientOptions)[] = [
   "url",
   "token",
@@ -63,6 +66,9 @@ export class Client {
       throw new TypeError("Give a client only one of token, tokenFile and password.");
     }
     this.retryTimeout = millis(options.retryTimeout ?? "2m", "retryTimeout");
+    if (this.retryTimeout < 1 || this.retryTimeout > RETRY_TIMEOUT_MAX) {
+      throw new RangeError("retryTimeout includes the first try, and must be from 1 ms to 24 days.");
+    }
     this.#options = options;
   }
 

@@ -5,7 +5,7 @@ import { isOutage, isRefusal } from "./http/replies.js";
 import { pause, retrying } from "./http/retry.js";
 import { REQUEST_TIMEOUT } from "./http/server.js";
 import { checkOptions } from "./options.js";
-import type { RemoteQueue } from "./remote-queue.js";
+import type { Place, RemoteQueue } from "./remote-queue.js";
 import { Semaphore } from "./semaphore.js";
 import { payloadOf, textOf, type WireJob, type WireSearch } from "./wire.js";
 
@@ -60,11 +60,11 @@ interface Position {
 
 /** The longest wait of one request. Some proxies end a request after 15 s. */
 const WAIT = 10_000;
-/** The wait of one request while other results queue for a connection, so that all of them get their turns. */
+/** The wait of one request while most connections are in use, so that other calls soon get their turns. */
 const CROWDED_WAIT = 250;
 /** The least time between two requests for one result. */
 const ROUND_TIME = 100;
-/** How long after its timeout `result` still waits for the server's last answer. */
+/** How many milliseconds after its timeout a call still waits for the server's last answer. */
 const GRACE = 1_000;
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
@@ -135,11 +135,19 @@ export class Job<Result = unknown> {
   }
 
   async #statusAfter(method: "GET" | "POST", action: string): Promise<JobStatus<Result>> {
-    const deadline = performance.now() + this.#queue.client.retryTimeout;
-    const job = await retrying(this.#queue.transport.log, { deadline }, () =>
-      connections.run(() => this.#ask(method, action)),
-    );
-    return statusOf(this.id, job) as JobStatus<Result>;
+    const { retryTimeout } = this.#queue.client;
+    const end = new AbortController();
+    const { signal } = end;
+    const silence = `The server has not answered within ${retryTimeout} ms.`;
+    const giveUp = (): void => end.abort(new RequestFailed(silence, { status: 0, code: "no_reply" }));
+    const timer = setTimeout(giveUp, retryTimeout + GRACE);
+    try {
+      const policy = { deadline: performance.now() + retryTimeout, signal };
+      const ask = (): Promise<WireJob> => connections.run(() => this.#ask(method, action, 0, signal), signal);
+      return statusOf(this.id, await retrying(this.#queue.transport.log, policy, ask)) as JobStatus<Result>;
+    } finally {
+      clearTimeout(timer);
+    }
   }
 
   async #awaitEnd(timeout: number, given: AbortSignal | undefined): Promise<WireJob> {
@@ -184,12 +192,19 @@ export class Job<Result = unknown> {
   }
 
   async #find(signal: AbortSignal | undefined): Promise<Position> {
-    const { topicId, groupId } = await this.#queue.place(signal);
+    const place = await this.#queue.place(signal);
     const notFound = new JobNotFound(`The queue "${this.#queue.name}" has no job ${JSON.stringify(this.id)}.`);
     if (!UUID.test(this.id)) throw notFound;
     const path = `${this.#queue.streamPath}/jobs?id=${this.id}&scan=false`;
     const search = (await this.#queue.transport.call({ method: "GET", path, signal })) as WireSearch;
-    const own = search.jobs.filter((job) => job.topic_id === topicId && job.group_id === groupId);
+    const jobsIn = ({ topicId, groupId }: Place): WireJob[] =>
+      search.jobs.filter((job) => job.topic_id === topicId && job.group_id === groupId);
+    let own = jobsIn(place);
+    if (own.length === 0 && search.jobs.length > 0) {
+      // The queue has other ids if it was deleted and created again since this client looked it up.
+      this.#queue.forget();
+      own = jobsIn(await this.#queue.place(signal));
+    }
     // A job that was moved out of its queue and back has two entries, and the later one is the one that counts.
     const [job] = own.sort((one, other) => Date.parse(other.time) - Date.parse(one.time));
     if (job !== undefined) return { partition: job.partition_id, offset: job.offset };

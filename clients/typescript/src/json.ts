@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import { types } from "node:util";
 
 /** The type that a value has after it has travelled as JSON. A `Date`, for example, arrives as a string. */
 export type AsJson<Value> = unknown extends Value
@@ -30,12 +31,14 @@ export function toJson(value: unknown, maxBytes: number): string {
 function refuseLoss(this: Record<string, unknown>, key: string, value: unknown): unknown {
   // An undefined member is left out, as everybody expects. In an array it would become null.
   if (value === undefined && key !== "" && !Array.isArray(this)) return value;
-  const kind = ArrayBuffer.isView(this[key]) ? "binary data" : lossyKind(value);
+  const kind = lossyKind(value, this[key]);
   if (kind !== undefined) throw new TypeError(`${key === "" ? "it" : `"${key}"`} is ${kind}.`);
   return value;
 }
 
-function lossyKind(value: unknown): string | undefined {
+function lossyKind(value: unknown, original: unknown): string | undefined {
+  if (ArrayBuffer.isView(original)) return "binary data";
+  if (value === null && types.isDate(original)) return "an invalid Date";
   if (value === null || typeof value === "string" || typeof value === "boolean" || Array.isArray(value)) return;
   if (typeof value === "number") return Number.isFinite(value) ? undefined : String(value);
   if (value === undefined) return "undefined";

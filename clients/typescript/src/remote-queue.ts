@@ -29,7 +29,7 @@ export class RemoteQueue {
   #place: Place | undefined;
   #lookup: Promise<Place> | undefined;
 
-  /** @param options those that the code names */
+  /** @param options the queue's options that the application's code sets */
   constructor(
     readonly client: Client,
     readonly stream: string,

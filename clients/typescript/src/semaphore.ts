@@ -3,16 +3,18 @@ import { abortable } from "./http/retry.js";
 
 /** Lets a limited number of actions run at once. The others begin in the order in which they came. */
 export class Semaphore {
+  readonly #permits: number;
   #free: number;
   readonly #waiting = new Set<() => void>();
 
   constructor(permits: number) {
+    this.#permits = permits;
     this.#free = permits;
   }
 
-  /** Whether any action waits for its turn. */
+  /** Whether more than half of the permits are in use. An action that begins then should be short. */
   get isCrowded(): boolean {
-    return this.#waiting.size > 0;
+    return this.#free < this.#permits / 2;
   }
 
   /** @param signal ends the wait for a turn */

@@ -153,3 +153,47 @@ test("the variables name the servers, the token's file and the authority for TLS
   assert.equal(await (await f.queue().send("slow", { n: 1 })).result(PATIENCE), 1);
   assert.match(JSON.stringify(await api("GET", `${f.groupPath()}/workers`)), /keptlog-typescript\/\d.*; pid \d+/);
 });
+
+test("a worker moves to the next URL when a proxy without a server answers 404", async (t) => {
+  const f = new Fixture(t);
+  const proxy = await startProxy(t);
+  proxy.fault = () => 404;
+  const queue = f.queue({ client: f.client({ url: [proxy.url, SERVER] }) });
+  queue.task("quick", () => 1);
+  const job = await f.queue().send("quick");
+  await drain(queue);
+  assert.equal(await job.result(), 1);
+});
+
+test("a send is repeated after any 5xx of a proxy", async (t) => {
+  const f = new Fixture(t);
+  const proxy = await startProxy(t);
+  proxy.fault = onlyOnce(/events/, 521);
+  assert.equal((await f.queue({ client: f.client({ url: proxy.url }) }).send("quick")).offset, 0);
+});
+
+test("result and status give up on a silent server in their own time, and the next call asks another", async (t) => {
+  const f = new Fixture(t);
+  const [first, second] = [await startProxy(t), await startProxy(t)];
+  const client = f.client({ url: [first.url, second.url, SERVER], retryTimeout: "3s" });
+  await f.createPlainQueue();
+  const job = await f.queue({ client }).send("quick");
+  first.fault = second.fault = () => "hang";
+  await assert.rejects(job.result({ timeout: 0 }), { name: "TimeoutError" });
+  await assert.rejects(job.status(), { code: "no_reply", message: /within 3000 ms/ });
+  assert.equal((await job.status()).state, "ready");
+});
+
+test("a result that a proxy finds too large makes a dead letter that says why", async (t) => {
+  const f = new Fixture(t);
+  const proxy = await startProxy(t);
+  proxy.fault = ({ body }) => (body.length > 10_000 ? 413 : undefined);
+  const queue = f.queue({ client: f.client({ url: proxy.url }) });
+  const job = await queue.task("large", () => "x".repeat(20_000)).send();
+  f.work(queue);
+  await assert.rejects(job.result(PATIENCE), { state: "dead", reason: /413/ });
+});
+
+test("a retryTimeout that no request could meet, or that no timer can count, fails at once", (t) => {
+  for (const retryTimeout of [0, "30d"]) assert.throws(() => new Fixture(t).client({ retryTimeout }), RangeError);
+});

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { once } from "node:events";
+import { once, setMaxListeners } from "node:events";
 import { test } from "node:test";
 import { JobNotFound, Reject, ResultGone, TimeoutError } from "keptlog";
 import { drain } from "keptlog/testing";
-import { api, eventually, Fixture, gate, inState, PATIENCE } from "./support/fixture.js";
+import { api, atEnd, eventually, Fixture, gate, inState, PATIENCE } from "./support/fixture.js";
 import { startProxy } from "./support/proxy.js";
 
 test("the sender, the handler and another client know a job by the same id", async (t) => {
@@ -155,4 +155,30 @@ test("a job that finishes before its worker hears of the cancelling is done", as
   const job = await task.send();
   await drain(queue);
   assert.equal(await job.result(), true);
+});
+
+test("a client finds jobs by their ids after somebody else has created its queue again", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue();
+  await queue.send("quick");
+  await api("DELETE", `/streams/${f.stream}/queues/jobs`);
+  await f.queue({}, "other").send("quick");
+  await f.queue().send("quick");
+  const { id } = await queue.send("quick");
+  assert.equal((await queue.job(id).status()).state, "ready");
+});
+
+test("many long waits for results do not hold up the answer about another job", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue();
+  const [late, cancelled] = [await queue.send("quick", {}, { delay: "1h" }), await queue.send("quick")];
+  await cancelled.cancel();
+  const leaving = new AbortController();
+  setMaxListeners(0, leaving.signal);
+  const waits = Promise.allSettled(Array.from({ length: 256 }, () => late.result({ signal: leaving.signal })));
+  atEnd(t, () => {
+    leaving.abort();
+    return waits;
+  });
+  await assert.rejects(cancelled.result({ timeout: "8s" }), { name: "JobFailed" });
 });

@@ -201,3 +201,8 @@ test("a program that only sends exits by itself, and so do the children that it 
   assert.equal(new Set(ids).size, 3);
   assert.equal((await stored(f)).length, 3);
 });
+
+test("an invalid Date is refused, although JSON would turn it into null", async (t) => {
+  const sending = new Fixture(t).queue().send("quick", { due: new Date("31.12.2026") });
+  await assert.rejects(sending, { name: "InvalidInput", message: /"due" is an invalid Date/ });
+});

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { drain } from "keptlog/testing";
 import { eventually, Fixture, PATIENCE } from "./support/fixture.js";
 import { Program } from "./support/program.js";
+import { startProxy } from "./support/proxy.js";
 
 test("at SIGTERM a worker takes no more jobs, finishes its own for a while, and returns the rest uncounted", async (t) => {
   const f = new Fixture(t);
@@ -44,4 +45,16 @@ test("a job that kills its workers becomes a dead letter, and its neighbours do 
     return all.every((state) => state === "done" || state === "dead") && all;
   });
   assert.deepEqual(states, ["dead", "done", "done", "done", "done"]);
+});
+
+test("a worker that stops while the server is silent warns that its last jobs may run again", async (t) => {
+  const f = new Fixture(t);
+  const proxy = await startProxy(t);
+  proxy.fault = ({ url }) => (/[&/]ack/.test(url) ? "hang" : undefined);
+  const queue = f.queue({ client: f.client({ url: proxy.url }) });
+  await queue.task("quick", () => 1).send();
+  const stop = f.work(queue);
+  await eventually(() => proxy.seen.some(({ url }) => /[&/]ack/.test(url)));
+  await stop();
+  assert.equal(f.warningsWith("may run again").length, 1);
 });

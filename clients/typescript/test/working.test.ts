@@ -251,3 +251,11 @@ test("a worker ends with an error when its queue is deleted", async (t) => {
   await api("DELETE", `/streams/${f.stream}`);
   await ended;
 });
+
+test("the reason of a failed connection names its cause, which Node puts into an AggregateError", async (t) => {
+  const queue = new Fixture(t).queue({ maxDeliveries: 1 });
+  const cause = new AggregateError([new Error("connect ECONNREFUSED ::1:5432")]);
+  const job = await queue.task("connect", () => Promise.reject(new TypeError("fetch failed", { cause }))).send();
+  await drain(queue);
+  await assert.rejects(job.result(), { reason: "TypeError: fetch failed (Error: connect ECONNREFUSED ::1:5432)" });
+});

@@ -4,7 +4,7 @@ import { KeptlogError, messageOf, RequestFailed } from "../errors.js";
 import type { Log } from "./log.js";
 import { reloadedFile } from "./reloaded-file.js";
 import { bodyOf } from "./replies.js";
-import type { Server } from "./server.js";
+import { REQUEST_TIMEOUT, type Server } from "./server.js";
 
 /** How a client proves who it is. It has a token's file, or a password with a username, or a token, or nothing. */
 export interface Login {
@@ -29,13 +29,20 @@ export function credentialsOf({ tokenFile, username, secret }: Login, log: Log):
   return { authorization: () => fixed, refused };
 }
 
-/** The present value of a secret. If its function fails, that counts as an outage, so the request is tried again. */
+/** The present value of a secret. A function that fails or hangs counts as an outage, so the request is tried again. */
 export async function reveal(secret: Secret): Promise<string> {
+  if (typeof secret === "string") return secret;
+  let timer: NodeJS.Timeout | undefined;
   try {
-    return typeof secret === "string" ? secret : await secret();
+    return await new Promise<string>((resolve, reject) => {
+      timer = setTimeout(() => reject(new Error(`It has not returned within ${REQUEST_TIMEOUT} ms.`)), REQUEST_TIMEOUT);
+      Promise.resolve(secret()).then(resolve, reject);
+    });
   } catch (cause) {
     const message = `The function for the token or password has failed: ${messageOf(cause)}`;
     throw new RequestFailed(message, { status: 0, code: "no_reply" }, { cause });
+  } finally {
+    clearTimeout(timer);
   }
 }
 

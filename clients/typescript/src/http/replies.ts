@@ -44,7 +44,9 @@ function retryAfterOf(header: string | undefined): number | undefined {
 
 /** Whether the server was busy or away, so that the same request may succeed later. */
 export function isTransient(failure: RequestFailed): boolean {
-  return failure.code === "no_reply" || TRANSIENT_STATUSES.includes(failure.status);
+  // Proxies have statuses of their own for a server that they cannot reach, such as Cloudflare's 521.
+  const isProxyFailure = failure.code === FOREIGN && failure.status >= 500;
+  return failure.code === "no_reply" || isProxyFailure || TRANSIENT_STATUSES.includes(failure.status);
 }
 
 /**
@@ -52,7 +54,17 @@ export function isTransient(failure: RequestFailed): boolean {
  * certificate that is being replaced, and anything from a proxy, which may answer 404 while it has no server.
  */
 export function isOutage(failure: RequestFailed): boolean {
-  return isTransient(failure) || failure.status === 0 || failure.status >= 500 || failure.code === FOREIGN;
+  return isTransient(failure) || failure.status === 0 || failure.status >= 500 || isProxyWithoutServer(failure);
+}
+
+/** Whether another node of the cluster should get the next request. */
+export function isUnavailable(failure: RequestFailed): boolean {
+  return [0, 502, 503, 504].includes(failure.status) || isProxyWithoutServer(failure);
+}
+
+/** A proxy that has no server may answer with any status. Only its 413 is certainly about the request itself. */
+function isProxyWithoutServer({ code, status }: RequestFailed): boolean {
+  return code === FOREIGN && status !== 413;
 }
 
 /** Whether a reply rules out that its request has changed anything. */
@@ -61,7 +73,7 @@ export function changedNothing({ status, code, retryAfter }: RequestFailed): boo
   return turnedAway || (status >= 400 && status < 500 && status !== 408);
 }
 
-/** Whether Keptlog itself has answered with this status. */
+/** Whether Keptlog has answered with one of these statuses. A proxy's 413 counts too, because it means the same. */
 export function isRefusal(error: unknown, ...statuses: number[]): error is RequestFailed {
-  return error instanceof RequestFailed && error.code !== FOREIGN && statuses.includes(error.status);
+  return error instanceof RequestFailed && !isProxyWithoutServer(error) && statuses.includes(error.status);
 }

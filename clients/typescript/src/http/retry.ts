@@ -6,6 +6,8 @@ import { isTransient } from "./replies.js";
 
 const FIRST_PAUSE = 100;
 const LONGEST_PAUSE = 2_000;
+/** A proxy's maintenance page may ask for an hour, but work should go on soon after the server is back. */
+const RETRY_AFTER_MAX = 30_000;
 
 /** Counts the failures in a row, and chooses the pause before the next try. */
 export class Backoff {
@@ -24,7 +26,7 @@ export class Backoff {
     if (this.#failures > 1) this.#log.atTimes(failure.code, `${failure.message} Trying again.`);
     const pause = Math.min(LONGEST_PAUSE, FIRST_PAUSE * 2 ** (this.#failures - 1));
     // The jitter keeps clients that have failed together from coming back together.
-    return Math.max(pause * (1 - Math.random() / 5), failure.retryAfter ?? 0);
+    return Math.max(pause * (1 - Math.random() / 5), Math.min(RETRY_AFTER_MAX, failure.retryAfter ?? 0));
   }
 
   reset(): void {

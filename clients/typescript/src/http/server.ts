@@ -38,7 +38,7 @@ export class Server {
   readonly #idle: Connection[] = [];
 
   /**
-   * @param headers those of every request
+   * @param headers the headers that every request gets
    * @param certificates returns the authorities to trust, in PEM, and is asked for each new connection
    */
   constructor(url: string, headers: Record<string, string>, certificates: (() => string) | undefined) {

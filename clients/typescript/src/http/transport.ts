@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-import { RequestFailed } from "../errors.js";
+import { RequestFailed, TimeoutError } from "../errors.js";
 import { type Credentials, credentialsOf, type Login } from "./credentials.js";
 import type { Log } from "./log.js";
 import { reloadedFile } from "./reloaded-file.js";
-import { bodyOf } from "./replies.js";
+import { bodyOf, failureOf, isUnavailable } from "./replies.js";
 import type { Reply } from "./response-reader.js";
 import { abortable } from "./retry.js";
 import { type Request, Server } from "./server.js";
@@ -16,9 +16,7 @@ export interface TransportSettings {
   readonly userAgent: string;
 }
 
-/** A server that answers with one of these statuses loses its turn to the next one. */
-const UNAVAILABLE = [502, 503, 504];
-/** This warning is about Celery, which deletes failed tasks. Here they stay in the queue as dead letters. */
+/** The server's warning that a queue has no dead letter queue is not logged, because dead jobs stay in their queue. */
 const IRRELEVANT_WARNING = "no_dead_letter_queue";
 
 /** Sends authenticated requests to one of a cluster's servers, and moves on to the next when that one fails. */
@@ -63,9 +61,8 @@ export class Transport {
       this.noteReply(server, reply);
       return reply;
     } catch (error) {
-      if (error instanceof RequestFailed && (error.status === 0 || UNAVAILABLE.includes(error.status))) {
-        this.#passOver(server);
-      }
+      // A TimeoutError means that `result` has given up on a silent server.
+      if (error instanceof RequestFailed ? isUnavailable(error) : error instanceof TimeoutError) this.#passOver(server);
       throw error;
     }
   }
@@ -80,10 +77,10 @@ export class Transport {
     return this.#servers[this.#current] as Server;
   }
 
-  /** Logs a reply's warnings, and passes its server over if that is unavailable. */
-  noteReply(server: Server, { status, headers }: Reply): void {
-    if (UNAVAILABLE.includes(status)) this.#passOver(server);
-    for (const warning of headers.get("keptlog-warning")?.split("\n") ?? []) {
+  /** Logs a reply's warnings, and moves to the next server if the reply says that this one is unavailable. */
+  noteReply(server: Server, reply: Reply): void {
+    if (reply.status >= 300 && isUnavailable(failureOf(reply))) this.#passOver(server);
+    for (const warning of reply.headers.get("keptlog-warning")?.split("\n") ?? []) {
       const [code = ""] = warning.split(";", 1);
       if (code !== IRRELEVANT_WARNING) this.log.atTimes(code, `The server warns: ${warning}`);
     }

@@ -31,12 +31,16 @@ export class Cells {
     return this.#change(OWNER, UNDECIDED, MAIN_THREAD);
   }
 
-  /** Returns false if the main thread is already acknowledging the claim. */
+  /** Lets the keeper's thread acknowledge the claim. Returns false if the main thread is already doing that. */
   giveToKeeper(): boolean {
     return this.#change(OWNER, UNDECIDED, KEEPER);
   }
 
-  /** Returns false if the keeper has taken the job back. The time limit is in milliseconds, and at least 1. */
+  /**
+   * Marks a job as started. Returns false if the keeper's thread is already returning it to the queue.
+   *
+   * @param timeLimit in milliseconds, and at least 1
+   */
   start(job: number, timeLimit: number): boolean {
     return this.#change(1 + job, WAITING, timeLimit) || this.#change(1 + job, RESERVED, timeLimit);
   }
@@ -46,7 +50,10 @@ export class Cells {
     return this.#change(1 + job, WAITING, RESERVED);
   }
 
-  /** Returns false if the main thread has started or reserved the job. */
+  /**
+   * Marks a waiting job for return to the queue, so that this worker never starts it. Returns false if the main thread
+   * has already started or reserved the job.
+   */
   takeBack(job: number): boolean {
     return this.#change(1 + job, WAITING, TAKEN_BACK);
   }

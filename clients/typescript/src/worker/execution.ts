@@ -106,7 +106,7 @@ export class Execution {
   }
 
   #reject(reason: string): Outcome {
-    // The stack would only show the library.
+    // The reason replaces the error's stack, which would show only the library's code and none of the application's.
     this.#listener.failure(Object.assign(new Reject(reason), { stack: reason }), this.#job);
     return rejected(reason);
   }

@@ -36,7 +36,7 @@ export class Keeper {
   readonly #secretTimer: NodeJS.Timeout;
   #claiming: { resolve(claimed: Claimed | undefined): void; reject(error: Error): void } | undefined;
 
-  /** @param transports those of the worker's queues, which the keeper copies */
+  /** @param transports the transports of the worker's queues. The thread makes its own from their settings */
   static async start(transports: readonly Transport[], listener: KeeperListener): Promise<Keeper> {
     const copies = transports.map(async ({ settings }): Promise<TransportSettings> => {
       const { secret } = settings.login;

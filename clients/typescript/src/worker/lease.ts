@@ -36,14 +36,14 @@ export class Lease {
   readonly #cells: Cells;
   readonly #claims: Claims;
   readonly #listener: LeaseListener;
-  /** By their index in the claim. */
+  /** The jobs without an outcome, by their index in the claim. */
   readonly #open: Map<number, OpenJob>;
   /** The outcomes that the server has not been told, oldest first. */
   readonly #unsettled: { offset: number; outcome: Outcome }[] = [];
   readonly #backoff: Backoff;
   #state: "waiting" | "kept" | "closed" = "waiting";
   #isSettling = false;
-  /** For taking over, and later for the next extension. */
+  /** Calls `takeOver` at first, and after that each extension of the lease. */
   #timer: NodeJS.Timeout;
 
   constructor(held: Held, claims: Claims, listener: LeaseListener) {

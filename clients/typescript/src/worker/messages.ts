@@ -12,7 +12,7 @@ export interface Held {
   /** The length of the lease in milliseconds. */
   readonly lease: number;
   readonly offsets: readonly number[];
-  /** That of the claim's `Cells`. */
+  /** The shared memory in which both threads see the claim's `Cells`. */
   readonly memory: SharedArrayBuffer;
   /** The least pause before a failed job comes again, if the queue has no back-off. */
   readonly minDelay: string | undefined;

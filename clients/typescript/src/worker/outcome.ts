@@ -65,10 +65,17 @@ export function traceOf(thrown: unknown): string {
 
 function causesOf(thrown: unknown): unknown[] {
   const chain = [thrown];
-  for (let last = thrown; isError(last) && last.cause !== undefined && chain.length < CAUSES_MAX; last = last.cause) {
-    chain.push(last.cause);
+  for (let cause = causeOf(thrown); cause !== undefined && chain.length < CAUSES_MAX; cause = causeOf(cause)) {
+    chain.push(cause);
   }
   return chain;
+}
+
+/** If Node cannot connect to any address of a host, it throws an `AggregateError` that has no message of its own. */
+function causeOf(thrown: unknown): unknown {
+  if (!isError(thrown)) return undefined;
+  const { name, cause, errors } = thrown as Error & { errors?: unknown };
+  return cause ?? (name === "AggregateError" && Array.isArray(errors) ? errors[0] : undefined);
 }
 
 function summaryOf(thrown: unknown): string {

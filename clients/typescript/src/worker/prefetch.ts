@@ -7,9 +7,9 @@ const GROWTH = 4;
 
 /** Chooses how many jobs to claim at once: one for each free slot, or more if the jobs are short. */
 export class Prefetch {
-  /** How many jobs the last claim would have finished in `CLAIM_TIME`. */
+  /** How many jobs the worker finishes in `CLAIM_TIME`, estimated from the speed of its last claim. */
   #inTime = 1;
-  /** Grows step by step while claims go well, because the next jobs may be much slower. */
+  /** The most jobs for the next claim. It grows only step by step, because the next jobs may be much slower. */
   #limit = 1;
 
   count(freeSlots: number): number {

@@ -18,7 +18,8 @@ let echoTimer: NodeJS.Timeout | undefined;
  * @returns a function to call when the worker has ended
  */
 export function stopOnSignals(stop: () => void): () => void {
-  if (stoppers.size === 0) SIGNALS.forEach((signal) => process.on(signal, onSignal));
+  // This listener goes first, so that it still counts the application's listeners that were added with `once`.
+  if (stoppers.size === 0) SIGNALS.forEach((signal) => process.prependListener(signal, onSignal));
   stoppers.add(stop);
   return () => {
     stoppers.delete(stop);

@@ -13,9 +13,9 @@ export interface SlotsListener {
   failure(error: unknown, job: RunningJob, claim: Claim): void;
   /** Whether the worker is about to claim, and could acknowledge a finished claim in the same request. */
   canAcknowledge(): boolean;
-  /** Gives the worker a claim that it must acknowledge. */
+  /** All jobs of this claim are done. The worker must acknowledge it, because the keeper's thread no longer will. */
   finished(claim: Finished): void;
-  /** Something has changed, and no further job can start. */
+  /** All jobs that could start have started, so the worker can decide whether to claim more. */
   settled(): void;
 }
 
@@ -26,7 +26,7 @@ export class Slots {
   readonly #isolation = new Isolation();
   /** The claims whose outcomes the server does not have yet, by their ids, oldest first. */
   readonly #open = new Map<string, Claim>();
-  /** Those of them that have jobs that may start. */
+  /** The open claims that have jobs that may start. */
   readonly #ready = new Set<Claim>();
   /** A claim that runs alone, or waits until it can. In the second case, it has a timer. */
   #alone: { claim: Claim; timer?: NodeJS.Timeout } | undefined;

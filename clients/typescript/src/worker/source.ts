@@ -13,9 +13,9 @@ import { Prefetch } from "./prefetch.js";
 export class Source {
   readonly log: Log;
   readonly prefetch = new Prefetch();
-  /** Without a back-off, a job that always fails would keep the worker busy. */
+  /** The least pause before a retry, if the queue has no back-off. A job that always fails would otherwise spin. */
   readonly minDelay: string | undefined;
-  /** Is 0 if there is no limit. */
+  /** The queue's limit of deliveries, or 0 if it has none. */
   readonly maxDeliveries: number;
   readonly #groupPath: string;
   readonly #backoff: Backoff;

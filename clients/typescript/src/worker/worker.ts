@@ -88,7 +88,11 @@ export class Worker {
     this.#wakeUp?.();
     this.#shutdownTimer = setTimeout(() => {
       this.#slots.abandon();
-      this.#shutdownTimer = setTimeout(() => this.#ended.abort(), GRACE);
+      this.#shutdownTimer = setTimeout(() => {
+        const warning = "The worker has stopped without an answer from the server, so its last jobs may run again.";
+        this.#queues[0]?.remote.transport.log.warn(warning);
+        this.#ended.abort();
+      }, GRACE);
     }, this.#settings.shutdownTimeout);
   };
 
