@@ -113,7 +113,7 @@ def program(*arguments, cwd=APPS, **options):
 
 
 class Proxy(http.server.ThreadingHTTPServer):
-    """Passes requests on. `rule` gets each one, and can return a status, "refuse" or "lose the reply"."""
+    """Passes requests on. `rule` gets each one, and can return a status, raw bytes, "refuse" or "lose the reply"."""
 
     request_queue_size = 128
 
@@ -136,8 +136,9 @@ class Proxy(http.server.ThreadingHTTPServer):
 
 
 class _Seen:
-    def __init__(self, path, headers, body, port):
-        self.path, self.headers, self.body, self.port = path, headers, body, port
+    def __init__(self, path, headers, body, connection):
+        self.path, self.headers, self.body, self.connection = path, headers, body, connection
+        self.port = connection.getpeername()[1]
 
 
 class _Forwarder(http.server.BaseHTTPRequestHandler):
@@ -146,13 +147,15 @@ class _Forwarder(http.server.BaseHTTPRequestHandler):
 
     def forward(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))
-        request = _Seen(self.path, self.headers, body, self.client_address[1])
+        request = _Seen(self.path, self.headers, body, self.connection)
         self.server.requests.append(request)
         verdict = self.server.rule(request)
         self.close_connection = True
         with contextlib.suppress(ConnectionError):
             if isinstance(verdict, int):
                 self.send_error(verdict)
+            elif isinstance(verdict, bytes):
+                self.wfile.write(verdict)
             elif verdict != "refuse":
                 reply, content = exchange(self.server.target, self.command, self.path, body, dict(self.headers))
                 if verdict != "lose the reply":

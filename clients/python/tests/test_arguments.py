@@ -175,3 +175,51 @@ def test_a_type_checker_knows_arguments_and_results(tmp_path):
     command = [sys.executable, "-m", "mypy", "--strict", "--cache-dir", tmp_path, "--config-file=", "typed.py"]
     checked = subprocess.run(command, cwd=APPS, capture_output=True, text=True, check=False)
     assert checked.returncode == 0, checked.stdout
+
+
+class Mail(pydantic.BaseModel):
+    to: str
+
+
+class MailWithCopy(pydantic.BaseModel):
+    to: str
+    copy_to: str
+
+
+@dataclass
+class Charge:
+    cents: int
+
+
+@dataclass
+class Refund:
+    cents: int
+
+
+def test_a_member_of_a_union_never_arrives_as_another_class(queue, keptlog_server):
+    @queue.task
+    def mail(message: Mail | MailWithCopy) -> Mail | MailWithCopy:
+        return message
+
+    @queue.task
+    def book(entry: Charge | Refund) -> None:
+        pass
+
+    messages = [Mail(to="a"), MailWithCopy(to="a", copy_to="b")]
+    jobs = [mail.send(message) for message in messages]
+    keptlog_server.drain(queue)
+
+    assert [job.result() for job in jobs] == messages
+    with pytest.raises(TypeError, match="a Refund would arrive as a Charge"):
+        book.send(Refund(1))
+
+
+class Login(pydantic.BaseModel):
+    passwords: list[pydantic.SecretStr]
+
+
+def test_a_secret_is_refused_instead_of_arriving_as_asterisks(queue):
+    with pytest.raises(TypeError, match="secret"):
+        queue.send("t", {"login": Login(passwords=["hunter2"])})
+
+    assert queue.send("t", {"mail": Mail(to="*" * 10)}).status().arguments == {"mail": {"to": "*" * 10}}

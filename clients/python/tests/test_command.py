@@ -3,6 +3,7 @@
 
 import os
 import signal
+import socket
 import subprocess
 import sys
 
@@ -39,6 +40,18 @@ def test_a_handler_that_does_not_stop_gets_its_process_replaced(keptlog_server, 
         assert "time limit" in in_state(hanging, "done").failures[0].reason
         with pytest.raises(ProcessLookupError):
             os.kill(first, 0)
+
+
+@pytest.mark.parametrize("cause", ["time limit", "killed worker"])
+def test_a_handlers_program_ends_with_the_handlers_process(keptlog_server, cause):
+    with socket.create_server(("127.0.0.1", 0)) as listener, worker() as process:
+        listener.settimeout(PATIENCE)
+        hazards.run_a_program_that_hangs.send(listener.getsockname()[1])
+        with listener.accept()[0] as connection:
+            if cause == "killed worker":
+                process.kill()
+            connection.settimeout(PATIENCE)
+            assert connection.recv(1) == b""
 
 
 def test_sigterm_finishes_what_it_can_and_returns_the_rest(api, tmp_path):

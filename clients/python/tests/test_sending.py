@@ -2,6 +2,7 @@
 """Sending, and the connection to the server."""
 
 import asyncio
+import contextlib
 import itertools
 import os
 import socket
@@ -227,11 +228,31 @@ def test_an_ended_session_is_renewed_and_a_wrong_password_is_not_tried_again(api
     assert len(proxy.paths("/users/login")) == 3
 
 
-def test_https_trusts_only_the_given_certificates(keptlog_server, own_clients, tmp_path):
-    certificate, key = tmp_path / "certificate.pem", tmp_path / "key.pem"
-    request = "openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=test"
+def new_certificate(directory, name):
+    certificate, key = directory / f"{name}.pem", directory / f"{name}.key"
+    request = f"openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN={name}"
     names = ["-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate, "-keyout", key]
     subprocess.run([*request.split(), *names], check=True, capture_output=True)
+    return certificate, key
+
+
+def test_https_follows_a_replaced_ca_file(keptlog_server, own_clients, tmp_path, monkeypatch):
+    monkeypatch.setattr("keptlog._http._TRUSTED_IDLE_SECONDS", 0, raising=False)
+    (trusted, _), (certificate, key) = new_certificate(tmp_path, "old"), new_certificate(tmp_path, "new")
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(certificate, key)
+    with contextlib.closing(Proxy(keptlog_server.url, tls)) as proxy:
+        queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url, ca_file=trusted))
+        with pytest.raises(keptlog.RequestFailed, match="CERTIFICATE_VERIFY_FAILED"):
+            queue.send("t")
+        trusted.write_bytes(certificate.read_bytes())
+
+        assert queue.send("t").status().state == "ready"
+        assert len({request.port for request in proxy.requests}) == 1
+
+
+def test_https_trusts_only_the_given_certificates(keptlog_server, own_clients, tmp_path):
+    certificate, key = new_certificate(tmp_path, "test")
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(certificate, key)
     proxy = Proxy(keptlog_server.url, tls)
@@ -246,3 +267,8 @@ def test_https_trusts_only_the_given_certificates(keptlog_server, own_clients, t
         assert waiting.exception().state == "skipped"
     finally:
         proxy.close()
+
+
+def test_an_empty_idempotency_key_is_refused_instead_of_merging_jobs(queue):
+    with pytest.raises(ValueError, match="must not be empty"):
+        queue.send("t", idempotency_key="")

@@ -19,7 +19,7 @@ class _Call:
         self.reply: Reply | None = None
         self.error: RequestFailed | None = None
         self.batch: list[_Call] | None = None
-        """The calls that this call's thread must send, if it is their first."""
+        """The batch that this call's thread must send. Only the first call of a batch has it."""
         self.turn = threading.Lock()
         """Released when the call has an outcome or a batch."""
         self.turn.acquire()
@@ -39,7 +39,7 @@ class Batcher:
         self._may_share = True
 
     def post(self, request: Request, timeout: float) -> Reply:
-        """Makes one attempt."""
+        """Sends the request once, alone or in a batch, and returns its reply."""
         if not self._may_share:
             return self._transport.request(request, timeout)
         call = _Call(request)
@@ -79,7 +79,10 @@ class Batcher:
                 call.error = error
 
     def _leave(self, call: _Call) -> None:
-        """Passes the turn on. This also runs after a timeout or an interrupt, so that no other call is stranded."""
+        """Ends a call. If its thread has sent a batch, this wakes the batch's threads and one that sends the next.
+
+        It also runs after a timeout or an interrupt, so that no other thread is left waiting.
+        """
         with self._lock:
             if call.batch is None:
                 if call in self._waiting:

@@ -44,12 +44,14 @@ class Client:
 
     def _connect(self) -> Transport:
         url = self.url or variable("URL") or "http://127.0.0.1:3000"
-        ca_file = self.ca_file or variable("CA_FILE")
-        tls = self.ssl_context or (ssl.create_default_context(cafile=ca_file) if ca_file else None)
         endpoints = [
-            Endpoint(one.strip(), tls) for one in (url.strip(", ").split(",") if isinstance(url, str) else url)
+            Endpoint(one.strip(), self._load_tls)
+            for one in (url.strip(", ").split(",") if isinstance(url, str) else url)
         ]
         return Transport(endpoints, self._credentials(), self.act_as or variable("ACT_AS"), seconds(self.retry_timeout))
+
+    def _load_tls(self) -> ssl.SSLContext:
+        return self.ssl_context or ssl.create_default_context(cafile=self.ca_file or variable("CA_FILE"))
 
     def _credentials(self) -> Credentials:
         token, file, password = self.token, self.token_file, self.password

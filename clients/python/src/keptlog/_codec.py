@@ -2,6 +2,7 @@
 """Turns arguments and results into JSON and back, as their annotations say. No name from a message is ever imported."""
 
 import collections.abc
+import contextlib
 import dataclasses
 import datetime
 import decimal
@@ -30,11 +31,13 @@ _SEQUENCES: dict[type, Converter] = {
     collections.abc.Set: set,
 }
 _TIMES = (datetime.datetime, datetime.date, datetime.time)
+# Pydantic writes this in the place of a SecretStr or SecretBytes.
+_MASKED_SECRET = "*" * 10
 
 
 def _plain(value: Any) -> Any:
     """Lets dataclasses and Pydantic models be sent even where no annotation names them."""
-    if dataclasses.is_dataclass(type(value)) or _is_model(type(value)):
+    if _has_fields(type(value)):
         return converter(type(value), dump=True)(value)
     raise TypeError(f"a value of the type {type(value).__name__} cannot be JSON")
 
@@ -72,7 +75,7 @@ def converter(hint: Any, *, dump: bool) -> Converter:
         aliased = functools.cache(lambda: converter(hint.__value__, dump=dump))
         return lambda value: aliased()(value)
     if kind in (typing.Union, types.UnionType):
-        return _union(hint, [converter(member, dump=dump) for member in parameters])
+        return _union_of(hint, dump)
     if kind is typing.Literal:
         return lambda value: value if value in parameters else _refuse(value, f"one of {parameters}")
     if not isinstance(kind, type):
@@ -122,7 +125,41 @@ def _expect(value: Any, kind: type) -> Any:
     return value if isinstance(value, kind) else _refuse(value, kind.__name__)
 
 
-def _union(hint: Any, members: list[Converter]) -> Converter:
+def _union_of(hint: Any, dump: bool) -> Converter:
+    """JSON names no class. So if a union has several dataclasses or models, an object's fields choose among them."""
+    members = typing.get_args(hint)
+    first_fit = _first_fit(hint, [converter(member, dump=dump) for member in members])
+    classes = [member for member in members if _has_fields(typing.get_origin(member) or member)]
+    if len(classes) < 2:
+        return first_fit
+    pairs = [(converter(kind, dump=False), converter(kind, dump=True)) for kind in classes]
+    load_first_fit = _first_fit(hint, [converter(member, dump=False) for member in members])
+
+    def load(value: Any) -> Any:
+        # A model ignores unknown fields, so the first class that fits is not always the one that was sent.
+        for load_class, dump_class in pairs:
+            with contextlib.suppress(TypeError, ValueError):
+                if dump_class(loaded := load_class(value)) == value:
+                    return loaded
+        return load_first_fit(value)
+
+    def checked_dump(value: Any) -> Any:
+        dumped = first_fit(value)
+        if type(value) in classes and (arrives_as := type(load(dumped))) is not type(value):
+            raise TypeError(
+                f"a {type(value).__name__} would arrive as a {arrives_as.__name__}. "
+                "Give each class a Literal field that tells them apart"
+            )
+        return dumped
+
+    return checked_dump if dump else load
+
+
+def _has_fields(kind: Any) -> bool:
+    return isinstance(kind, type) and (dataclasses.is_dataclass(kind) or _is_model(kind))
+
+
+def _first_fit(hint: Any, members: list[Converter]) -> Converter:
     def convert(value: Any) -> Any:
         problems = []
         for member in members:
@@ -165,10 +202,22 @@ def _is_model(kind: type) -> bool:
 
 
 def _model(kind: Any, dump: bool) -> Converter:
+    def write(value: Any) -> Any:
+        dumped = _expect(value, kind).model_dump(mode="json", by_alias=True, round_trip=True)
+        if _MASKED_SECRET in repr(dumped) and _has_secret(value.model_dump()):
+            raise TypeError(f"{kind.__name__} has a secret, which would arrive as asterisks. Send its name instead")
+        return dumped
+
     if dump:
-        return lambda value: _expect(value, kind).model_dump(mode="json", by_alias=True, round_trip=True)
+        return write
     # A strict model accepts a text for a date only if it comes as JSON.
     return lambda value: kind.model_validate_json(json.dumps(value))
+
+
+def _has_secret(value: Any) -> bool:
+    if isinstance(value, dict | list | tuple | set | frozenset):
+        return any(map(_has_secret, value.values() if isinstance(value, dict) else value))
+    return hasattr(value, "get_secret_value")
 
 
 def _dataclass(kind: Any, dump: bool) -> Converter:

@@ -30,6 +30,14 @@ class RequestFailed(KeptlogError):
         return self.code != "tls_failed" and self.status in (None, 408, 429, 502, 503, 504, 507)
 
 
+class ServerAway(RequestFailed):
+    """A proxy has answered in the place of a server that is away, whatever the reply's status says."""
+
+    @property
+    def transient(self) -> bool:
+        return True
+
+
 class SendUnconfirmed(KeptlogError):
     """The server has not confirmed a send in time. The job may be stored or not."""
 

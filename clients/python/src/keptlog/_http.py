@@ -12,15 +12,19 @@ import socket
 import ssl
 import time
 import weakref
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 import httptools
 
+from ._errors import RequestFailed
+
 _CONNECT_SECONDS = 5
 # This is less than the time after which the server and common load balancers close an idle connection.
 _IDLE_SECONDS = 15
+# A connection that was used this recently is reused without a check, which saves a busy sender system calls.
+_TRUSTED_IDLE_SECONDS = 0.1
 _IDLE_CONNECTIONS_MAX = 64
 _READ_BYTES = 65_536
 
@@ -39,7 +43,11 @@ class Reply(NamedTuple):
     body: bytes
 
     def json(self) -> Any:
-        return json.loads(self.body.decode())
+        """Raises a transient RequestFailed if the body is not JSON, so that the caller tries again."""
+        try:
+            return json.loads(self.body.decode())
+        except ValueError as error:
+            raise RequestFailed("The server's reply is not JSON. A proxy may have cut it off.") from error
 
 
 class _ReplyReader:
@@ -48,6 +56,7 @@ class _ReplyReader:
     def __init__(self) -> None:
         self._headers: dict[bytes, bytes] = {}
         self._chunks: list[bytes] = []
+        self._has_head = False
         self._complete = False
         self.keep_alive = False
         self.on_body = self._chunks.append
@@ -57,8 +66,11 @@ class _ReplyReader:
         name = name.lower()
         self._headers[name] = self._headers[name] + b"\n" + value if name in self._headers else value
 
+    def on_headers_complete(self) -> None:
+        self._has_head = self._parser.get_status_code() >= 200
+
     def on_message_complete(self) -> None:
-        self._complete = self._parser.get_status_code() >= 200
+        self._complete = self._has_head
         self.keep_alive = self._parser.should_keep_alive()
 
     def feed(self, data: bytes) -> Reply | None:
@@ -69,7 +81,7 @@ class _ReplyReader:
             raise ConnectionError(f"the reply is not HTTP: {error}") from error
         if not data:
             # A reply that states no length ends with its connection.
-            if not self._headers or self._headers.keys() & {b"content-length", b"transfer-encoding"}:
+            if not self._has_head or self._headers.keys() & {b"content-length", b"transfer-encoding"}:
                 raise ConnectionError("the server has closed the connection")
         elif not self._complete:
             return None
@@ -80,9 +92,9 @@ class _ReplyReader:
 
 
 class Endpoint:
-    """A server's address with its idle connections. It is thread-safe, and all its failures are OSErrors."""
+    """A server's address with its idle connections. It is thread-safe, and a failed exchange raises OSError."""
 
-    def __init__(self, url: str, tls: ssl.SSLContext | None) -> None:
+    def __init__(self, url: str, load_tls: Callable[[], ssl.SSLContext]) -> None:
         parts = urlsplit(url)
         if "@" in url:
             raise ValueError("The server's URL must not contain credentials. Give them in their own variables.")
@@ -93,7 +105,8 @@ class Endpoint:
         self._port = parts.port or (443 if parts.scheme == "https" else 80)
         self._authority = parts.netloc
         self._prefix = parts.path.rstrip("/")
-        self._tls = (tls or ssl.create_default_context()) if parts.scheme == "https" else None
+        self._load_tls = load_tls
+        self._tls = load_tls() if parts.scheme == "https" else None
         self._idle: collections.deque[tuple[socket.socket, float]] = collections.deque()
         weakref.finalize(self, _close_all, self._idle)
 
@@ -142,11 +155,20 @@ class Endpoint:
                 connection, since = self._idle.pop()
             except IndexError:
                 return None
-            if time.monotonic() - since < _IDLE_SECONDS:
+            idle = time.monotonic() - since
+            if idle < _TRUSTED_IDLE_SECONDS or (idle < _IDLE_SECONDS and _is_still_open(connection)):
                 return connection
             connection.close()
 
     def _connect(self, timeout: float) -> socket.socket:
+        try:
+            return self._open(timeout)
+        except ssl.SSLCertVerificationError:
+            # The server may have a new authority, which the file of trusted certificates has gained since it was read.
+            self._tls = self._load_tls()
+            return self._open(timeout)
+
+    def _open(self, timeout: float) -> socket.socket:
         connection = socket.create_connection((self._host, self._port), timeout)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return self._tls.wrap_socket(connection, server_hostname=self._host) if self._tls else connection
@@ -157,6 +179,16 @@ def header_lines(headers: Mapping[str, str]) -> str:
     if not lines.count("\n") == lines.count("\r") == len(headers):
         raise ValueError("The value of a header must not contain a line break.")
     return lines
+
+
+def _is_still_open(connection: socket.socket) -> bool:
+    """Checks an idle connection without waiting. Anything to read on it means that the other end is closing it."""
+    connection.setblocking(False)
+    try:
+        connection.recv(1)
+    except OSError as error:
+        return isinstance(error, BlockingIOError | ssl.SSLWantReadError)
+    return False
 
 
 def _close_all(idle: collections.deque[tuple[socket.socket, float]]) -> None:

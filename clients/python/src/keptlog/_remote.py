@@ -67,6 +67,8 @@ class RemoteQueue:
     def send(self, task: str, arguments: bytes, options: SendOptions) -> Receipt:
         query = _query(task, options)
         own_key = options.get("idempotency_key")
+        if own_key == "":
+            raise ValueError("An idempotency key must not be empty. Use None for a job that has none.")
         key = os.urandom(16).hex() if own_key is None else quote(f"{task}:{own_key}", safe=_SAFE_IN_HEADERS)
         headers = {"Content-Type": "application/json", "Idempotency-Key": key}
         for name, value in trace_headers().items():
@@ -86,7 +88,7 @@ class RemoteQueue:
             try:
                 receipt = self.transport.retrying(post)
             except RequestFailed as error:
-                if error.status != 404:
+                if error.status != 404 or error.transient:
                     raise
                 # The queue was deleted, or `keptlog dev` has started again without its data.
                 self.forget()
@@ -106,7 +108,7 @@ class RemoteQueue:
         try:
             return self.transport.request(find, timeout).json()
         except RequestFailed as error:
-            if error.status != 404:
+            if error.status != 404 or error.code == "http_error":
                 raise
             missing = error
         taken = None
@@ -125,7 +127,7 @@ class RemoteQueue:
             raise RequestFailed(message, error.status, error.code) from None
 
     def _create(self, path: str, thing: Mapping[str, object], timeout: float) -> RequestFailed | None:
-        """Returns the refusal if the name is taken, which usually means that another process was faster."""
+        """Creates a stream or a queue. If its name is taken, this returns the error instead of raising it."""
         try:
             self.transport.request(Request("POST", path, json.dumps(thing).encode()), timeout)
         except RequestFailed as error:

@@ -13,7 +13,7 @@ from urllib.parse import quote
 
 from ._async import called_at, in_thread
 from ._credentials import Credentials
-from ._errors import RequestFailed
+from ._errors import RequestFailed, ServerAway
 from ._http import Endpoint, Reply, Request
 
 T = TypeVar("T")
@@ -57,6 +57,7 @@ class Transport:
         self._credentials = credentials
         self._headers = {"User-Agent": product()} | ({"Keptlog-User": quote(act_as, safe="")} if act_as else {})
         self._warned: dict[str, float] = {}
+        self._has_succeeded = False
 
     def request(self, request: Request, timeout: float = REQUEST_SECONDS) -> Reply:
         """Makes one attempt, and another if the server refuses a token that has been replaced."""
@@ -95,7 +96,7 @@ class Transport:
                 time.sleep(min(backoff.after(error), left))
 
     def checked(self, reply: Reply) -> Reply:
-        """Treats an answer from inside a shared request like the reply to a request of its own."""
+        """Logs the warnings of one send's reply from `POST /calls`, and raises RequestFailed if it is an error."""
         return self._checked(reply, self._current)
 
     def warn(self, message: str) -> None:
@@ -123,19 +124,25 @@ class Transport:
             # That warning is for Celery, which deletes a failed job unless its queue has a dead letter queue.
             if not warning.startswith(b"no_dead_letter_queue"):
                 self.warn(f"The server warns: {warning.decode(errors='replace')}")
-        if reply.status < 300:
+        if reply.status < 300 and not reply.headers.get(b"content-type", b"").startswith(b"text/html"):
+            self._has_succeeded = True
             return reply
-        if reply.status in (502, 503, 504):
-            self._pass_over(endpoint)
         pause = reply.headers.get(b"retry-after", b"")
         try:
             body = reply.json()
             code, reason, field = body["code"], body["reason"], body["field"] or ""
-        except (ValueError, KeyError, TypeError):
-            # The reply comes from a proxy or the web server, and not from Keptlog's API.
-            code, reason, field = "http_error", repr(reply.body[:200].decode(errors="replace")), ""
+        except (RequestFailed, KeyError, TypeError):
+            beginning = reply.body[:200].decode(errors="replace")
+            code, reason, field = "http_error", f"The reply is not from Keptlog's API: {beginning!r}", ""
+        # While the server is away, a proxy may answer 404 or show a page. If no request has succeeded yet, such a reply
+        # more likely means a wrong URL, which should fail at once.
+        is_stand_in = self._has_succeeded and (reply.status < 300 or reply.status == 404)
+        is_away = code == "http_error" and (is_stand_in or reply.status >= 500)
+        if is_away or reply.status in (502, 503, 504):
+            self._pass_over(endpoint)
         message = f"{endpoint.url} answers {reply.status} {code}: {reason}"
-        raise RequestFailed(message, reply.status, code, field, int(pause) if pause.isdigit() else 0)
+        kind = ServerAway if is_away else RequestFailed
+        raise kind(message, reply.status, code, field, int(pause) if pause.isdigit() else 0)
 
     def _no_answer(self, endpoint: Endpoint, error: OSError) -> RequestFailed:
         self._pass_over(endpoint)

@@ -4,6 +4,8 @@
 import ctypes
 import os
 import signal
+import subprocess
+import sys
 import time
 from pathlib import Path
 
@@ -46,6 +48,13 @@ def neighbour(seconds: float) -> None:
 def kill() -> None:
     time.sleep(0.2)
     os.kill(os.getpid(), signal.SIGKILL)
+
+
+@queue.task(time_limit="1s")
+def run_a_program_that_hangs(port: int) -> None:
+    """The program keeps a connection to the test open for as long as it lives."""
+    script = f"import socket; socket.create_connection(('127.0.0.1', {port})).recv(1)"
+    subprocess.run([sys.executable, "-c", script], check=True)
 
 
 if __name__ == "__main__":

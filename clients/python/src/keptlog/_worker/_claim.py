@@ -36,10 +36,10 @@ class Feed(NamedTuple):
 class Claim:
     """Collects the outcomes of a claim's jobs until they are sent. Only its slot's thread uses it."""
 
-    def __init__(self, feed: Feed, body: bytes) -> None:
+    def __init__(self, feed: Feed, reply: Reply) -> None:
         self.feed = feed
-        self.body = body
-        self._reply = json.loads(body)
+        self.body = reply.body
+        self._reply = reply.json()
         self.id: str = self._reply["claim_id"]
         self.events: list[Any] = self._reply["events"]
         self.lease_expired: bool = self._reply.get("lease_expired", False)
@@ -66,14 +66,14 @@ class Claim:
         return len(self._done) == len(self.events) and not self._reply["gaps"]
 
     def results(self) -> bytes:
-        """Returns the body for such a request."""
+        """Returns the finished jobs' results, as the body of a request that acknowledges this claim and claims more."""
         return b"{%s}" % results if (results := _results(self._done)) else b""
 
     def mark_acknowledged(self) -> None:
         self._done.clear()
 
     def extend(self, offset: int = 0, progress: bytes | None = None) -> list[int]:
-        """Makes one attempt, and returns the offsets of the cancelled jobs."""
+        """Extends the lease without retrying, and reports a job's progress. Returns the offsets of cancelled jobs."""
         body = b'{"progress":[{"offset":%d,"progress":%s}]}' % (offset, progress) if progress else b""
         try:
             reply = self.feed.post(f"/claims/{self.id}/extend", body, self.attempt_seconds())
@@ -105,7 +105,7 @@ class Claim:
                 time.sleep(backoff.after(error))
 
     def try_to_settle(self, timeout: float) -> None:
-        """Makes one attempt, and keeps the outcomes that another attempt may still store."""
+        """Sends the outcomes without retrying. If a request fails, the unsent outcomes are kept for the next call."""
         # Acknowledgements go first. An ordered queue takes no other order.
         if self._done:
             self._acknowledge(self._done, timeout)
@@ -164,7 +164,10 @@ def task_of(event: Any) -> str | None:
 
 
 def is_last_delivery(claim: Any, event: Any) -> bool:
-    """The server only says whether some job of the claim has reached the limit, which is one with the highest count."""
+    """Says whether a failure would make this job a dead letter.
+
+    The server flags only the claim as a whole. The flag applies to the jobs with the claim's highest delivery count.
+    """
     return bool(claim.get("last_delivery")) and all(
         event["delivery_count"] >= other["delivery_count"] for other in claim["events"]
     )

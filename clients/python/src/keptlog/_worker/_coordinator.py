@@ -147,7 +147,7 @@ class Coordinator:
         self._stopping.set()
 
     def _wait(self, is_over: Callable[[], bool]) -> None:
-        """Also returns when no slot is left, or the runner is of no more use."""
+        """Waits until `is_over` holds, all slots have ended, or the runner has died or has a stuck handler."""
         while not (is_over() or self._has_stuck_handler or self._host.exit_text() or self._join(_POLL_SECONDS)):
             pass
 

@@ -2,6 +2,7 @@
 """The worker command, which runs the handlers in child processes and replaces those that die."""
 
 import argparse
+import contextlib
 import logging
 import multiprocessing
 import os
@@ -123,10 +124,17 @@ class _Child:
         if self.exit_text(_EXIT_SECONDS) is None:
             self._process.kill()
             self.exit_text(_EXIT_SECONDS)
+        # A program that a handler has started must not go on while its job runs again.
+        if sys.platform != "win32" and self._process.pid is not None:
+            with contextlib.suppress(ProcessLookupError, PermissionError):
+                os.killpg(self._process.pid, signal.SIGKILL)
 
 
 def _run_child(load: Loader, log_level: str, control: socket.socket, slots: Sequence[socket.socket]) -> None:
-    # A terminal and systemd signal all processes, but the coordinator decides when this one ends. SIG_IGN would be
+    if sys.platform != "win32":
+        # In a process group of their own, the handlers' programs get no Ctrl-C, and can be ended with this process.
+        os.setsid()
+    # A service manager may signal all processes, but the coordinator decides when this one ends. SIG_IGN would be
     # inherited by the programs that handlers start.
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, lambda *_: None)
@@ -138,6 +146,9 @@ def _run_child(load: Loader, log_level: str, control: socket.socket, slots: Sequ
     runner = Runner(_load(load, log_level), control, slots)
     runner.start_lanes()
     runner.run()
+    if sys.platform != "win32":
+        # This asks the handlers' programs to end, also if the coordinator was killed. This process ignores the signal.
+        os.killpg(os.getpid(), signal.SIGTERM)
     # If the coordinator was killed, nobody else would end a child whose threads keep it alive.
     timer = threading.Timer(_EXIT_SECONDS, os._exit, (1,))
     timer.daemon = True

@@ -86,7 +86,7 @@ class _Run:
         self._extend_at = self._job_started + claim.extend_seconds
 
     def to_end(self) -> int:
-        """Returns the number of jobs that are done."""
+        """Has the runner run the claim's jobs, keeps their lease meanwhile, and returns how many are done."""
         claim = self._claim
         body = claim.body.replace(b"\n", b" ")
         self._channel.write(b"%s%d %r %s" % (CLAIM, claim.feed.number, self._hold_until, body))
@@ -117,7 +117,7 @@ class _Run:
                 time.sleep(_GATHER_SECONDS)
 
     def _take(self, messages: list[bytes]) -> bool:
-        """Returns whether the runner has ended the claim."""
+        """Notes the outcomes and progress in the runner's messages. Returns whether it has ended the claim."""
         for message in messages:
             kind = message[:1]
             if kind == DONE:
@@ -148,7 +148,7 @@ class _Run:
         self._claim.release([self._open.pop()], release)
 
     def _extend(self) -> bool:
-        """Returns whether the claim is still ours, as far as we know."""
+        """Extends the lease, and stops a cancelled job's handler. Returns False if the lease is lost."""
         self._extend_at = time.monotonic() + self._claim.extend_seconds
         if not self._open:
             return True

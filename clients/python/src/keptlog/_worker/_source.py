@@ -23,7 +23,7 @@ _PREFETCH_GROWTH = 8
 
 
 class Source:
-    """Thread-safe. Of the idle slots only one asks the server, and it passes that role on when it has got a claim."""
+    """Claims jobs for a worker's slots. Thread-safe. Only one idle slot at a time asks the server."""
 
     def __init__(
         self,
@@ -57,7 +57,10 @@ class Source:
             return self._seek()
 
     def record(self, claim: Claim, done: int, elapsed: float) -> None:
-        """Sizes the queue's next claims to 20 ms of work. The size grows in steps, and shrinks at once."""
+        """Learns from a finished claim how many jobs to prefetch, so that a claim has about 20 ms of work.
+
+        The number grows in steps, and shrinks at once.
+        """
         size = self._sizes[claim.feed.number]
         proven = max(size, 2 if done == 1 else _PREFETCH_GROWTH * done) if done == len(claim.events) else done
         in_time = int(done * _PREFETCH_SECONDS / max(elapsed, 1e-6))
@@ -102,7 +105,21 @@ class Source:
         return None
 
     def _claim_first_ready(self, feeds: Sequence[Feed]) -> Claim | None:
-        return next(filter(None, map(self._claim, feeds)), None)
+        """Claims from the first queue that has a job. An unavailable queue is an error only if no other has one."""
+        failure = None
+        for feed in feeds:
+            try:
+                if claim := self._claim(feed):
+                    return claim
+            except RequestFailed as error:
+                # Without an answer, the server as a whole is away, and each further queue would cost a timeout.
+                if error.status is None or not error.transient:
+                    raise
+                feed.remote.transport.warn(f"Trying again. {error}")
+                failure = error
+        if failure is not None:
+            raise failure
+        return None
 
     def _claim(self, feed: Feed, wait: int = 0, acknowledging: Claim | None = None) -> Claim | None:
         size = self._sizes[feed.number]
@@ -113,7 +130,7 @@ class Source:
         try:
             reply = feed.post(path, acknowledging.results() if acknowledging else b"", REQUEST_SECONDS + wait)
         except RequestFailed as error:
-            if error.status != 404 or acknowledging:
+            if error.status != 404 or error.transient or acknowledging:
                 raise
             # The queue was deleted, or `keptlog dev` has started again without its data.
             self._set_up(feed)
@@ -124,7 +141,7 @@ class Source:
             # The next jobs may be slower than the last ones.
             self._sizes[feed.number] = 1
             return None
-        claim = Claim(feed, reply.body)
+        claim = Claim(feed, reply)
         return claim if claim.events else None
 
     def _tolerate(self, error: RequestFailed) -> None:

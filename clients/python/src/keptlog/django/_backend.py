@@ -214,7 +214,7 @@ class KeptlogBackend(BaseTaskBackend):
 
 @functools.cache
 def _discover(imports: tuple[str, ...], app_names: tuple[str, ...]) -> dict[str, "Task[..., Any]"]:
-    """Returns the tasks in the apps' `tasks` modules, in the given modules, and in what they import below them."""
+    """Returns the tasks in the apps' `tasks` modules, in `imports`, and in the loaded submodules of both."""
     autodiscover_modules("tasks")
     for name in imports:
         importlib.import_module(name)
