@@ -44,6 +44,9 @@ public interface GroupActions {
     /** Gives the group a result log in this partition, unless it has one, and returns that log. */
     ResultLog createResultLog(PartitionSpec partition, int groupId);
 
+    /** Returns whether the disk is so full that new results must be dropped to leave room for claims. It does not wait. */
+    boolean isFullForResults(PartitionSpec partition);
+
     /** Returns the losses of messages that the recovery reports record for this carry log, oldest first. */
     List<StartOffset.Loss> losses(CarryLog carry);
 

@@ -78,6 +78,11 @@ final class ResultStore {
                 < (machine.intake.isMemoryShort() ? MOVE_AT_BYTES : PENDING_MAX_BYTES);
     }
 
+    /** Returns whether new results must be dropped, because they would take the space that workers need to finish jobs. */
+    boolean isDiskFull() {
+        return environment.actions().get().isFullForResults(partition.log().spec());
+    }
+
     /** Returns whether the background work should call {@link #move}. It does not take the group's lock. */
     boolean isMoveDue() {
         long bytes = executor.status().pendingResultBytes();

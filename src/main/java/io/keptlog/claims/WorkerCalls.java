@@ -86,7 +86,7 @@ final class WorkerCalls {
     }
 
     Settled acknowledge(ClaimCall.Acknowledge call, Deadline deadline) {
-        String notKept = null;
+        String notKept = call.results() != null && results.isDiskFull() ? "The disk is nearly full." : null;
         while (call.results() != null && notKept == null) {
             if (deadline.passed()) {
                 throw KeptlogException.retryable(

@@ -364,6 +364,11 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
     }
 
     @Override
+    public boolean isFullForResults(PartitionSpec partition) {
+        return false;
+    }
+
+    @Override
     public ResultLog createResultLog(PartitionSpec partition, int groupId) {
         beforeMovingResults.run();
         new PartitionCreator(catalog, messages.store, new OpenLogs(messages.store)).addResultLog(partition, groupId);

@@ -21,20 +21,25 @@ class ResultHistoriesTest extends WrittenHistory {
     /** Runs so many jobs, each with a large result, and gives the group time to move the results to their log. */
     private void runWithResults(Group group, int jobs) {
         for (int i = 0; i < jobs; i++) {
-            send(group.topic);
-            Claim claim = (Claim) Claim.take(group, "");
-            Reply reply = model.api
-                    .http(
-                            "POST",
-                            claim.path() + "/ack",
-                            Map.of(
-                                    "results",
-                                    List.of(Map.of("offset", claim.offsets().getFirst(), "result", LARGE))))
-                    .once();
-            assertThat(reply.header("Keptlog-Warning")).isEmpty();
-            claim.jobs().forEach(job -> claim.acknowledged(job, true));
+            assertThat(runWithResult(group).header("Keptlog-Warning")).isEmpty();
         }
         idle("20s");
+    }
+
+    /** Returns the reply to the job's acknowledgement. */
+    private Reply runWithResult(Group group) {
+        send(group.topic);
+        Claim claim = (Claim) Claim.take(group, "");
+        Reply reply = model.api
+                .http(
+                        "POST",
+                        claim.path() + "/ack",
+                        Map.of(
+                                "results",
+                                List.of(Map.of("offset", claim.offsets().getFirst(), "result", LARGE))))
+                .once();
+        claim.jobs().forEach(job -> claim.acknowledged(job, true));
+        return reply;
     }
 
     /** The model does not know the results of these histories, so it must not ask for their jobs at the end. */
@@ -107,6 +112,22 @@ class ResultHistoriesTest extends WrittenHistory {
         assertThat(filesWithResults(group.topic)).isEmpty();
         assertThat(hasResult(group, 0)).isFalse();
         model.calm();
+        delete(group);
+    }
+
+    @Test
+    void resultsLeaveTheLastMegabytesOfADiskToClaimsAndAcknowledgements() {
+        Group group = group(topic("t0"), "g", "order", "none");
+        model.node().machine.leaveFree(20 << 20);
+        model.disturbed = true;
+
+        assertThat(runWithResult(group).expect(200).header("Keptlog-Warning"))
+                .contains("result_not_kept", "nearly full");
+        assertThat(hasResult(group, 0)).isFalse();
+
+        model.calm();
+        runWithResults(group, 1);
+        assertThat(hasResult(group, 1)).isTrue();
         delete(group);
     }
 

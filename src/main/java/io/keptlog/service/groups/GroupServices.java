@@ -23,6 +23,7 @@ import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.catalog.PartitionCreator;
+import io.keptlog.service.retention.DiskSpace;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.RecoveryReports;
@@ -44,6 +45,7 @@ public final class GroupServices implements GroupActions {
     private final DeadLetterService deadLetters;
     private final PartitionCreator creator;
     private final BufferPool pool;
+    private final DiskSpace disk;
 
     public GroupServices(
             Catalog catalog,
@@ -52,7 +54,8 @@ public final class GroupServices implements GroupActions {
             RecoveryReports reports,
             DeadLetterService deadLetters,
             PartitionCreator creator,
-            BufferPool pool) {
+            BufferPool pool,
+            DiskSpace disk) {
         this.catalog = catalog;
         this.openLogs = openLogs;
         this.router = router;
@@ -60,6 +63,7 @@ public final class GroupServices implements GroupActions {
         this.deadLetters = deadLetters;
         this.creator = creator;
         this.pool = pool;
+        this.disk = disk;
     }
 
     @Override
@@ -102,6 +106,11 @@ public final class GroupServices implements GroupActions {
                     ErrorCode.PARTITION_NOT_FOUND, "The group was deleted, or its partition was deleted or purged.");
         }
         return log;
+    }
+
+    @Override
+    public boolean isFullForResults(PartitionSpec partition) {
+        return disk.isFullForResults(partition.ref());
     }
 
     @Override

@@ -20,6 +20,14 @@ public interface DiskSpace {
         return false;
     }
 
+    /**
+     * Returns whether the little space that is left must be kept for claims and acknowledgements, so that results may not
+     * take it. It does not wait.
+     */
+    default boolean isFullForResults(PartitionRef partition) {
+        return isFullFor(partition);
+    }
+
     /** Of the whole disk; {@link Long#MAX_VALUE} if there is no single one. */
     default long sizeBytes() {
         return Long.MAX_VALUE;

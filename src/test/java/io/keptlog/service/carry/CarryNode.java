@@ -197,7 +197,8 @@ final class CarryNode implements AutoCloseable {
                 new ProduceService(
                         store.catalog, openLogs, ArchiveService.NONE, strategies, ServiceObserver.NONE, PATIENCE),
                 POOL);
-        actions = new GroupServices(store.catalog, openLogs, router, store.reports, deadLetters, creator, POOL);
+        actions = new GroupServices(
+                store.catalog, openLogs, router, store.reports, deadLetters, creator, POOL, DiskSpace.AMPLE);
         claims = new ClaimService(store.catalog, openLogs, router, starts, new WaitingClients(10, 10), PATIENCE);
         jobs = new JobService(store.catalog, openLogs, router, claims, PATIENCE);
         resets = new GroupReset(
