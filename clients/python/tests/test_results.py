@@ -66,6 +66,15 @@ def test_an_unknown_id_does_not_scan_the_stream(proxy):
     assert ["scan=false" in path for path in proxy.paths("/jobs?")] == [True, True]
 
 
+def test_a_job_that_ended_before_a_reset_is_not_called_failed(keptlog_server, api, queue):
+    job = queue.task(name="t")(lambda: 1).send()
+    keptlog_server.drain(queue)
+    api.call("POST", "topics/jobs/consumer-groups/jobs/reset", {"to": "now"})
+
+    with pytest.raises(keptlog.ResultGone):
+        job.result()
+
+
 def test_a_result_that_has_expired_is_gone(keptlog_server):
     queue = keptlog.Queue("jobs", result_expiry="1s")
     job = queue.task(name="t")(lambda: 1).send()

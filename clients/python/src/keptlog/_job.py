@@ -198,6 +198,8 @@ class Job(Generic[R]):
             cursor = f"&cursor={quote(page['cursor'], safe='')}"
 
     def _result_of(self, job: Any) -> R:
+        if job["state"] == "finished":
+            raise ResultGone(f"The job {self.id} has finished, but the server no longer knows its outcome.")
         if job["state"] != "done":
             raise JobFailed(self.id, job["state"], job.get("reason"))
         if job.get("result_gone"):
