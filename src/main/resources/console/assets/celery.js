@@ -37,7 +37,7 @@ export const hasOtherTries = (job, jobs) =>
   );
 
 /**
- * Says which try a job is, if its task is known to have several.
+ * Returns a label such as "try 2" for a job of a Celery task that has retried itself, and false for any other job.
  * @param {Task} job
  * @param {Task[]} jobs the jobs that are shown together with it
  */

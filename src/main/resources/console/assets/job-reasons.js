@@ -13,7 +13,8 @@ import {h} from './dom.js';
  */
 
 /**
- * Returns the job's own reason, or else the one that a letter in a dead letter queue has brought from its source.
+ * Returns why the job last failed. For a dead letter that has not failed in its dead letter queue, that is why it failed
+ * in the queue that it came from.
  * @param {Failed} job
  */
 export const reasonOf = (job) =>

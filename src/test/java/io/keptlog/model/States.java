@@ -233,7 +233,7 @@ final class States {
         requireFoundOnce("id", event, job);
     }
 
-    /** The search for this member of a message finds its job once, and only jobs whose messages have the same value. */
+    /** Searches the stream by the event's id or key, as {@code member} says. Checks that the result has the job exactly once, and no job with another id or key. */
     private void requireFoundOnce(String member, JsonNode event, Job job) {
         int crashes = model.crashes;
         Found found = find(model, member, event.path(member).asString());

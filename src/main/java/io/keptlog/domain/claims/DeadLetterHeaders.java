@@ -116,7 +116,7 @@ public final class DeadLetterHeaders {
                 : new Origin(topic, group, number(attributes, PARTITION), number(attributes, OFFSET));
     }
 
-    /** Returns whether these are the attributes of a dead letter whose last lease in its source has run out. */
+    /** Returns whether a message's headers say that it became a dead letter because a worker's lease ran out. */
     public static boolean nameExpiredLease(EventAttributes attributes) {
         return ExpiredLease.REASON.equals(value(attributes, REASON));
     }

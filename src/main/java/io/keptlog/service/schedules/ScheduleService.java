@@ -43,9 +43,10 @@ public final class ScheduleService {
     /** How long a request looks up the states of last jobs. Any remaining jobs are shown without their states. */
     private static final Duration STATES_MAX = Duration.ofSeconds(3);
 
-    /** A list of all schedules takes no further topic once it has this many schedules, or has taken this time. */
+    /** {@link #listAll} adds no more topics once its result has this many schedules. */
     private static final int LISTED_MAX = 1_000;
 
+    /** {@link #listAll} adds no more topics once it has run for this long. */
     private static final Duration LISTING_MAX = Duration.ofSeconds(10);
 
     private final Catalog catalog;
@@ -106,7 +107,7 @@ public final class ScheduleService {
     /** The schedules of one topic, sorted by name. */
     public record OfTopic(String streamName, TopicEntry topic, List<View> schedules) {}
 
-    /** @param more whether the list has ended before the last topic that has schedules */
+    /** @param more whether topics were left out, because the list reached its limit of size or time */
     public record Listing(List<OfTopic> topics, boolean more) {}
 
     /** Returns the schedules of the topics that the predicate accepts, sorted by the ids of stream and topic. */
