@@ -257,6 +257,20 @@ class FinishedJobsTest {
     }
 
     @Test
+    void aKeyFindsJobsOnlyInTopicsThatTheCallerMayPoll() {
+        WorkGroup own = WorkGroup.create(root, root.newTopic(1), "").fill("ada");
+        String stream = streamOf(own);
+        root.createTopic(root.get(stream).text("/name"), "private", 1, "persisted");
+        WorkGroup.create(root, stream + "/topics/private", "").fill("ada");
+        String user = root.newUser("{'global': {}, 'streams': {'%s': {'topics': {'%s': {'poll_messages': true}}}}}"
+                .formatted(root.get(stream).at("/id"), root.get(own.topic()).at("/id")));
+
+        assertThat(root.get(stream + "/jobs?key=ada").at("/jobs")).hasSize(2);
+        Reply found = root.as(user, "a word").get(stream + "/jobs?key=ada").expect(200);
+        assertThat(found.at("/jobs").findValuesAsString("group")).containsExactly(own.name());
+    }
+
+    @Test
     void aHeldJobNamesItsHolderAndOnlyTheServerCanSayThatALeaseRanOut() {
         WorkGroup group =
                 WorkGroup.create(root, root.newTopic(1), "'max_deliveries': 1").fill("a", "b");
