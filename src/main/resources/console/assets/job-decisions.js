@@ -3,6 +3,7 @@
 import * as format from './format.js';
 import {call, post} from './api.js';
 import {h} from './dom.js';
+import {readJob} from './job-reading.js';
 import {attempt, button, dialog, field, form, input, notice} from './ui.js';
 
 const VERBS = {
@@ -73,6 +74,20 @@ async function decide(at, verb, choice, goOn) {
   );
 }
 
+/**
+ * Throws unless each job's offset still has the message that the page shows. The routes that retry and skip take only
+ * offsets, which a purge, a restore or a recovery can give to other messages.
+ * @param {string} at the group's path
+ * @param {import('./job-names.js').Job[]} jobs
+ */
+async function requireSameMessages(at, jobs) {
+  try {
+    await Promise.all(jobs.filter((job) => job.message_id).map((job) => readJob(at, job)));
+  } catch (e) {
+    throw new Error(`Nothing was changed. ${e.message}`, {cause: e});
+  }
+}
+
 /** @param after runs when jobs may have changed, also after an error */
 export async function decideSelected(at, verb, jobs, after) {
   if (jobs.length === 0) {
@@ -81,6 +96,7 @@ export async function decideSelected(at, verb, jobs, after) {
   }
   const act = async () => {
     try {
+      await requireSameMessages(at, jobs);
       await decide(
         at,
         verb,

@@ -15,7 +15,7 @@ export const groupPathOf = (found) =>
  * every number as the worker has written it, which parsing would not.
  * @param {string} at the group's path
  * @param {import('./job-names.js').Job} job with a `message_id`, the call fails if the offset now has another message
- * @param {AbortSignal} signal
+ * @param {AbortSignal} [signal]
  */
 export async function readJob(at, job, signal) {
   const query = new URLSearchParams({payload: 'base64', ...(job.message_id && {id: job.message_id})});
@@ -26,7 +26,8 @@ export async function readJob(at, job, signal) {
 }
 
 /**
- * Returns the value of one member of an object in indented JSON. Only the object's own members begin a line with exactly two spaces.
+ * Cuts the text of one top-level member's value out of a JSON object that is indented by two spaces. Nested members are
+ * indented further, so one with the same name is never taken for it.
  * @param {string} indented
  * @param {string} name
  */

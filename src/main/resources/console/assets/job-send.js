@@ -10,7 +10,9 @@ import {button, dialog, field, form, input, notice} from './ui.js';
 
 const TASK_HEADER = /^keptlog-task$/i;
 /** These headers describe how the original message has arrived, and would be wrong on a new one. */
-const ARRIVAL_HEADERS = /^keptlog-(origin-.*|delivery-count|reason|sqs-published-id)$/;
+const ARRIVAL_HEADERS = /^keptlog-(origin-.*|delivery-count|reason|sqs-published-id|sqs-deduplication-id)$/;
+/** Text that begins like an object, or like a list of objects, is meant to be JSON. */
+const LOOKS_LIKE_JSON = /^\s*(\[\s*)?\{/;
 
 /** @param {string} text */
 function contentTypeOf(text) {
@@ -48,7 +50,7 @@ export function sendJob(at, original) {
     if (edited.length === 0) {
       throw new Error('The payload must not be empty.');
     }
-    if (/[/+]json\b/.test(original?.content_type ?? '')) {
+    if (original ? /[/+]json\b/.test(original.content_type ?? '') : LOOKS_LIKE_JSON.test(payload.value)) {
       requireJson(payload.value);
     }
     return edited;
@@ -104,6 +106,6 @@ function requireJson(text) {
   try {
     JSON.parse(text);
   } catch (e) {
-    throw new Error(`The job’s content type is JSON, but the payload isn’t valid JSON. ${e.message}`, {cause: e});
+    throw new Error(`The payload isn’t valid JSON. ${e.message}`, {cause: e});
   }
 }

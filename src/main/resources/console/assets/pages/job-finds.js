@@ -163,7 +163,16 @@ function outcome(search, noun, goOn) {
       ? empty(
           `No job has this ${noun}`,
           'No message that you may read has it, or no group was given that message. Retention may also have deleted it.',
-          noun !== NOUNS.id && h('p', {}, 'A key must be whole, and match in upper and lower case.'),
+          noun !== NOUNS.id && [
+            h('p', {}, 'A key must be whole, and match in upper and lower case.'),
+            h(
+              'p',
+              {},
+              'Payloads were not searched. To find a part of a key or of a payload, open a topic under ',
+              h('a', {href: '#/streams'}, 'Streams'),
+              ' and search its messages.',
+            ),
+          ],
         )
       : search.kind === 'key' &&
           h(

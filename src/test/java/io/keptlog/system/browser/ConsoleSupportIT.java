@@ -13,10 +13,13 @@ import io.keptlog.system.harness.SqsClient;
 import io.keptlog.system.harness.WorkGroup;
 import java.time.Duration;
 import java.util.Base64;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.Keys;
 import org.openqa.selenium.WebElement;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** What support staff do in the console after a customer's complaint. Texts that look like markup must stay text. */
 @Tag("long")
@@ -143,6 +146,71 @@ class ConsoleSupportIT extends ConsoleFixture {
     }
 
     @Test
+    void aButtonSparesTheJobThatHasTakenTheShownJobsOffset() {
+        WorkGroup group = WorkGroup.create(client, client.newTopic(1), "'lease': '1h'");
+        send(group, "ada", "old", "{}");
+        group.rejectNext();
+        logIn();
+        browser.page(boardOf(group) + "/jobs/0/0");
+        browser.button(".job-actions", "Skip");
+
+        client.delete(group.topic() + "/purge").expect(204);
+        send(group, "bob", "new", "{}");
+        browser.button("dialog", "Skip");
+
+        browser.awaitText("dialog [role=alert]", "Nothing was changed");
+        group.claim("").has("/events/0/key", "bob");
+    }
+
+    @Test
+    void sendingAgainKeepsEveryByteButNotTheDeduplicationId() {
+        WorkGroup group = WorkGroup.create(client, client.newTopic(1), "'order': 'none', 'lease': '1h'");
+        String events =
+                """
+                {"events": [
+                  {"key": {"base64": "/wA="}, "base64": "AP8NCg==",
+                   "headers": {"raw": {"base64": "/w=="}, "empty": "", "keptlog-sqs-type-raw": "Binary",
+                               "keptlog-sqs-deduplication-id": "once"},
+                   "other_headers": [{"name": "twice", "value": "a"}, {"name": "twice", "value": "b"}]},
+                  {"key": " ada ", "content_type": "application/json", "text": "[12345678901234567890,\\r\\n 1.10]"}]}""";
+        client.send("POST", group.topic() + "/events", events, "Content-Type", "application/vnd.keptlog.events+json")
+                .expect(201);
+        logIn();
+        for (int offset = 0; offset < 2; offset++) {
+            browser.page(boardOf(group) + "/jobs/0/" + offset);
+            browser.button("Send again");
+            browser.button("dialog", "Send");
+            browser.awaitTrue("return location.hash.includes('/jobs/0/" + (offset + 2) + "')");
+        }
+
+        JsonNode sent = group.claim("max_messages=4&payload=base64").json().path("events");
+        ((ObjectNode) sent.at("/0/headers")).remove("keptlog-sqs-deduplication-id");
+        for (String member : List.of("key", "base64", "content_type", "other_headers", "headers")) {
+            assertThat(sent.get(3).path(member))
+                    .as(member)
+                    .isEqualTo(sent.get(1).path(member));
+            assertThat(sent.get(2).path(member))
+                    .as(member)
+                    .isEqualTo(sent.get(0).path(member));
+        }
+    }
+
+    @Test
+    void aNewJobWithMistypedJsonIsNotSentAsText() {
+        WorkGroup group = WorkGroup.create(client, client.newTopic(1), "'lease': '1h'");
+        logIn();
+        browser.page(boardOf(group));
+        browser.button("Send a job");
+        browser.type("payload", "{“year”: 2026}");
+        browser.button("dialog", "Send");
+        browser.awaitText("dialog [role=alert]", "isn’t valid JSON");
+
+        browser.type("payload", "[urgent] call back");
+        browser.button("dialog", "Send");
+        group.claim("wait=10s").has("/events/0/text", "[urgent] call back");
+    }
+
+    @Test
     void aQueueExplainsAnExpiredLeaseAndTheTriesOfACeleryTask() {
         client.createStream("bakery");
         client.post("/streams/bakery/queues", "{'name': 'orders'}").expect(200);
@@ -213,7 +281,7 @@ class ConsoleSupportIT extends ConsoleFixture {
         return browser.find(".job-actions").getText().replace('\n', ' ');
     }
 
-    /** These heights are what the browser of a phone and of a laptop leaves for the page. */
+    /** Checks that the first job is visible without scrolling, in the space that a phone and a laptop leave for a page. */
     private static void requireFirstJobOnFirstScreen(String board) {
         for (int[] size : new int[][] {{390, 664}, {1280, 620}}) {
             browser.window(size[0], size[1]);
