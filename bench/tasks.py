@@ -40,12 +40,12 @@ LOADS = {"one": "one sender, jobs a second", "many": "{senders} senders, jobs a 
 SYNCS = ("always", "everysec")
 START_SECONDS = 120
 
-# The figure of each load.
+# The results of one measured program in one round, by the name of the load.
 Turn = dict[str, float]
 
 
 class Language(NamedTuple):
-    # Installs what the sides need, and returns their command.
+    # Installs what the measured programs need, and returns the command that starts one.
     install: Callable[[], list[str]]
     peers: tuple[str, ...]
     senders: int
@@ -85,7 +85,7 @@ def spawn(stack: contextlib.ExitStack, command: list[str], variables: dict[str, 
 
 
 def end(process: subprocess.Popen[str]) -> None:
-    """Gives a side the time to stop its worker."""
+    """Asks a process to stop, gives it 10 s to stop its own children, and then kills its whole process group."""
     process.terminate()
     with contextlib.suppress(subprocess.TimeoutExpired):
         process.wait(10)

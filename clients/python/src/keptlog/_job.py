@@ -27,7 +27,7 @@ State = Literal[
     "finished",
 ]  # fmt: skip
 _OPEN = ("scheduled", "ready", "held", "running", "retrying")
-# Some proxies end a request after 15 s.
+# One request waits at most this long for the job's end, because some proxies end a request after 15 s.
 _WAIT_SECONDS = 10
 _REPLY_SECONDS = 10
 # A request that is under way at the timeout may take this much longer.
@@ -208,7 +208,7 @@ class Job(Generic[R]):
 
 
 class _Wait:
-    """The time that is left for a result."""
+    """Tracks the deadline of one wait for a job's result, and derives the timeouts and pauses of its requests."""
 
     def __init__(self, id: str, timeout: Duration | None) -> None:
         self._id = id

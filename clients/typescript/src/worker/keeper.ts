@@ -27,7 +27,8 @@ export interface KeeperListener {
  * because a reply that a blocked main thread does not read would be a claim that nobody extends.
  *
  * While no handler runs, the main thread claims by itself, and acknowledges a quick claim in the same request. So a
- * lone job never waits for another thread.
+ * lone job does not wait for another thread. The exception is a process with several workers. There the keeper makes
+ * the claim requests at all times, because a handler of another worker may block the main thread.
  */
 export class Keeper {
   readonly #transports: readonly Transport[];

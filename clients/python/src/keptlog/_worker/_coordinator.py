@@ -35,7 +35,10 @@ _worker_numbers = itertools.count(1)
 
 
 class Host(Protocol):
-    """The place where a runner runs."""
+    """Starts and ends a runner, which is the half of a worker that calls the handlers.
+
+    A host runs its runner either in a child process or in threads of this process.
+    """
 
     is_replaceable: bool
 
@@ -50,7 +53,7 @@ class Host(Protocol):
 
 
 class Shutdown:
-    """The request to stop a worker, and the time that its running jobs then get."""
+    """Records the request to stop a worker, and how long its running jobs may then take to finish."""
 
     def __init__(self, requested: threading.Event | None, timeout: Duration) -> None:
         self.requested = requested or threading.Event()

@@ -10,9 +10,10 @@ from .._transport import REQUEST_SECONDS, Backoff, log
 from ._claim import Claim, Feed
 from ._gate import Gate
 
-# A shutdown lets a waiting claim end, because abandoning it could delay a job by a whole lease.
+# A claim request waits this long for a job. A shutdown waits for the request to end, because abandoning it could
+# delay a job by a whole lease.
 _CLAIM_WAIT_SECONDS = 1
-# Some proxies end a request after 15 s.
+# An idle worker waits this long in one request, because some proxies end a request after 15 s.
 _IDLE_WAIT_SECONDS = 10
 _REFUSAL_SECONDS = 60
 _POLL_SECONDS = 0.1
@@ -77,7 +78,8 @@ class Source:
             finished.settle()
             return self._claim_first_ready(self._feeds)
         except RequestFailed as error:
-            # Either half of the request may have failed. Separate requests follow, and report what is wrong.
+            # Either the acknowledgement or the new claim may have failed. The caller repeats them as separate
+            # requests, which report what is wrong.
             log.debug("A claim has failed. %s", error)
             return None
 

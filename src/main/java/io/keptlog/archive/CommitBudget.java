@@ -13,7 +13,10 @@ import org.jspecify.annotations.Nullable;
  * (docs/adr/0150). The limit follows the measured upload speed. Only the archiver's thread reports commits and uploads; any thread may call the rest.
  */
 final class CommitBudget {
-    /** Writes are limited for this long after the last {@code archived} write. */
+    /**
+     * The quota on the bytes that producers append stays in force for this long after a write with the durability
+     * {@code archived} last waited for a commit.
+     */
     static final Duration IN_USE_FOR = Duration.ofHours(1);
 
     /**

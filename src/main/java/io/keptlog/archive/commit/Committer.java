@@ -51,12 +51,14 @@ public final class Committer implements Closeable {
     public record Settings(Duration keep, boolean singleWriter, int objectBytes) {}
 
     /**
-     * What is known to be in the archive.
+     * What the archive is known to contain, as of the newest commit that the store has confirmed.
      *
-     * @param number the number of the newest confirmed commit
-     * @param logs the archived logs, without those that are not known to match the server's own logs
-     * @param skippedEnds for each {@link ArchivedLog#copy}, the offset after the last message that was deleted before
-     *     it was archived. A restart forgets these
+     * @param number the number of that commit
+     * @param logs the commit's partitions. A partition is included only if its archived log is known to match the
+     *     server's own log
+     * @param skippedEnds the offset after the last message that the server deleted before it could be archived. The key
+     *     is the id of the partition's upload, {@link ArchivedLog#copy}. These offsets are only in memory, so a restart
+     *     forgets them
      */
     public record Confirmed(
             long number, Manifest.Summary summary, Map<PartitionRef, ArchivedLog> logs, Map<Long, Long> skippedEnds) {}

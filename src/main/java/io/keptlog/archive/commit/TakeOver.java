@@ -46,7 +46,7 @@ public final class TakeOver {
     /**
      * Stops the old server from archiving, by writing an empty commit under the number that it would use next.
      *
-     * @return the number of the old server's last commit, which has everything that this server has confirmed as
+     * @return the number of the old server's last commit, which has everything that the old server has confirmed as
      *     archived
      */
     public long fence(long newest) throws IOException {
@@ -82,7 +82,7 @@ public final class TakeOver {
     }
 
     /**
-     * Makes the restored state the archive's newest.
+     * Writes a commit that makes the restored state the archive's newest state. Call this after {@link #fence}.
      *
      * @return the proof of ownership, which the new writer must keep
      */

@@ -104,9 +104,10 @@ public record ArchivedLog(
     }
 
     /**
-     * The range of commits whose mixed objects may have frames of this partition that are in no pack.
+     * The range of commits in which to look for the frames of this partition that are not yet in a {@link Pack}. Those
+     * frames are in the mixed objects of these commits, which several partitions share.
      *
-     * @param lastCommit inclusive
+     * @param lastCommit the last commit of the range, inclusive
      * @param sinceMillis the Unix time of the first of these commits
      */
     public record Mixed(long firstCommit, long lastCommit, long sinceMillis) {

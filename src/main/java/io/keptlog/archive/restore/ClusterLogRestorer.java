@@ -147,10 +147,12 @@ final class ClusterLogRestorer implements AutoCloseable {
     }
 
     /**
-     * Sets the state of the partition that is to be restored. This changes nothing in the cluster yet.
+     * Chooses the commit to which this partition is restored. This changes nothing in the cluster yet.
      *
-     * @return whether objects that were already read must be read again, because they may have frames that are needed
-     *     now
+     * @param later the partition as that commit has it
+     * @param ofHistory that commit's {@link DirectoryTransfer#history}
+     * @return whether the archive's objects that were already read must be read again, because they may have frames
+     *     that are needed now
      */
     boolean setTargetCommit(ArchivedLog later, String ofHistory) {
         boolean sameFrames = later.copy() == log.copy() && ofHistory.equals(history);
@@ -273,7 +275,7 @@ final class ClusterLogRestorer implements AutoCloseable {
         return Objects.requireNonNull(out);
     }
 
-    /** The position of the next frame; null after the last. */
+    /** Returns the position of the next frame to restore, or null if no frame is left. */
     private @Nullable SegmentPosition next() {
         Long end = segmentEnds.get(cursor.segment());
         if (end != null && cursor.position() < end) {
@@ -417,7 +419,7 @@ final class ClusterLogRestorer implements AutoCloseable {
                 : lost.getLast().fromOffset();
     }
 
-    /** The commit's messages that the cluster does not have. */
+    /** Returns the ranges of messages that the target commit has, but the cluster does not. */
     List<Gap> lost() {
         return lost;
     }

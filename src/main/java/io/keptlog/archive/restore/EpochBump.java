@@ -46,7 +46,10 @@ record EpochBump(long epoch, int ids) {
         }
     }
 
-    /** The most that any counter has advanced. */
+    /**
+     * Compares the counters of stream, topic, group and user ids in two catalogs, and returns the largest number of ids
+     * that one counter has given out between them.
+     */
     private static int idsGiven(CatalogState before, CatalogState later) {
         int given = Math.max(later.nextStreamId() - before.nextStreamId(), later.nextUserId() - before.nextUserId());
         for (StreamEntry stream : before.streams().values()) {

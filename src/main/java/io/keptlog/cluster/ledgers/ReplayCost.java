@@ -8,10 +8,13 @@ import java.util.concurrent.atomic.AtomicLong;
  * snapshot. The unit is one read of a small entry, because each entry takes a request of its own. Thread-safe.
  */
 public final class ReplayCost {
-    /** Reading less than this takes about as long as the requests that store a snapshot. */
+    /**
+     * The lowest replay cost, in reads of small entries, at which a snapshot is worth taking. A shorter replay takes no
+     * longer than the requests that would store the snapshot.
+     */
     public static final int WORTH_A_SNAPSHOT = 100;
 
-    /** Each time this many bytes count as one more read. */
+    /** A large entry costs one more read for each multiple of this size that it contains. */
     private static final int BYTES_PER_READ = 8 << 10;
 
     private final AtomicLong total = new AtomicLong();
