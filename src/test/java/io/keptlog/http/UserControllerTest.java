@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.access.LoginThrottle;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
+import java.nio.file.Path;
 import java.util.List;
 import org.assertj.core.data.Offset;
 import org.junit.jupiter.api.Test;
@@ -320,10 +321,11 @@ class UserControllerTest {
         assertThat(root.as(null).get("/actuator/health").expect(200).text()).doesNotContain("components");
         root.get("/actuator/health").expect(200).has("/components/storage/status", "UP");
         root.as(null).get("/actuator/info").refused(401, 77, "access_token_missing");
-        assertThat(root.get("/actuator/info").expect(200).text("/build/version"))
+        assertThat(Path.of("pom.xml"))
                 .as("Keptlog's own version, not Iggy's")
-                .isNotBlank()
-                .isNotEqualTo("0.8.0");
+                .content()
+                .contains(
+                        "\n  <version>" + root.get("/actuator/info").expect(200).text("/build/version") + "</version>");
         for (String hidden : List.of("env", "beans", "heapdump", "loggers", "configprops", "threaddump", "mappings")) {
             root.get("/actuator/" + hidden).refused(404, 404, "not_found");
         }

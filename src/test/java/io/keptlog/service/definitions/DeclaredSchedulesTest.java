@@ -102,7 +102,7 @@ class DeclaredSchedulesTest extends DefinitionsFixture {
         assertThat(warnings(apply(text)))
                 .satisfiesExactlyInAnyOrder(
                         warning -> assertThat(warning).contains("reports/a", "@monthly"),
-                        warning -> assertThat(warning).contains("reports/a", "FIFO"));
+                        warning -> assertThat(warning).contains("reports/a", "max_in_flight_per_key=1"));
         assertThat(warnings(apply(text))).isEmpty();
     }
 
