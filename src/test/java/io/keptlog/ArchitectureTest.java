@@ -210,6 +210,28 @@ class ArchitectureTest {
                 .resideInAPackage("io.keptlog.cli"));
     }
 
+    /** These commands run from the small jar of {@code ClientJarCommand}, where a use of Guava fails only when it is reached. */
+    @Test
+    void theCommandsOfTheSmallJarAndTheValuesThatTheyUseNeedNoGuava() {
+        DescribedPredicate<JavaClass> isCommand = JavaClass.Predicates.resideInAnyPackage(
+                "io.keptlog.cli.admin",
+                "io.keptlog.cli.client",
+                "io.keptlog.cli.consume",
+                "io.keptlog.cli.produce",
+                "io.keptlog.cli.terminal",
+                "io.keptlog.cli.work");
+        DescribedPredicate<JavaClass> isUsedByACommand = DescribedPredicate.describe(
+                "are values that a command uses",
+                value -> value.getPackageName().startsWith("io.keptlog.domain")
+                        && value.getDirectDependenciesToSelf().stream()
+                                .anyMatch(use -> isCommand.test(use.getOriginClass())));
+        holds(noClasses()
+                .that(isCommand.or(isUsedByACommand))
+                .should()
+                .dependOnClassesThat()
+                .resideInAPackage("com.google.common.."));
+    }
+
     @Test
     void theClientNeedsOnlyJavaAndJackson() {
         holds(classes()

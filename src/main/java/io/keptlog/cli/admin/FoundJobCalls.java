@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.admin;
 
-import com.google.common.collect.Comparators;
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.client.internal.Answer;
@@ -12,6 +11,7 @@ import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import tools.jackson.databind.JsonNode;
@@ -60,8 +60,8 @@ final class FoundJobCalls {
                         place(job),
                         "",
                         timeout,
-                        () -> Retry.within(
-                                Comparators.max(RETRY_TIME, timeout.minusNanos(System.nanoTime() - beganNanos))),
+                        () -> Retry.within(Collections.max(
+                                List.of(RETRY_TIME, timeout.minusNanos(System.nanoTime() - beganNanos)))),
                         this::send));
     }
 

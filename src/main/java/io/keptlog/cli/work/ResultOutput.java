@@ -3,7 +3,6 @@ package io.keptlog.cli.work;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.google.common.base.Utf8;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.client.RejectException;
 import io.keptlog.client.RunningJob;
@@ -12,6 +11,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
+import java.util.Arrays;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.exc.StreamConstraintsException;
 
@@ -68,7 +68,8 @@ final class ResultOutput {
             throw new RejectException(
                     "its output has more than " + Output.size(KEPT_MAX_BYTES) + ", which is too much for a result");
         }
-        if (!Utf8.isWellFormed(kept.toByteArray())) {
+        // Decoding replaces malformed bytes, so only valid UTF-8 comes back unchanged.
+        if (!Arrays.equals(kept.toString(UTF_8).getBytes(UTF_8), kept.toByteArray())) {
             throw new RejectException("its output is not text in UTF-8, so it cannot be a result");
         }
         String text = kept.toString(UTF_8).replaceFirst("^\uFEFF", "");

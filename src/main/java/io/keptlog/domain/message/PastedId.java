@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.message;
 
-import com.google.common.base.CharMatcher;
 import java.util.List;
 import java.util.UUID;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -15,10 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param uuid the UUID in the text. It is null if the text has none, or several different ones
  */
 public record PastedId(String asWritten, String bare, @Nullable UUID uuid) {
-    private static final CharMatcher WRAPPING = CharMatcher.anyOf("\"'`“”‘’„«»()[]{}<>,;:.\\")
-            .or(CharMatcher.whitespace())
-            .or(CharMatcher.anyOf("\u200B\u200E\u200F\u2060\uFEFF"));
-
+    private static final Pattern WRAPPING =
+            Pattern.compile("[\"'`“”‘’„«»()\\[\\]{}<>,;:.\\\\\\p{IsWhite_Space}\u200B\u200E\u200F\u2060\uFEFF]");
     private static final Pattern UUID_TEXT =
             Pattern.compile("(?<!\\p{XDigit})\\p{XDigit}{8}(?:-\\p{XDigit}{4}){3}-\\p{XDigit}{12}(?!\\p{XDigit})");
 
@@ -29,7 +27,20 @@ public record PastedId(String asWritten, String bare, @Nullable UUID uuid) {
                 .map(match -> UUID.fromString(match.group()))
                 .distinct()
                 .toList();
-        return new PastedId(text.strip(), WRAPPING.trimFrom(text), uuids.size() == 1 ? uuids.getFirst() : null);
+        return new PastedId(text.strip(), unwrapped(text), uuids.size() == 1 ? uuids.getFirst() : null);
+    }
+
+    private static String unwrapped(String text) {
+        Matcher wrapping = WRAPPING.matcher(text);
+        int from = 0;
+        int to = text.length();
+        while (from < to && wrapping.region(from, from + 1).matches()) {
+            from++;
+        }
+        while (from < to && wrapping.region(to - 1, to).matches()) {
+            to--;
+        }
+        return text.substring(from, to);
     }
 
     /**
