@@ -374,7 +374,13 @@ class CarriedJobsIT {
         void requireLastResults() {
             if (waitsForRetention && sent > 0) {
                 for (long offset : List.of(sent - 1, sent - 3 * JOBS_PER_MEGABYTE - 1)) {
-                    root.get(group().path() + "/jobs/0/" + offset).has("/result", result(offset));
+                    String job = group().path() + "/jobs/0/" + offset;
+                    // The result log can have another owner than its partition, and so can fail over later.
+                    Await.until(
+                            "the result log has an owner",
+                            PATIENCE,
+                            () -> root.get(job).status() != 503);
+                    root.get(job).has("/result", result(offset));
                 }
             }
         }
