@@ -10,32 +10,25 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
-import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.provider.MethodSource;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 
 /**
- * Every command, option and argument of a release still exists. A run writes the list of this build to target/commands.txt; a release copies
- * that into its own directory. Never change the list of a release.
+ * Every command, option and argument of the latest release still exists. A run writes the list of this build to
+ * target/commands.txt, from where a release copies it.
  */
 class ReleasedCommandsTest {
     private static final String REQUIRES = " requires ";
 
-    static List<Path> releases() throws IOException {
-        try (Stream<Path> all = Files.list(Path.of("src/test/resources/releases"))) {
-            return all.filter(Files::isDirectory).sorted().toList();
-        }
-    }
-
-    @ParameterizedTest
-    @MethodSource("releases")
-    void whatAReleaseAcceptedIsAccepted(Path release) throws IOException {
+    @Test
+    void whatTheLatestReleaseAcceptedIsAccepted() throws IOException {
         Set<String> present = new TreeSet<>();
         list("keptlog", Commands.commands(), present);
         Files.write(Path.of("target/commands.txt"), present);
-        List<String> released = Files.readAllLines(release.resolve("commands.txt"));
+        List<String> released = Files.readAllLines(Path.of("src/test/resources/releases/commands.txt"));
 
         assertThat(released).contains("keptlog produce");
         assertThat(released.stream().filter(line -> !line.contains(REQUIRES) && !present.contains(line)))

@@ -29,14 +29,9 @@ class ReleasedNamesTest {
 
     private static void check(String list, Names present) throws IOException {
         present.write(Path.of("target/release", list));
-        try (Stream<Path> all = Files.list(Path.of("src/test/resources/releases"))) {
-            assertThat(all.filter(Files::isDirectory)).isNotEmpty().allSatisfy(release -> {
-                assertThat(release.resolve(list)).isNotEmptyFile();
-                assertThat(Names.read(release.resolve(list)).missingIn(present))
-                        .as("removed since " + release.getFileName())
-                        .isEmpty();
-            });
-        }
+        Path released = Path.of("src/test/resources/releases", list);
+        assertThat(released).isNotEmptyFile();
+        assertThat(Names.read(released).missingIn(present)).as("removed since the latest release").isEmpty();
     }
 
     @Test

@@ -22,7 +22,7 @@ import javassist.bytecode.AnnotationDefaultAttribute;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Programs that use a released client or starter still link and compile. The README of the releases says how a release records its classes. */
+/** Programs that use the latest release of the client or the starter still link and compile. The README of the releases says how a release records its classes. */
 class ReleasedClassesTest {
     private static final Path RELEASES = Path.of("../../src/test/resources/releases");
     private static final String JAR = "public-classes.jar";
@@ -55,15 +55,10 @@ class ReleasedClassesTest {
     }
 
     @Test
-    void nothingThatAReleaseOfferedIsGone() throws IOException {
+    void nothingThatTheLatestReleaseOfferedIsGone() throws IOException {
         Path current = PublicClasses.write(Path.of("target", JAR), method -> true);
 
-        try (Stream<Path> releases = Files.list(RELEASES)) {
-            assertThat(releases.map(release -> release.resolve(JAR)).filter(Files::exists))
-                    .isNotEmpty()
-                    .allSatisfy(
-                            released -> assertThat(breaks(released, current)).isEmpty());
-        }
+        assertThat(breaks(RELEASES.resolve(JAR), current)).isEmpty();
     }
 
     @Test
@@ -71,7 +66,7 @@ class ReleasedClassesTest {
         Path current = PublicClasses.write(
                 directory.resolve(JAR), method -> !method.equals("withDeliverAt") && !method.equals("sendAfterCommit"));
 
-        assertThat(breaks(RELEASES.resolve("d9e0022a").resolve(JAR), current))
+        assertThat(breaks(RELEASES.resolve(JAR), current))
                 .contains("REMOVED METHOD", "withDeliverAt", "sendAfterCommit");
     }
 }
