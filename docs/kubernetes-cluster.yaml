@@ -198,7 +198,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: guard
-          image: keptlog:0.8.0
+          image: keptlog:0.9.0
           command: [sleep, infinity]
           env:
             - {name: NODES, value: broker}
@@ -435,7 +435,7 @@ spec:
                   matchLabels: {app: keptlog}
       containers:
         - name: keptlog
-          image: keptlog:0.8.0
+          image: keptlog:0.9.0
           ports:
             - {name: http, containerPort: 3000}
             - {name: peer, containerPort: 3100}

@@ -96,7 +96,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: guard
-          image: keptlog:0.8.0
+          image: keptlog:0.9.0
           command: [sleep, infinity]
           env:
             - {name: NODES, value: nodes}
@@ -162,7 +162,7 @@ spec:
                 matchLabels: {app: keptlog}
       containers:
         - name: keptlog
-          image: keptlog:0.8.0
+          image: keptlog:0.9.0
           ports:
             - {name: http, containerPort: 3000}
           env:

@@ -5,12 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.archive.format.ArchiveMarker;
 import io.keptlog.cluster.metadata.CatalogValues;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.springframework.core.io.ClassPathResource;
 import org.springframework.core.io.support.PropertiesLoaderUtils;
@@ -27,9 +24,8 @@ class ReleasedFormatsTest {
         List<String> released = Files.readAllLines(Path.of("src/test/resources/releases/formats.txt"));
         assertThat(present)
                 .as("the formats of this build; if they are new, raise the version in the POMs")
-                .satisfiesAnyOf(
-                        build -> assertThat(build).isEqualTo(released),
-                        build -> assertThat(build.getFirst()).isNotEqualTo(released.getFirst()));
+                .satisfiesAnyOf(build -> assertThat(build).isEqualTo(released), build -> assertThat(build.getFirst())
+                        .isNotEqualTo(released.getFirst()));
     }
 
     private static List<String> formats(String number) throws ClassNotFoundException {

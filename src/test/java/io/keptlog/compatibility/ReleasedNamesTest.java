@@ -13,7 +13,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.context.properties.bind.DataObjectPropertyName;
@@ -31,7 +30,9 @@ class ReleasedNamesTest {
         present.write(Path.of("target/release", list));
         Path released = Path.of("src/test/resources/releases", list);
         assertThat(released).isNotEmptyFile();
-        assertThat(Names.read(released).missingIn(present)).as("removed since the latest release").isEmpty();
+        assertThat(Names.read(released).missingIn(present))
+                .as("removed since the latest release")
+                .isEmpty();
     }
 
     @Test
