@@ -142,11 +142,11 @@ class AuthorizationTest {
         return String.join(" ", names);
     }
 
-    private static final String POLL = "poll offsets read-link";
+    private static final String POLL = "schedules poll offsets read-link";
     private static final String SEND = "send barrier flush";
     private static final String READ_TOPIC = "read-topic groups explain consumers ";
     private static final String MANAGE_TOPIC =
-            READ_TOPIC + "manage-topic partitions segments inboxes schedules " + POLL + " " + SEND;
+            READ_TOPIC + "manage-topic partitions segments inboxes " + POLL + " " + SEND;
 
     @ParameterizedTest
     @CsvSource(

@@ -25,11 +25,10 @@ class AllSchedulesController {
 
     @Operation(
             summary = "List the schedules of all topics",
-            description = "Lists the schedules of the topics for which the caller has manage_topic.")
+            description = "Lists the schedules of the topics for which the caller has read_topic or poll_messages.")
     @GetMapping("/schedules")
     AllSchedules listAllSchedules() {
-        ScheduleService.Listing listing =
-                schedules.listAll(topic -> access.mayManageTopic(topic.streamId(), topic.id()));
+        ScheduleService.Listing listing = schedules.listAll(topic -> access.mayPoll(topic.streamId(), topic.id()));
         return new AllSchedules(
                 listing.topics().stream().map(TopicSchedules::of).toList(), listing.more());
     }

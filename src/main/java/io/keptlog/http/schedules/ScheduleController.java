@@ -56,19 +56,19 @@ class ScheduleController {
         this.json = json;
     }
 
-    @Operation(summary = "List the schedules of a topic", description = "Needs manage_topic.")
+    @Operation(summary = "List the schedules of a topic", description = "Needs read_topic or poll_messages.")
     @GetMapping
     List<ScheduleInfo> listSchedules(HttpServletRequest http) {
-        Topic at = resources.topic(http, AccessControl::manageTopic);
+        Topic at = resources.topic(http, AccessControl::pollMessages);
         return schedules.list(at.stream(), at.topic()).stream()
                 .map(ScheduleInfo::of)
                 .toList();
     }
 
-    @Operation(summary = "Get a schedule", description = "Needs manage_topic.")
+    @Operation(summary = "Get a schedule", description = "Needs read_topic or poll_messages.")
     @GetMapping("/{name}")
     ScheduleInfo getSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name) {
-        Topic at = resources.topic(http, AccessControl::manageTopic);
+        Topic at = resources.topic(http, AccessControl::pollMessages);
         return ScheduleInfo.of(schedules.get(at.stream(), at.topic(), name));
     }
 
