@@ -15,7 +15,8 @@ import java.util.regex.Pattern;
 /**
  * Parses sizes and durations as people type them: {@code "128 MiB"}, {@code "10G"}, {@code "10Gi"}, {@code "7 days"}, {@code "1h 30min"},
  * {@code "1.5h"}, {@code "PT1H"}. Results are unsigned 64-bit numbers of bytes or microseconds; a value that does not fit is invalid. A
- * fraction of a larger unit is rounded up, so that it never becomes 0, which often means "no limit".
+ * fraction of a larger unit is rounded up, so that it never becomes 0, which often means "no limit". A duration in the unit {@code M} is
+ * invalid, because people write it for both minutes and months.
  */
 public final class Quantities {
     private static final BigInteger U64_END = BigInteger.ONE.shiftLeft(64);
@@ -26,6 +27,7 @@ public final class Quantities {
     private static final int DECIMAL_STEP = 1000;
     private static final int BINARY_STEP = 1024;
     private static final Pattern SPAN = Pattern.compile(NUMBER + " ?([A-Za-z]+) ?");
+    private static final Pattern CAPITAL_M = Pattern.compile("(?<=[0-9] ?)M(?![A-Za-z])");
     /** ISO 8601. Each # stands for a number. */
     private static final Pattern PERIOD = Pattern.compile(
             "P(?!$)(?:#Y)?(?:#M)?(?:#W)?(?:#D)?(?:T(?!$)(?:#H)?(?:#M)?(?:#S)?)?".replace("#", NUMBER),
@@ -75,6 +77,27 @@ public final class Quantities {
                 .map(micros -> Duration.ofSeconds(
                         Long.divideUnsigned(micros, SECOND_MICROS),
                         Long.remainderUnsigned(micros, SECOND_MICROS) * MICRO_NANOS));
+    }
+
+    /**
+     * For the end of the message that refuses this duration: a space and a sentence with the spellings that were probably meant.
+     * Returns an empty string unless the text has no unit or the unit M.
+     */
+    public static String durationHint(String text) {
+        String plain = text.strip();
+        if (plain.length() <= TEXT_MAX_CHARS && plain.matches(NUMBER)) {
+            return " Write #ms for milliseconds, #s for seconds or #d for days.".replace("#", plain);
+        }
+        String minutes = CAPITAL_M.matcher(plain).replaceAll("m");
+        return microsWithUnit(plain).isEmpty() && microsWithUnit(minutes).isPresent()
+                ? " The unit M is ambiguous: write " + minutes + " for minutes, or "
+                        + CAPITAL_M.matcher(plain).replaceAll("months") + " for months."
+                : "";
+    }
+
+    /** Whether this duration is a plain number. The numbers for the default and for "never", 0 and 2^64 - 1, need no unit. */
+    public static boolean lacksUnit(String text) {
+        return number(text.strip()).filter(value -> value != 0 && value != -1).isPresent();
     }
 
     private static Optional<Long> microsWithUnit(String text) {
@@ -134,10 +157,10 @@ public final class Quantities {
                 : Optional.empty();
     }
 
-    /** 0 for an unknown unit. Case matters only for the single letters m (minute) and M (month). */
+    /** 0 for an unknown unit. Case does not matter, except that M is no unit. */
     private static long unitMicros(String unit) {
         if (unit.equals("M")) {
-            return YEAR_MICROS / 12;
+            return 0;
         }
         return switch (unit.toLowerCase(Locale.ROOT)) {
             case "us", "usec", "micros", "microsecond", "microseconds" -> 1;

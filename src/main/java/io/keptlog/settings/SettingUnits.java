@@ -3,7 +3,6 @@ package io.keptlog.settings;
 
 import io.keptlog.domain.Quantities;
 import java.time.Duration;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -26,8 +25,7 @@ public final class SettingUnits implements GenericConverter {
         try {
             return ApplicationConversionService.getSharedInstance().convert(source, sourceType, targetType);
         } catch (ConversionFailedException e) {
-            // Spring reads 1M as a minute, so 1.5M must not be months.
-            String text = String.valueOf(source).strip().toLowerCase(Locale.ROOT);
+            String text = String.valueOf(source).strip();
             Optional<?> value = targetType.getType() == Duration.class
                     ? Quantities.duration(text)
                     : Quantities.binaryBytes(text).filter(bytes -> bytes >= 0).map(DataSize::ofBytes);

@@ -24,7 +24,7 @@ class QuantitiesTest {
         ".5 s, PT0.5S",
         "1h 30min, PT90M",
         "7 Days, PT168H",
-        "1M, PT730H30M",
+        "1 month, PT730H30M",
         "250 milliseconds, PT0.25S",
         "0.0001ms, PT0.000001S"
     })
@@ -39,10 +39,26 @@ class QuantitiesTest {
         assertThat(Quantities.micros(text)).isEmpty();
     }
 
+    @ParameterizedTest
+    @CsvSource({"15M, 15m, 15months", "1.5 M, 1.5 m, 1.5 months", "1H 30M, 1H 30m, 1H 30months"})
+    void refusesTheUnitMWithBothOfItsMeanings(String text, String minutes, String months) {
+        assertThat(Quantities.micros(text)).isEmpty();
+        assertThat(Quantities.durationHint(text)).contains(minutes + " for minutes", months + " for months");
+        assertThat(Quantities.duration(minutes)).isPresent();
+        assertThat(Quantities.duration(months)).isPresent();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"5MS", "5Min", "PT5M", "soon", "5M x"})
+    void hasNoHintForOtherTexts(String text) {
+        assertThat(Quantities.durationHint(text)).isEmpty();
+    }
+
     @Test
     void aPlainNumberIsMicrosecondsButNamesNoUnit() {
         assertThat(Quantities.micros("18446744073709551615")).contains(-1L);
         assertThat(Quantities.duration("90")).isEmpty();
+        assertThat(Quantities.durationHint("90")).contains("90ms", "90s", "90d");
     }
 
     @ParameterizedTest

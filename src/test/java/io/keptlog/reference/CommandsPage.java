@@ -28,7 +28,7 @@ final class CommandsPage {
                         """
                 Without a command, or with [settings](settings.md) alone, `keptlog` starts the server. `keptlog COMMAND --help` prints what this
                 page says about a command. Times and sizes take the [units of options](options.md#units), as in `--retry-for 1.5m`. A plain
-                number is seconds or bytes, except in `--from`, where it is an offset, and in `--option message_expiry=`, where it is microseconds.
+                number is seconds or bytes, except in `--from`, where it is an offset. `backup --keep` and the options of topics and groups need a unit.
                 """)
                 .table("command", "does");
         for (CommandSpec command : below(all.getCommandSpec())) {

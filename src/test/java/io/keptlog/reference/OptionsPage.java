@@ -37,7 +37,7 @@ final class OptionsPage {
                         """
                 | kind | forms |
                 |---|---|
-                | duration | `500ms`, `1.5h`, `1h 30min`, `7 days`, or ISO 8601 such as `PT1H` and `P7D`. The units are `us`, `ms`, `s`, `m`, `h`, `d`, `w`, `M` (a twelfth of a year) and `y` (365.25 days). A plain number is microseconds; in the options of a group, only 0 needs no unit |
+                | duration | `500ms`, `1.5h`, `1h 30min`, `7 days`, or ISO 8601 such as `PT1H` and `P7D`. The units are `us`, `ms`, `s`, `m`, `h`, `d`, `w`, `month` (a twelfth of a year) and `y` (365.25 days). `M` is refused, because it could mean minutes or months. Only 0 needs no unit. As in Iggy, the API reads a plain `message_expiry` as microseconds |
                 | size | `10G` and `10 GB` are powers of 1,000; `10Gi` and `10 GiB` are powers of 1,024. A plain number is bytes |
                 """);
     }

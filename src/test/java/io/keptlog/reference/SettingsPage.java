@@ -32,8 +32,8 @@ final class SettingsPage {
                 `keptlog.` or `KEPTLOG_` setting does not exist or has an invalid value, the server says why in one line and does not start. An
                 empty number, time, size or `data-dir` means the default, and the start warns of it.
 
-                Times and sizes take the [units of options](options.md#units), with three differences: a plain time is milliseconds, `M` in a
-                time is minutes, and `4M` and `4MB` mean 4 MiB. No setting overrides the durability of a topic.
+                Times and sizes take the [units of options](options.md#units), except that `4M` and `4MB` mean 4 MiB. Every time
+                but 0 needs its unit. No setting overrides the durability of a topic.
                 """);
         section(page, "The server", "keptlog.", KeptlogProperties.class);
         springs(page);

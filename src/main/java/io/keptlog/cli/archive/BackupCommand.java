@@ -47,7 +47,7 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--keep",
             paramLabel = "TIME",
-            converter = Time.class,
+            converter = Time.WithUnit.class,
             description = "Also deletes what no backup of this last time needs, such as 30d. Default: deletes nothing.")
     private @Nullable Duration keep;
 

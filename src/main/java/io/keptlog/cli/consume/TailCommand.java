@@ -102,7 +102,8 @@ public final class TailCommand extends ServerCommand {
                     + ChronoUnit.MICROS.between(Instant.EPOCH, time(from.replaceFirst(" ago$", "")));
         } catch (DateTimeParseException e) {
             throw new Misuse(
-                    "--from must be first, an offset, a time such as 2026-11-30T16:00:00Z, or an age such as 15m.");
+                    "--from must be first, an offset, a time such as 2026-11-30T16:00:00Z, or an age such as 15m."
+                            + Quantities.durationHint(from));
         }
     }
 

@@ -241,7 +241,8 @@ public class ReadEventsHandler {
         return new From.Time(Times.parse(text)
                 .orElseThrow(() -> new KeptlogException(
                         ErrorCode.INVALID_FORMAT,
-                        "'from' must be first, now, a time with its zone such as 2026-12-26T08:00:00Z, or a duration with its unit such as 15m.",
+                        "'from' must be first, now, a time with its zone such as 2026-12-26T08:00:00Z, or a duration with its unit such as 15m."
+                                + Quantities.durationHint(text),
                         "from")));
     }
 

@@ -64,7 +64,8 @@ public sealed interface DeliveryTime {
                 .map(After::new)
                 .orElseThrow(() -> new KeptlogException(
                         ErrorCode.INVALID_FORMAT,
-                        "'deliver_after' must be a duration with its unit, such as 30s, 15m or 2d.",
+                        "'deliver_after' must be a duration with its unit, such as 30s, 15m or 2d."
+                                + Quantities.durationHint(after),
                         AFTER));
     }
 
