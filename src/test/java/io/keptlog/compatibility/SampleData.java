@@ -83,6 +83,9 @@ final class SampleData {
             new SampleFinishedJobs(this, "http://127.0.0.1:" + server.port(), client, first + "-jobs").write();
             new SampleSchedules(this, name + "-jobs").write();
         }
+        if (client.get("/schedules").status() != 404) {
+            new SampleResults(this, first + "-jobs").write();
+        }
         if (client.get(first + "/sns-topics").status() != 404) {
             call("POST", "/streams", "{'name':'%s-sns','options':%s}".formatted(name, streamOptions()));
             new SampleSns(this, "http://127.0.0.1:" + server.port(), client, first + "-sns").write();
