@@ -21,7 +21,12 @@ public enum Format {
      * Data directory 9: groups keep the results of jobs in a hidden log and can cancel running jobs, and schedules can
      * name a task.
      */
-    RESULTS(10);
+    RESULTS(10),
+    /**
+     * Data directory 10: users can have {@code manage_jobs}, schedules store who has declared them, and groups store
+     * when their jobs have ended.
+     */
+    MANAGE_JOBS(11);
 
     private final int catalogVersion;
 

@@ -47,9 +47,7 @@ final class SampleResults {
             sample.call("POST", group + "/jobs/0/" + offset + "/cancel", "");
         }
         sample.call(
-                "PUT",
-                topic + "/schedules/with-task",
-                "{'every':'3650d','task':'print','payload':'{}','paused':true}");
+                "PUT", topic + "/schedules/with-task", "{'every':'3650d','task':'print','payload':'{}','paused':true}");
 
         sample.ask("GET", topic + "/events?from=first", "", Map.of());
         sample.ask("GET", topic + "/schedules/with-task", "", Map.of());
@@ -61,7 +59,9 @@ final class SampleResults {
     private void finish(String result) {
         int offset = send();
         sample.call(
-                "POST", sample.claim(group) + "/ack", "{'results':[{'offset':%d,'result':%s}]}".formatted(offset, result));
+                "POST",
+                sample.claim(group) + "/ack",
+                "{'results':[{'offset':%d,'result':%s}]}".formatted(offset, result));
     }
 
     /** Sends a job, and returns its offset. */

@@ -21,7 +21,7 @@ import java.util.zip.GZIPOutputStream;
  */
 public final class CatalogValues {
     /** The newest format that this build can read and write. {@link io.keptlog.storage.Format} says what each one adds. */
-    public static final int FORMAT = 10;
+    public static final int FORMAT = 11;
     /** The format of a new cluster, until its brokers have agreed on a newer one. */
     static final int FIRST_FORMAT = 2;
     /** The first format, which stored the whole catalog in one value. */

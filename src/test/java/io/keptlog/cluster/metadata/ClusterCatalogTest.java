@@ -425,7 +425,7 @@ class ClusterCatalogTest {
 
         upgraded.raiseFormat(CatalogValues.FORMAT);
         assertThat(Format.values()).allMatch(upgraded::uses);
-        assertThatThrownBy(() -> catalog(metadata, 4)).hasMessageContaining("format 10");
+        assertThatThrownBy(() -> catalog(metadata, 4)).hasMessageContaining("format 11");
     }
 
     @Test
