@@ -20,7 +20,6 @@ import io.keptlog.storage.Archive;
 import io.keptlog.storage.ArchivedCluster;
 import io.keptlog.storage.ArchivedCluster.Choice;
 import io.keptlog.storage.ArchivedCluster.Election;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -139,8 +138,8 @@ public final class BrokerArchive implements RunningArchive {
     private void elect(boolean willing) {
         ArchiveProbe.Result own = probe == null ? null : probe.last();
         Choice before = chosen;
-        Election election = cluster.elect(
-                own == null ? null : own.archiveId(), willing && own != null && own.reaches() && isUpgraded());
+        Election election =
+                cluster.elect(own == null ? null : own.archiveId(), willing && own != null && own.reaches());
         chosen = election.chosen();
         if (!archiveId(before).equals(archiveId(election.chosen()))) {
             update = null;
@@ -178,14 +177,6 @@ public final class BrokerArchive implements RunningArchive {
 
     private static String archiveId(@Nullable Choice choice) {
         return choice == null ? "" : choice.archiveId();
-    }
-
-    /**
-     * Returns whether all brokers support archiving. Brokers of earlier versions neither report their end offsets nor
-     * make retention wait for the archive.
-     */
-    private boolean isUpgraded() {
-        return cluster.catalog().uses(Format.JOBS);
     }
 
     private void abandon(LeaderTerm ended, String why) {
@@ -327,10 +318,8 @@ public final class BrokerArchive implements RunningArchive {
                 : last.status();
         List<String> problems = new ArrayList<>();
         String unreachable = probe == null ? null : probe.last().failure();
-        boolean nobody = isUpgraded() && (leaderTimeout.passed() || (last == null && unreachable != null));
-        if (!isUpgraded()) {
-            problems.add("Archiving begins when all brokers are upgraded.");
-        } else if (nobody) {
+        boolean nobody = leaderTimeout.passed() || (last == null && unreachable != null);
+        if (nobody) {
             problems.add("No broker archives, or this one cannot reach it.");
         }
         problems.addAll(told.problems());

@@ -55,8 +55,7 @@ sealed interface Change {
     }
 
     /**
-     * An SQS client has received these messages or changed their visibility timeout. This change exists only from
-     * {@link io.keptlog.storage.Format#QUEUES} on.
+     * An SQS client has received these messages or changed their visibility timeout.
      *
      * @param leaseMillis the length of the lease, counted from the time of the journal record, so that a restart does
      *     not move the end of the lease
@@ -109,16 +108,10 @@ sealed interface Change {
     record Counts(long deadLetters, int consecutiveDead, long lost) implements Change {}
 
     /**
-     * A change that exists only from {@link io.keptlog.storage.Format#JOBS} on. Until that format is in use, such a
-     * change is applied in memory but not stored, and a replay of the journal works without it.
-     */
-    sealed interface SinceJobsFormat extends Change {}
-
-    /**
      * A change that can be derived again from the log and the clock, so a crash may lose it without harm. It is
      * normally stored only together with the next change that is not derived, because that change may depend on it.
      */
-    sealed interface Derived extends SinceJobsFormat {}
+    sealed interface Derived extends Change {}
 
     /** The keys, sizes and times of messages that were read from the log, as {@link JobCodec} packs them. */
     record JobsRead(byte[] jobs) implements Derived {}
@@ -137,7 +130,7 @@ sealed interface Change {
 
     /**
      * The group has never had a job before this offset, so earlier messages must not be reported as finished by the
-     * group. This change exists only from {@link io.keptlog.storage.Format#MOVE_TASKS} on.
+     * group.
      */
     record FirstJob(long offset) implements Derived {}
 
@@ -155,18 +148,12 @@ sealed interface Change {
      * These dead letters were copied to a dead letter topic, or their copies have a new owner. The list has one copy
      * for each offset, in the same order.
      */
-    record Moved(OffsetRanges offsets, List<DeadLetterCopy> copies) implements SinceJobsFormat {}
+    record Moved(OffsetRanges offsets, List<DeadLetterCopy> copies) implements Change {}
 
-    record Totals(long done, long failed) implements SinceJobsFormat {}
-
-    /**
-     * A change that exists only from {@link io.keptlog.storage.Format#BALANCES} on. Until that format is in use, such a
-     * change is not stored.
-     */
-    sealed interface SinceBalancesFormat extends SinceJobsFormat {}
+    record Totals(long done, long failed) implements Change {}
 
     /** Counts the jobs that ended for the causes that {@link Totals} and {@link Counts} do not cover. */
-    record Ends(long skipped, long discarded, long handedOver, long clearedLosses) implements SinceBalancesFormat {
+    record Ends(long skipped, long discarded, long handedOver, long clearedLosses) implements Change {
         static final Ends NONE = new Ends(0, 0, 0, 0);
     }
 
@@ -176,7 +163,7 @@ sealed interface Change {
      * @param originals maps each copy to the offset of its original job
      * @param done false while the removal is still to be done, and true once the copies have been removed
      */
-    record Removals(Map<DeadLetterCopy, Long> originals, boolean done) implements SinceBalancesFormat {
+    record Removals(Map<DeadLetterCopy, Long> originals, boolean done) implements Change {
         static final int AT_ONCE_MAX = 5_000;
     }
 
@@ -184,38 +171,36 @@ sealed interface Change {
      * These jobs were retried after they had moved to a dead letter topic. The time of this change is their return
      * time.
      */
-    record Returned(OffsetRanges offsets) implements SinceBalancesFormat {}
+    record Returned(OffsetRanges offsets) implements Change {}
 
     /**
-     * Replaces the group's whole {@link JobHistory}. This change and the next two exist only from
-     * {@link io.keptlog.storage.Format#JOB_HISTORY} on. If a crash loses the beginning of a history, no job has ended
+     * Replaces the group's whole {@link JobHistory}. If a crash loses the beginning of a history, no job has ended
      * since, so the history simply begins again.
      */
     record History(long beganMillis, long exactFrom, List<JobHistory.Span> spans) implements Derived {}
 
     /** Adds to the history how these jobs have ended. It is in the same record as their {@link Finished}. */
-    record Outcomes(List<JobHistory.Span> spans) implements SinceJobsFormat {}
+    record Outcomes(List<JobHistory.Span> spans) implements Change {}
 
     /** The history has reached its limit, and no longer says how the jobs before this offset have ended. */
-    record Forgotten(long offset) implements SinceJobsFormat {}
+    record Forgotten(long offset) implements Change {}
 
     /**
-     * The results of jobs that are done, by offset. The change is in the same record as the jobs' {@link Finished}. It and
-     * the following changes exist only from {@link io.keptlog.storage.Format#RESULTS} on.
+     * The results of jobs that are done, by offset. The change is in the same record as the jobs' {@link Finished}.
      */
-    record Results(SortedMap<Long, JobResult> byOffset) implements SinceJobsFormat {}
+    record Results(SortedMap<Long, JobResult> byOffset) implements Change {}
 
     /** The results of the jobs at these offsets have moved from the group's records to its result log, which now has this index. */
-    record ResultsLogged(OffsetRanges offsets, ResultIndex index) implements SinceJobsFormat {}
+    record ResultsLogged(OffsetRanges offsets, ResultIndex index) implements Change {}
 
     /** Some jobs before this offset were finished with results that could not be kept. */
-    record ResultsDropped(long endOffset) implements SinceJobsFormat {}
+    record ResultsDropped(long endOffset) implements Change {}
 
     /** These running jobs are cancelled. Each ends as skipped when it stops running, unless its worker finishes it. */
-    record Cancelled(OffsetRanges offsets) implements SinceJobsFormat {}
+    record Cancelled(OffsetRanges offsets) implements Change {}
 
     /** Records the deliveries of single keys, as {@link Delivered} does for the whole group. Only a group with {@code rate_limit_per_key} makes this change. */
-    record KeysDelivered(List<KeySlice> slices) implements SinceJobsFormat {
+    record KeysDelivered(List<KeySlice> slices) implements Change {
         /** @param key the hash of the key, as in {@link Job#key} */
         record KeySlice(long key, Delivered slice) {}
     }

@@ -70,19 +70,12 @@ final class ClaimMachine {
     private long leasesBeginMillis;
 
     /**
-     * @param jobsFormat whether {@link io.keptlog.storage.Format#JOBS} is in use
      * @param bootId identifies the present boot of the machine, and is null in a cluster; see {@link ClaimEnvironment}
      */
-    ClaimMachine(
-            ClaimState state,
-            GroupOptions options,
-            boolean jobsFormat,
-            @Nullable String bootId,
-            RandomGenerator random,
-            Now now) {
+    ClaimMachine(ClaimState state, GroupOptions options, @Nullable String bootId, RandomGenerator random, Now now) {
         this.state = state;
         this.window = state.window;
-        this.changes = new PendingChanges(state, jobsFormat, now);
+        this.changes = new PendingChanges(state, now);
         this.ends = new JobEnds(state, changes);
         this.intake = new JobIntake(state, changes, ends, options, now);
         this.transitions = new JobTransitions(state, changes, ends);
@@ -115,14 +108,13 @@ final class ClaimMachine {
     }
 
     /**
-     * Returns whether this machine can go on with the given options and storage format. If it cannot, the caller must
+     * Returns whether this machine can go on with the given options. If it cannot, the caller must
      * load a new machine, because the window of jobs was built for other settings.
      */
-    boolean isCompatible(GroupOptions other, boolean jobsFormat) {
+    boolean isCompatible(GroupOptions other) {
         return other.order() == options.order()
                 && other.startMicros() == options.startMicros()
-                && other.keepScheduled() == options.keepScheduled()
-                && jobsFormat == changes.jobsFormat();
+                && other.keepScheduled() == options.keepScheduled();
     }
 
     /** Postpones a ready job that cannot be handed out now. Its count of deliveries does not change. */
@@ -291,12 +283,13 @@ final class ClaimMachine {
     }
 
     /**
-     * Returns what to pick for a claim. The worker's wish to prefetch is ignored in three cases. While a broker of an
-     * earlier release could take over, that broker would count the prefetched jobs as delivered. If the group allows only one delivery, a worker's crash would lead to a second one. And prefetched jobs would use up their keys' limits while they wait in the worker.
+     * Returns what to pick for a claim. The worker's wish to prefetch is ignored in two cases. If the group allows only
+     * one delivery, a worker's crash would lead to a second one. And prefetched jobs would use up their keys' limits
+     * while they wait in the worker.
      */
     Window.PickRequest pickRequest(ClaimCall.Claim call) {
         Integer prefetch = call.prefetch();
-        return prefetch != null && changes.jobsFormat() && options.maxDeliveries() > 1 && !options.limitsKeys()
+        return prefetch != null && options.maxDeliveries() > 1 && !options.limitsKeys()
                 ? new Window.PickRequest(call.maxMessages() + prefetch, call.maxBytes(), Kind.PREFETCH)
                 : new Window.PickRequest(call.maxMessages(), call.maxBytes(), Kind.CLAIM);
     }

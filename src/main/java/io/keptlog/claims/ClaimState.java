@@ -416,37 +416,6 @@ final class ClaimState {
         return changes;
     }
 
-    /**
-     * Returns a whole snapshot as a list of changes, without pages of jobs, for brokers that do not know
-     * {@link io.keptlog.storage.Format#JOBS}.
-     */
-    List<Change> snapshotOfEarlierFormat(long wallMillis) {
-        var finished = LongStream.builder();
-        long from = window.startOffset();
-        for (Job job = window.next(JobCategory.ALL, 0);
-                job != null;
-                job = window.next(JobCategory.ALL, job.offset + 1)) {
-            if (job.offset > from) {
-                finished.add(from).add(job.offset);
-            }
-            from = job.offset + 1;
-        }
-        if (from < window.endOffset()) {
-            finished.add(from).add(window.endOffset());
-        }
-        var changes = new ArrayList<Change>(List.of(
-                guard,
-                counts,
-                new Change.Finished(new OffsetRanges(finished.build().toArray()))));
-        changes.addAll(transitions(
-                window.all(JobCategory.ALL, 0)
-                        .filter(job -> !job.mark.isUntouched())
-                        .toList(),
-                job -> DeliveryState.of(job, wallMillis)));
-        claims.all().forEach(changes::add);
-        return changes;
-    }
-
     /** Returns one transition for each distinct target state, which covers all the jobs that go to that state. */
     static List<Transition> transitions(List<Job> jobs, Function<Job, DeliveryState> target) {
         var alike = new LinkedHashMap<DeliveryState, LongStream.Builder>();

@@ -17,7 +17,6 @@ import io.keptlog.domain.claims.ClaimCall.ListFinished.AskedQueue;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.FinishedOffsets;
 import io.keptlog.domain.claims.GroupOptions;
-import io.keptlog.storage.Format;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -394,7 +393,7 @@ final class DeadLetterCopies {
      * other messages that reuse their offsets.
      */
     private void takeBackRemoved(DeadLetterCopy.Partition place, Deadline deadline) {
-        if (!environment.catalog().uses(Format.BALANCES) || !(ownerOf(place) instanceof LetterOwner.Queue queue)) {
+        if (!(ownerOf(place) instanceof LetterOwner.Queue queue)) {
             return;
         }
         uncheckedIn(place).check(deadline, reported -> {
@@ -432,13 +431,11 @@ final class DeadLetterCopies {
     }
 
     private void takeBack(DeadLetterCopy.Partition place, OffsetRanges copies, Deadline deadline) {
-        if (environment.catalog().uses(Format.BALANCES)) {
-            forEachBatch(
-                    place,
-                    copies,
-                    deadline,
-                    letters -> executor.run(Caller.SERVER, deadline, machine -> machine.decisions.takeBack(letters)));
-        }
+        forEachBatch(
+                place,
+                copies,
+                deadline,
+                letters -> executor.run(Caller.SERVER, deadline, machine -> machine.decisions.takeBack(letters)));
     }
 
     /**
@@ -470,7 +467,7 @@ final class DeadLetterCopies {
 
     /**
      * Counts moved dead letters as lost if retention has deleted both the original and the copy. This can happen
-     * because releases before {@link Format#QUEUES} did not keep the originals of dead letters in the carry log.
+     * because releases before 0.3.0 did not keep the originals of dead letters in the carry log.
      */
     private void loseWithoutMessage(DeadLetterCopy.Partition place, long oldest, Deadline asking, Deadline deadline) {
         long firstOriginal = partition.log().status().firstOffset();

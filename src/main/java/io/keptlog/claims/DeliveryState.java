@@ -8,11 +8,6 @@ package io.keptlog.claims;
  * @param delayMillis the length of the back-off if the phase is {@link Phase#BACKOFF}, and otherwise 0
  */
 record DeliveryState(Phase phase, int deliveries, boolean alone, Mark mark, long delayMillis, Reason reason) {
-    /** Returns the job's present state, with the back-off that remains at the given Unix time. */
-    static DeliveryState of(Job job, long wallMillis) {
-        long delayMillis = job.phase == Phase.BACKOFF ? Math.max(1, job.dueMillis - wallMillis - 1) : 0;
-        return new DeliveryState(job.phase, job.deliveries, job.alone, job.mark, delayMillis, job.reason);
-    }
 
     static DeliveryState claimed(Job job, Mark ofClaim) {
         return new DeliveryState(Phase.CLAIMED, job.deliveries + 1, job.alone, ofClaim, 0, Reason.NONE);

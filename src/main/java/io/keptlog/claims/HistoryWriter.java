@@ -27,7 +27,7 @@ final class HistoryWriter {
         this.changes = changes;
     }
 
-    /** Call this at the beginning of each step while {@link io.keptlog.storage.Format#JOB_HISTORY} is in use. */
+    /** Call this at the beginning of each step. */
     void beginIfNew() {
         if (!history.hasBegun()) {
             begin();

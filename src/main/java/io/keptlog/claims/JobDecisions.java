@@ -80,11 +80,7 @@ final class JobDecisions {
         // After a truncation, a new copy can reuse the offset of an old copy that was still to be removed. Cancel that
         // removal.
         removed(Maps.filterKeys(state.removals(), moved::containsValue));
-        if (changes.jobsFormat()) {
-            record(moved);
-        } else {
-            ends.end(offsetsOf(moved.keySet()), JobEnds.Cause.HANDED_OVER);
-        }
+        record(moved);
     }
 
     private void record(SortedMap<Long, DeadLetterCopy> copies) {
@@ -281,14 +277,12 @@ final class JobDecisions {
      * map is a result of {@link #movedTo}.
      */
     void takeBack(Map<Long, DeadLetterCopy> letters) {
-        if (changes.balancesFormat()) {
-            var owned = new TreeMap<Long, DeadLetterCopy>();
-            stillMoved(letters).forEach(job -> {
-                DeadLetterCopy copy = Objects.requireNonNull(job.copy);
-                owned.put(job.offset, new DeadLetterCopy(copy.place().ownedBy(DeadLetterCopy.SOURCE), copy.offset()));
-            });
-            record(owned);
-        }
+        var owned = new TreeMap<Long, DeadLetterCopy>();
+        stillMoved(letters).forEach(job -> {
+            DeadLetterCopy copy = Objects.requireNonNull(job.copy);
+            owned.put(job.offset, new DeadLetterCopy(copy.place().ownedBy(DeadLetterCopy.SOURCE), copy.offset()));
+        });
+        record(owned);
     }
 
     private Stream<Job> stillMoved(Map<Long, DeadLetterCopy> letters) {
@@ -321,8 +315,7 @@ final class JobDecisions {
 
     private void retry(List<Job> jobs, boolean alone) {
         OffsetRanges returning = OffsetRanges.of(jobs.stream().filter(job -> job.phase == Phase.MOVED));
-        // Store the return time only in the newer format, because an earlier release cannot read a page that has one.
-        if (changes.balancesFormat() && !returning.isEmpty()) {
+        if (!returning.isEmpty()) {
             changes.make(new Change.Returned(returning));
         }
         for (Job job : jobs) {

@@ -39,7 +39,7 @@ final class JobHistory {
     private long exactFrom = Long.MAX_VALUE;
     private long beganMillis;
 
-    /** Returns false until {@link io.keptlog.storage.Format#JOB_HISTORY} is in use. Nothing is recorded until then. */
+    /** Returns false until the group's first step has begun the history. Nothing is recorded until then. */
     boolean hasBegun() {
         return exactFrom != Long.MAX_VALUE;
     }

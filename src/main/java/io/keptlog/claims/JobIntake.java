@@ -27,11 +27,8 @@ final class JobIntake {
     static final int JOBS_MAX = 20_000_000;
     /** A group may always hold this many jobs, however short memory is. Its moved dead letters do not count. */
     static final int JOBS_MIN = 128;
-    /**
-     * The limit of jobs while a broker of an earlier release could take over, because such a broker keeps an object for
-     * each job. A group with the order {@code partition} also stops reading for claims at this many due jobs.
-     */
-    static final int JOBS_MAX_SMALL = 100_000;
+    /** A group with the order {@code partition} stops reading for claims at this many due jobs. */
+    static final int DUE_IN_ORDER_MAX = 100_000;
 
     private static final int GAPS_MAX = 100;
     private static final int AT_ONCE_MAX = 10_000;
@@ -124,8 +121,7 @@ final class JobIntake {
 
     enum Limit {
         MEMORY,
-        JOBS,
-        UPGRADE
+        JOBS
     }
 
     /** Returns the limit that keeps the group from reading more messages, or null if there is room. */
@@ -134,9 +130,6 @@ final class JobIntake {
         int read = readJobs();
         if (read >= JOBS_MAX || window.endOffset() - window.startOffset() >= KeyIndex.SPAN_MAX / 2) {
             return Limit.JOBS;
-        }
-        if (!changes.jobsFormat() && read >= JOBS_MAX_SMALL) {
-            return Limit.UPGRADE;
         }
         return memoryShort && read - window.count(JobCategory.MOVED) >= JOBS_MIN ? Limit.MEMORY : null;
     }
@@ -150,10 +143,7 @@ final class JobIntake {
         if (limit() != null) {
             return 0;
         }
-        return (memoryShort
-                        ? JOBS_MIN + window.count(JobCategory.MOVED)
-                        : changes.jobsFormat() ? JOBS_MAX : JOBS_MAX_SMALL)
-                - readJobs();
+        return (memoryShort ? JOBS_MIN + window.count(JobCategory.MOVED) : JOBS_MAX) - readJobs();
     }
 
     /** Whether reading further can find a job that is ready. */
@@ -164,7 +154,7 @@ final class JobIntake {
         return !restIsDelayed()
                 && !keepsMemoryFree
                 && (options.order() != GroupOptions.Order.PARTITION
-                        || window.count(JobCategory.DUE) - window.count(JobCategory.UNREAD) < JOBS_MAX_SMALL);
+                        || window.count(JobCategory.DUE) - window.count(JobCategory.UNREAD) < DUE_IN_ORDER_MAX);
     }
 
     /**

@@ -78,9 +78,6 @@ final class JobLimiter {
         String reason = "New messages wait, because "
                 + switch (limit) {
                     case JOBS -> JobIntake.JOBS_MAX + " older ones are not finished, which is the limit.";
-                    case UPGRADE ->
-                        JobIntake.JOBS_MAX_SMALL
-                                + " older ones are not finished, which is the limit until every broker is upgraded.";
                     case MEMORY ->
                         "the server's memory for claims is used up. " + largestOwner()
                                 + " Retry or skip its jobs, or give the server a larger heap.";

@@ -4,7 +4,6 @@ package io.keptlog.claims;
 import io.keptlog.claims.Change.Round;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.storage.Format;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -120,7 +119,7 @@ final class JobPicker {
         }
         Round next = round.equals(Round.NONE) ? round : after(round, jobs, machine.state().window);
         round = next;
-        if (!next.equals(machine.state().round()) && partition.catalog().uses(Format.BALANCES)) {
+        if (!next.equals(machine.state().round())) {
             machine.changes.make(next);
         }
     }

@@ -137,7 +137,6 @@ final class PartitionClaims {
                     case ClaimCall.Remove c -> redrives.remove(c, deadline);
                     case ClaimCall.Recall c -> redrives.recall(c, deadline);
                     case ClaimCall.Purge c -> operators.purge(deadline);
-                    case ClaimCall.Redrive c -> redrives.redrive(c, deadline);
                 };
         return call.replyType().cast(reply);
     }

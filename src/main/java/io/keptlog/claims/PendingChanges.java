@@ -13,9 +13,7 @@ final class PendingChanges {
     private static final int DERIVED_MAX_BYTES = 256 << 10;
 
     private final ClaimState state;
-    private final boolean jobsFormat;
     private final List<Change> kept = new ArrayList<>();
-    private boolean balancesFormat;
     private long derivedBytes;
     private boolean decided;
     private boolean snapshotRequested;
@@ -23,31 +21,9 @@ final class PendingChanges {
     private long reliedOnEnd;
     private Now now;
 
-    /** @param jobsFormat whether {@link io.keptlog.storage.Format#JOBS} is in use */
-    PendingChanges(ClaimState state, boolean jobsFormat, Now now) {
+    PendingChanges(ClaimState state, Now now) {
         this.state = state;
-        this.jobsFormat = jobsFormat;
         this.now = now;
-    }
-
-    boolean jobsFormat() {
-        return jobsFormat;
-    }
-
-    /** Whether {@link io.keptlog.storage.Format#BALANCES} is in use. */
-    boolean balancesFormat() {
-        return balancesFormat;
-    }
-
-    void useBalancesFormat(boolean inUse) {
-        balancesFormat = inUse;
-    }
-
-    /** Whether every broker can read this change. */
-    boolean isStorable(Change change) {
-        return change instanceof Change.SinceBalancesFormat
-                ? balancesFormat
-                : jobsFormat || !(change instanceof Change.SinceJobsFormat);
     }
 
     Now now() {
@@ -61,13 +37,11 @@ final class PendingChanges {
 
     void make(Change change) {
         state.apply(change, now);
-        if (isStorable(change)) {
-            kept.add(change);
-            if (change instanceof Change.Derived) {
-                derivedBytes += CHANGE_BYTES + (change instanceof Change.JobsRead read ? read.jobs().length : 0);
-            } else {
-                decided = true;
-            }
+        kept.add(change);
+        if (change instanceof Change.Derived) {
+            derivedBytes += CHANGE_BYTES + (change instanceof Change.JobsRead read ? read.jobs().length : 0);
+        } else {
+            decided = true;
         }
     }
 
@@ -84,7 +58,7 @@ final class PendingChanges {
      * when a replay could not derive them again.
      */
     void requireStoring() {
-        decided |= jobsFormat;
+        decided = true;
     }
 
     /**

@@ -8,7 +8,6 @@ import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.ClaimLog.Position;
 import io.keptlog.storage.ClaimRecord;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.util.ArrayList;
 import java.util.List;
@@ -74,12 +73,10 @@ final class PersistentMachine {
     private boolean snapshotRequested;
     private long snapshotNotBeforeMillis;
 
-    /** @param jobsFormat whether {@link Format#JOBS} is in use */
     PersistentMachine(
             ClaimLog records,
             PartitionLog log,
             GroupPartition.Group group,
-            boolean jobsFormat,
             boolean readOnly,
             ClaimEnvironment environment,
             Now now) {
@@ -119,16 +116,11 @@ final class PersistentMachine {
         }
         storedEnd = state.window.endOffset();
         machine = new ClaimMachine(
-                state,
-                options,
-                jobsFormat,
-                environment.bootId(),
-                environment.random().get(),
-                now);
+                state, options, environment.bootId(), environment.random().get(), now);
         if (!filter.equals(Change.Start.NONE)) {
             machine.changes.make(filter);
         }
-        if (firstJob > 0 && environment.catalog().uses(Format.MOVE_TASKS)) {
+        if (firstJob > 0) {
             machine.changes.make(new Change.FirstJob(firstJob));
         }
         if (!found.isEmpty()) {
@@ -237,7 +229,7 @@ final class PersistentMachine {
         // A page that has changed since the last snapshot is in memory twice: in its new form, and in that snapshot.
         boolean wasteful = shortOfMemory
                 && replaceableBytes + window.packedBytes() > Math.max(SNAPSHOT_AFTER_BYTES, snapshotBytes / 8);
-        boolean ofJobs = machine.changes.jobsFormat() && (wasteful || window.packedJobs() > SNAPSHOT_AFTER_PACKED_JOBS);
+        boolean ofJobs = wasteful || window.packedJobs() > SNAPSHOT_AFTER_PACKED_JOBS;
 
         return !readOnly
                 && now.millis() >= snapshotNotBeforeMillis
@@ -266,18 +258,8 @@ final class PersistentMachine {
     private boolean appendSnapshot(Now now, Deadline deadline) {
         snapshotNotBeforeMillis = now.millis() + AFTER_FAILED_SNAPSHOT_MILLIS;
         ClaimState state = machine.state();
-        var bodies = new ArrayList<byte[]>();
-        if (machine.changes.jobsFormat()) {
-            bodies.addAll(state.window.packAll());
-        }
-        bodies.addAll(ChangeCodec.encode(
-                now.wallMillis(),
-                machine.changes.jobsFormat()
-                        ? state.snapshotBesidesPages().stream()
-                                .filter(machine.changes::isStorable)
-                                .toList()
-                        : state.snapshotOfEarlierFormat(now.wallMillis()),
-                SNAPSHOT_PART_BYTES));
+        var bodies = new ArrayList<>(state.window.packAll());
+        bodies.addAll(ChangeCodec.encode(now.wallMillis(), state.snapshotBesidesPages(), SNAPSHOT_PART_BYTES));
         List<ClaimRecord> all = number(bodies, position.number() + 1);
         // Append the snapshot in parts, because the store copies each batch, and other groups must wait meanwhile.
         for (int from = 0, to = 0; from < all.size(); from = to) {

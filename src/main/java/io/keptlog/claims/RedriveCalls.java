@@ -11,7 +11,6 @@ import io.keptlog.domain.claims.MovableOffsets;
 import io.keptlog.domain.claims.Recalled;
 import io.keptlog.storage.PartitionLog;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.Objects;
 import java.util.Set;
 
@@ -130,17 +129,5 @@ final class RedriveCalls {
         polls.wakeAll();
         executor.awaitLasting(step, deadline);
         return step.result();
-    }
-
-    long[] redrive(ClaimCall.Redrive call, Deadline deadline) {
-        var originals = new HashMap<Long, Long>();
-        call.copies().forEach((original, copy) -> originals.put(copy.offset(), original));
-        return call.copies().values().stream()
-                .limit(1)
-                .map(copy -> new ClaimCall.Recall(
-                        ClaimCall.Recall.Action.RETRY, copy.place().ownedBy(DeadLetterCopy.SOURCE), originals))
-                .flatMap(recall -> recall(recall, deadline).settled().stream())
-                .mapToLong(originals::get)
-                .toArray();
     }
 }

@@ -11,7 +11,6 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.Ending;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.storage.ClaimLog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.carry.CarryLog;
 import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
@@ -125,12 +124,8 @@ final class StepExecutor {
                 long deadLetters = current.machine.state().counts().deadLetters();
                 T result;
                 try {
-                    current.machine.changes.useBalancesFormat(
-                            environment.catalog().uses(Format.BALANCES));
                     current.machine.advance(now, group.options(), memory.isShortFor(owner));
-                    if (environment.catalog().uses(Format.JOB_HISTORY)) {
-                        current.machine.ends.history.beginIfNew();
-                    }
+                    current.machine.ends.history.beginIfNew();
                     if (caller == Caller.CLAIMER || caller == Caller.WORKER) {
                         current.machine.beginReplayedLeases();
                     }
@@ -183,11 +178,10 @@ final class StepExecutor {
     }
 
     private PersistentMachine load(Caller caller, Group group, Now now) {
-        boolean jobsFormat = environment.catalog().uses(Format.JOBS);
         boolean viewSuffices = caller == Caller.READ_ONLY && !group.entry().claimed();
         if (loaded != null
                 && loaded.isCurrent()
-                && loaded.machine.isCompatible(group.options(), jobsFormat)
+                && loaded.machine.isCompatible(group.options())
                 && Objects.equals(loaded.starts, group.entry().starts())) {
             // A read-only view of a group does not hold back retention, so it must be rebuilt once retention has
             // deleted its first messages.
@@ -211,8 +205,7 @@ final class StepExecutor {
                     "The server's memory for claims is used up; delete groups that are not needed, or give it a larger heap.",
                     5);
         }
-        loaded = new PersistentMachine(
-                records, partition.log(), group, jobsFormat, viewSuffices && !hasRecords, environment, now);
+        loaded = new PersistentMachine(records, partition.log(), group, viewSuffices && !hasRecords, environment, now);
         return loaded;
     }
 

@@ -31,7 +31,6 @@ import io.keptlog.metrics.ClusterMeters;
 import io.keptlog.metrics.ServiceMeters;
 import io.keptlog.metrics.StoreMeters;
 import io.keptlog.process.RepeatedWarnings;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.retention.BookieDisks;
 import io.keptlog.service.retention.DiskSpace;
 import io.keptlog.service.status.Certificates;
@@ -287,7 +286,7 @@ public class ClusterConfiguration {
 
     /** All brokers sign with the same key, so that every broker accepts a token that another one issued. */
     @Bean
-    SigningKeys signingKeys(BookKeeperStore store, Catalog catalog) {
-        return new ClusterSigningKeys(store.keys(), new FormatGate(catalog));
+    SigningKeys signingKeys(BookKeeperStore store) {
+        return new ClusterSigningKeys(store.keys());
     }
 }

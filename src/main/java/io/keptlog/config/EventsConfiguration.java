@@ -7,7 +7,6 @@ import io.keptlog.http.codec.EventCodec;
 import io.keptlog.http.codec.EventWriter;
 import io.keptlog.http.codec.RecordsWriter;
 import io.keptlog.metrics.IdempotencyMeters;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.read.EventReadService;
@@ -30,11 +29,10 @@ class EventsConfiguration {
             Catalog catalog,
             OpenLogs openLogs,
             WaitingClients readers,
-            FormatGate format,
             ServiceObserver observer,
             InstantSource clock,
             KeptlogProperties properties) {
-        return new EventReadService(catalog, openLogs, readers, format, observer, clock, properties.writeTimeout());
+        return new EventReadService(catalog, openLogs, readers, observer, clock, properties.writeTimeout());
     }
 
     @Bean

@@ -44,12 +44,11 @@ class SqsConfiguration {
     @Bean
     QueueSender queueSender(
             ProduceService produce,
-            Catalog catalog,
             OpenLogs openLogs,
             BufferPool pool,
             InstantSource clock,
             KeptlogProperties properties) {
-        return new QueueSender(produce, catalog, openLogs, pool, clock, properties.writeTimeout());
+        return new QueueSender(produce, openLogs, pool, clock, properties.writeTimeout());
     }
 
     @Bean

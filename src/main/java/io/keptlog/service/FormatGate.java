@@ -23,13 +23,8 @@ public final class FormatGate {
         return catalog.uses(needed);
     }
 
-    /** Whether messages are stored with their keys. */
-    public boolean storesKeys() {
-        return isOpen(Format.EVENTS);
-    }
-
     /**
-     * @param feature a plural that starts the error's reason, such as "Events"
+     * @param feature a plural that starts the error's reason, such as "Priorities"
      * @throws KeptlogException UPGRADE_IN_PROGRESS
      */
     public void require(Format needed, String feature) {

@@ -22,7 +22,6 @@ import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.InboxEntry;
 import io.keptlog.domain.message.Slice.Gap;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.inboxes.InboxService;
 import io.keptlog.storage.StoreNode;
 import io.keptlog.storage.TestBatches;
@@ -139,7 +138,7 @@ class RestoreTest {
     }
 
     private static InboxService inboxes(Machine of) {
-        return new InboxService(of.node.catalog, new FormatGate(of.node.catalog), of.now::get);
+        return new InboxService(of.node.catalog, of.now::get);
     }
 
     @Test

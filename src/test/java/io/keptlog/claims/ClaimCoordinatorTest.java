@@ -22,7 +22,6 @@ import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.claims.Progress.DeadLetter;
 import io.keptlog.domain.message.Slice.Gap;
-import io.keptlog.storage.Format;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -114,14 +113,6 @@ class ClaimCoordinatorTest {
         prefetch(9);
         node.passes(LEASE + 1);
         assertThat(prefetch(9).deliveries()).containsExactly(2);
-    }
-
-    @Test
-    void untilAllBrokersAreUpgradedNothingIsPrefetched() {
-        given();
-        node.catalog.upgradingFrom(Format.EVENTS);
-        node.produce("a", "b");
-        assertThat(prefetch(9).offsets()).containsExactly(0);
     }
 
     @Test
@@ -449,22 +440,6 @@ class ClaimCoordinatorTest {
         assertThat(claim.offsets()).containsExactly(3);
         assertThat(claim.gaps()).containsExactly(new Gap(1, 3, Gap.Reason.DELETION));
         assertThat(node.progress().lost()).isEqualTo(2);
-    }
-
-    @Test
-    void untilAllBrokersAreUpgradedTheWindowIsShortAndRetriesGoOn() {
-        given();
-        node.catalog.upgradingFrom(Format.EVENTS);
-        IntStream.range(0, 100).forEach(i -> produce(JobIntake.JOBS_MAX_SMALL / 100, "hot"));
-        node.produce("cold");
-        Grant first = node.claim(1);
-        assertThat(node.claim(1).isEmpty()).isTrue();
-        assertThat(node.progress().hindrance()).contains("100000 older ones");
-        assertThat(node.progress().blockingKeys()).containsExactly(new Progress.Blocking(0, 99_999));
-        node.release(first, RETURN);
-        node.ack(node.claim(1));
-        assertThat(node.claim(1).offsets()).containsExactly(1);
-        assertThat(node.claim(1).offsets()).containsExactly(100_000);
     }
 
     @Test

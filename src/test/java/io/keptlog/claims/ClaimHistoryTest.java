@@ -19,7 +19,6 @@ import io.keptlog.domain.claims.JobCounts;
 import io.keptlog.domain.claims.JobPage.Listed;
 import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.Progress;
-import io.keptlog.storage.Format;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -61,9 +60,6 @@ class ClaimHistoryTest {
                         0,
                         "deadLetterTopic",
                         TestOptions.DEAD_LETTERS))) {
-            if (seed / 6 % 3 == 2) {
-                node.catalog.upgradingFrom(Format.EVENTS);
-            }
             new History(node, new ClaimsModel(order, node.keys, node.times), new Random(seed), level).run();
         }
     }
@@ -84,9 +80,6 @@ class ClaimHistoryTest {
 
         void run() {
             for (int step = 0; step < STEPS; step++) {
-                if (step == STEPS / 2) {
-                    node.catalog.upgradingFrom(Format.JOBS);
-                }
                 model.clockShows(node.wallMillis);
                 act();
                 model.clockShows(node.wallMillis);
@@ -119,10 +112,10 @@ class ClaimHistoryTest {
 
         private void act() {
             int dice = random.nextInt(1_000);
-            if (dice < 40 && node.catalog.uses(Format.JOBS)) {
+            if (dice < 40) {
                 operate();
             } else if (dice < 150) {
-                boolean later = node.catalog.uses(Format.JOBS) && random.nextInt(4) == 0;
+                boolean later = random.nextInt(4) == 0;
                 node.produceFor(
                         later ? node.wallMillis + random.nextInt(20_000) : 0,
                         random.ints(1 + random.nextInt(6), 0, 8)

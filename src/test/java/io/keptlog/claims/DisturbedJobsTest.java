@@ -9,7 +9,6 @@ import static io.keptlog.claims.TestOptions.DEAD_LETTERS;
 import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.REJECT;
 import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.RETRY;
 import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.RETURN;
-import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.Deadline;
@@ -20,11 +19,8 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Decide.Action;
 import io.keptlog.domain.claims.Ending;
 import io.keptlog.domain.claims.Grant;
-import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.QueueEntry;
-import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.ClaimLog;
-import io.keptlog.storage.Format;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -181,24 +177,6 @@ class DisturbedJobsTest {
         assertThat(node.decide(Action.SKIP, named(0))).isOne();
         node.passes(HOUR);
         assertThat(node.claim(1).isEmpty()).isTrue();
-    }
-
-    @Test
-    void aDeadLetterOfTheEarlierFormatThatIsMovedAndDeletedUnreadStopsNothing() {
-        given();
-        node.catalog.upgradingFrom(Format.EVENTS);
-        node.produce("a");
-        node.release(node.claim(1), REJECT);
-        node.catalog.upgradingFrom(Format.JOBS);
-        node.set(TestOptions.group("deadLetterTopic", DEAD_LETTERS));
-        node.call(new ClaimCall.OldestNeededCopy(ClaimsNode.COPIES));
-        node.tick();
-        node.log.sealActive(soon());
-        node.log.deleteSegments(1, Gap.Reason.RETENTION);
-        produce(2_000, 0, i -> null);
-        assertThat(drain()).isEqualTo(2_000);
-        assertThat(node.decide(Action.RETRY, all(JobState.DEAD))).isOne();
-        assertThat(node.claim(1).pastOrNone().copies()).containsKey(0L);
     }
 
     @Test

@@ -16,7 +16,6 @@ import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.message.Slice.Gap;
-import io.keptlog.storage.Format;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.LongStream;
@@ -73,22 +72,6 @@ class JobEndsTest {
         node.ack(node.claim(1));
 
         assertThat(ends()).containsExactly(SKIPPED, DONE, null);
-    }
-
-    @Test
-    void jobsThatEndedBeforeTheUpgradeAreFinishedAndThoseThatWereOpenAreExact() {
-        node.catalog.upgradingFrom(Format.SNS);
-        node.produce("a", "b", "c", "d");
-        Grant open = node.claim(1);
-        node.ack(node.claim(1));
-        skip(2);
-
-        node.catalog.upgradingFrom(Format.JOB_HISTORY);
-        node.ack(open);
-        node.ack(node.claim(1));
-        node.kill();
-
-        assertThat(ends()).containsExactly(DONE, FINISHED, FINISHED, DONE);
     }
 
     @Test

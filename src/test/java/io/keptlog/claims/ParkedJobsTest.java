@@ -28,7 +28,6 @@ import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.ClaimRecord;
-import io.keptlog.storage.Format;
 import io.keptlog.system.harness.Await;
 import java.time.Duration;
 import java.util.List;
@@ -341,30 +340,6 @@ class ParkedJobsTest {
         }
         assertThat(node.deadLetters).hasSize(30_000);
         assertThat(node.counts().dead()).isBetween(1L, 29_999L);
-    }
-
-    @Test
-    void recordsOfTheEarlierFormatKeepAllStateAndNoOtherIsWrittenBeforeTheUpgrade() {
-        given("backoffMillis", HOUR, "backoffMaxMillis", HOUR);
-        node.catalog.upgradingFrom(Format.EVENTS);
-        node.produce("dead", "retry", "run", "dead", "retry");
-        node.release(node.claim(1), REJECT);
-        node.release(node.claim(1), RETRY);
-        Grant running = node.claim(1);
-        produce(1_000, 0, i -> null);
-        IntStream.range(0, 1_000).forEach(i -> node.ack(node.claim(1)));
-        List<ClaimRecord> written = records().replay().records();
-        assertThat(written.getFirst().number()).as("a snapshot").isGreaterThan(1);
-        assertThat(written.stream().flatMap(record -> ChangeCodec.decode(record.body()).changes().stream()))
-                .noneMatch(Change.SinceJobsFormat.class::isInstance);
-
-        node.catalog.upgradingFrom(Format.JOBS);
-        node.kill();
-        assertThat(node.list(all(null)))
-                .extracting(Listed::state)
-                .containsExactly(JobState.DEAD, JobState.RETRYING, JobState.RUNNING, JobState.HELD, JobState.HELD);
-        node.ack(running);
-        assertThat(node.progress().lag()).isEqualTo(4);
     }
 
     @Test

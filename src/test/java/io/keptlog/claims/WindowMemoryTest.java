@@ -42,8 +42,8 @@ class WindowMemoryTest {
 
     private static ClaimMachine retrying() {
         var random = new Random(1);
-        var machine = new ClaimMachine(
-                new ClaimState(GroupOptions.Order.KEY, 0), GroupOptions.DEFAULT, true, null, random, NOW);
+        var machine =
+                new ClaimMachine(new ClaimState(GroupOptions.Order.KEY, 0), GroupOptions.DEFAULT, null, random, NOW);
         for (long offset = 0; offset < 2 * PARKED; ) {
             var seen = new ArrayList<Job>();
             for (int i = 0; i < 200; i++, offset++) {

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.http.edge.ErrorWriter;
-import io.keptlog.http.send.FormatGateTest;
+import io.keptlog.service.FormatGateTest;
 import io.keptlog.service.users.TokenService;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;

@@ -11,25 +11,20 @@ import org.jspecify.annotations.Nullable;
 /** Lets a single server's catalog, which always uses the newest format, answer like that of a cluster with older brokers. */
 public final class UpgradingCatalog implements Catalog {
     private final Catalog stored;
-    private volatile int catalogVersion = Integer.MAX_VALUE;
+    private volatile boolean upgrading;
 
     public UpgradingCatalog(Catalog stored) {
         this.stored = stored;
     }
 
-    /** Acts like a cluster that still has a broker from before events, or no longer. */
+    /** Acts like a cluster that still has a broker of the previous release, or no longer. */
     public void upgrading(boolean value) {
-        catalogVersion = value ? 0 : Integer.MAX_VALUE;
-    }
-
-    /** Acts like a cluster whose oldest broker knows no later format than this. */
-    public void upgradingFrom(Format format) {
-        catalogVersion = format.catalogVersion();
+        upgrading = value;
     }
 
     @Override
     public boolean uses(Format format) {
-        return catalogVersion >= format.catalogVersion();
+        return !upgrading;
     }
 
     @Override

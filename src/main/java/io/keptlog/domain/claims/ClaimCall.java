@@ -29,7 +29,7 @@ public sealed interface ClaimCall<R> {
 
     /**
      * @param maxBytes of the payloads; the first message is taken whatever its size
-     * @param prefetch further messages, which the worker may never begin. A broker of an earlier release ignores this, and grants none
+     * @param prefetch further messages, which the worker may never begin
      */
     record Claim(int userId, int maxMessages, long maxBytes, long leaseMillis, @Nullable Integer prefetch)
             implements ClaimCall<Grant> {
@@ -45,7 +45,7 @@ public sealed interface ClaimCall<R> {
 
     /**
      * @param offsets null for all messages of the claim that its worker has not released
-     * @param worker is shown in the details of the finished jobs; null from a broker before 0.7.0
+     * @param worker is shown in the details of the finished jobs
      * @param results of some of the acknowledged jobs, each offset at most once; null if there are none
      */
     record Acknowledge(
@@ -57,10 +57,6 @@ public sealed interface ClaimCall<R> {
             implements Settling {
         public Acknowledge(int userId, long token, @Nullable List<Long> offsets) {
             this(userId, token, offsets, null, null);
-        }
-
-        public Acknowledge withoutResults() {
-            return new Acknowledge(userId, token, offsets, worker, null);
         }
     }
 
@@ -271,19 +267,6 @@ public sealed interface ClaimCall<R> {
         @Override
         public Class<Integer> replyType() {
             return Integer.class;
-        }
-    }
-
-    /**
-     * What {@link Recall} does with a retry, for as long as a cluster has brokers of 0.4.0. Returns the offsets of the
-     * originals that need no other delivery.
-     *
-     * @param copies by the offset of the original. A job that has another copy is left alone
-     */
-    record Redrive(Map<Long, DeadLetterCopy> copies) implements ClaimCall<long[]> {
-        @Override
-        public Class<long[]> replyType() {
-            return long[].class;
         }
     }
 

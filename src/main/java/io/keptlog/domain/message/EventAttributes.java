@@ -83,10 +83,6 @@ public record EventAttributes(
         return storedLength(null, null, headers.stream().filter(Header::isPart).toList());
     }
 
-    public boolean hasParts() {
-        return headers.stream().anyMatch(Header::isPart);
-    }
-
     private static KeptlogException tooLong() {
         return new KeptlogException(
                 ErrorCode.TOO_BIG_USER_HEADERS,

@@ -54,18 +54,16 @@ public final class ProduceCodec {
     /**
      * Reads Iggy's SendMessages.
      *
-     * @param storesKey whether the messages keep the key that routes them
      * @param memory is told before the batch takes this many more bytes than the body, as it does when many short messages get a key
      * @throws io.keptlog.domain.KeptlogException INVALID_FORMAT (not JSON, not base64), INVALID_COMMAND (not SendMessages),
      *     INVALID_MESSAGES_COUNT, TOO_MANY_MESSAGES, TOO_BIG_USER_HEADERS, INVALID_HEADER_KEY, INVALID_HEADER_VALUE,
      *     TOO_BIG_MESSAGE_PAYLOAD, EMPTY_MESSAGE_PAYLOAD, INVALID_KEY_VALUE_LENGTH, PAYLOAD_TOO_LARGE, REQUEST_TIMEOUT
      */
-    public ProduceBody readJson(InputStream body, long contentLength, boolean storesKey, LongConsumer memory) {
+    public ProduceBody readJson(InputStream body, long contentLength, LongConsumer memory) {
         try (RequestBody whole = RequestBody.read(body, contentLength, bodyMaxBytes, pool)) {
             var batch = new BatchBuilder(pool, whole.length(), memory);
             try {
-                var parser = new SendMessagesParser(
-                        whole.bytes(), whole.length(), batch, randomIds, Micros.now(clock), storesKey);
+                var parser = new SendMessagesParser(whole.bytes(), whole.length(), batch, randomIds, Micros.now(clock));
                 Partitioning partitioning = parser.parse();
                 ExtraMembers extras = parser.hasExtras()
                         ? new ExtraMembers(

@@ -59,7 +59,6 @@ final class SendMessagesParser {
     private final RandomIds randomIds;
     private final int length;
     private final long originMicros;
-    private final boolean storesKey;
     private final MessageIds id = new MessageIds();
     private final MessageIds sdkId = new MessageIds();
     private boolean hasExtras;
@@ -73,11 +72,8 @@ final class SendMessagesParser {
     /**
      * @param body has {@link JsonScanner#SLACK_BYTES} more after {@code length}
      * @param originMicros origin timestamp of all messages, in microseconds since the epoch
-     * @param storesKey whether the messages keep the key that routes them
      */
-    SendMessagesParser(
-            byte[] body, int length, BatchBuilder batch, RandomIds randomIds, long originMicros, boolean storesKey) {
-        this.storesKey = storesKey;
+    SendMessagesParser(byte[] body, int length, BatchBuilder batch, RandomIds randomIds, long originMicros) {
         this.json = new JsonScanner(body, length, place);
         this.length = length;
         this.batch = batch;
@@ -141,7 +137,7 @@ final class SendMessagesParser {
                 place.top("partitioning");
                 json.refuseTwice(partitioning != null);
                 partitioning = partitioning();
-                if (storesKey && partitioning instanceof Partitioning.MessagesKey routing) {
+                if (partitioning instanceof Partitioning.MessagesKey routing) {
                     storeKey(routing.key(), messages ? messagesPosition : -1);
                 }
             } else if (json.textIs(MESSAGES)) {

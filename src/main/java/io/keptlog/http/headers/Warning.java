@@ -74,8 +74,6 @@ public enum Warning {
             "A body that was split into lines looks like CSV with a line break in a quoted cell, so one record became several"
                     + " events. `split=csv` keeps records whole."),
     ONE_LINE("A body whose lines end in CR alone was stored as one event. Use LF or CRLF."),
-    KEY_NOT_STORED(
-            "A key chose the partition, but was not stored. Keys are stored once every broker of the cluster is upgraded."),
     HEADER_CUT("The query or the path of a request to an inbox is longer than 8 KiB. Only its beginning was stored."),
     DEAD_LETTERS_REPLAYED(
             "Dead letters were sent back to the topic that they came from, so every group of that topic gets them again."),
@@ -98,7 +96,7 @@ public enum Warning {
             "The messages were released, but their detail was not kept: the disk is nearly full, or the release has no `offsets` and"
                     + " this server does not remember the claim."),
     RESULT_NOT_KEPT(
-            "The jobs are done, but their results were not kept: the disk is full, the result log is damaged, or not every broker of the cluster is upgraded. The reason says which."),
+            "The jobs are done, but their results were not kept: the disk is full, or the result log is damaged. The reason says which."),
     PROGRESS_NOT_KEPT(
             "The lease was extended, but some progress was not kept: it has more than 1 KiB, its message is not part of the claim, or the group's memory for progress is full."),
     SCHEDULED_DROPPED(

@@ -11,7 +11,6 @@ import io.keptlog.http.codec.ProduceCodec.ProduceBody;
 import io.keptlog.http.edge.MessageBody;
 import io.keptlog.http.headers.Warning;
 import io.keptlog.http.send.ProduceExtras.Form;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.send.EventBatches.Stored;
 import io.keptlog.service.send.PartitionAppends;
 import io.keptlog.service.send.ProduceService;
@@ -42,13 +41,11 @@ class ProduceHandler {
 
     private final ProduceCodec codec;
     private final ProduceService produce;
-    private final FormatGate format;
     private final Confirmations confirmations;
 
-    ProduceHandler(ProduceCodec codec, ProduceService produce, FormatGate format, Confirmations confirmations) {
+    ProduceHandler(ProduceCodec codec, ProduceService produce, Confirmations confirmations) {
         this.codec = codec;
         this.produce = produce;
-        this.format = format;
         this.confirmations = confirmations;
     }
 
@@ -57,25 +54,22 @@ class ProduceHandler {
             throws IOException, HttpMediaTypeNotSupportedException {
         MediaType type = contentType(request);
         WriteOptions options = confirmations.optionsOf(request);
-        boolean storesKey = format.storesKeys();
         if (NDJSON.isCompatibleWith(type)) {
             Partitioning partitioning = partitioning(request);
             WriteHeaders.requireFixed(options, partitioning, PARTITION);
             extras(Form.LINES, at, partitioning, options).check(request, response, null);
-            warnIfKeyIsDropped(partitioning, storesKey, response);
             var appends = new PartitionAppends(
                     produce, at.stream(), at.topic(), partitioning, options, CallerCheck.current()::ifOld);
             // Refuses a wrong partition or durability before the body is read.
             appends.partitionWithoutKey();
-            serveLines(appends, options, attributes(partitioning, storesKey), request, response);
+            serveLines(appends, options, attributes(partitioning), request, response);
             return;
         }
         boolean json = MediaType.APPLICATION_JSON.isCompatibleWith(type);
-        try (ProduceBody body = read(json, storesKey, request)) {
+        try (ProduceBody body = read(json, request)) {
             CallerCheck.current().ifOld();
             extras(json ? Form.JSON : Form.BYTES, at, body.partitioning(), options)
                     .check(request, response, body.extras());
-            warnIfKeyIsDropped(body.partitioning(), storesKey, response);
             WriteHeaders.requireFixed(options, body.partitioning(), json ? "partitioning" : PARTITION);
             MessageBatch batch = options.applyTo(body.batch(), 0);
             if (!options.waits()) {
@@ -120,30 +114,23 @@ class ProduceHandler {
         return ProduceCodec.partitioning(request.getHeader("Keptlog-Key"), request.getHeader(PARTITION));
     }
 
-    private static EventAttributes attributes(Partitioning partitioning, boolean storesKey) {
-        return storesKey && partitioning instanceof Partitioning.MessagesKey routing
+    private static EventAttributes attributes(Partitioning partitioning) {
+        return partitioning instanceof Partitioning.MessagesKey routing
                 ? EventAttributes.NONE.withKey(routing.key())
                 : EventAttributes.NONE;
     }
 
-    private static void warnIfKeyIsDropped(Partitioning partitioning, boolean storesKey, HttpServletResponse response) {
-        if (!storesKey && partitioning instanceof Partitioning.MessagesKey) {
-            Warning.KEY_NOT_STORED.add(
-                    response, "The key chose the partition, but keys are stored only after every broker is upgraded.");
-        }
-    }
-
     // --- bodies ---
 
-    private ProduceBody read(boolean json, boolean storesKey, HttpServletRequest request) throws IOException {
+    private ProduceBody read(boolean json, HttpServletRequest request) throws IOException {
         InputStream in = request.getInputStream();
         long length = request.getContentLengthLong();
         if (json) {
-            return codec.readJson(in, length, storesKey, MessageBody.memoryOf(request));
+            return codec.readJson(in, length, MessageBody.memoryOf(request));
         }
         Partitioning partitioning = partitioning(request);
         return codec.readOctetStream(
-                in, length, partitioning, attributes(partitioning, storesKey), request.getHeader("Keptlog-Message-Id"));
+                in, length, partitioning, attributes(partitioning), request.getHeader("Keptlog-Message-Id"));
     }
 
     /** All lines go to one partition, in batches. Their durability is awaited once, after the last batch. */

@@ -143,7 +143,6 @@ class PublishController {
         CallerCheck.current().needs(() -> access.sendMessages(streamId, CatalogService.ABSENT));
         CallerCheck.current().now();
         Extras.refuseAll(request, new Extras.Known(Set.of(), List.of()));
-        topics.requireAvailable();
         String name = variable(request, "name");
         PublishReply reply;
         if (Boolean.TRUE.equals(body.dryRun())) {

@@ -38,7 +38,6 @@ class SnsEndpoint implements AwsService {
 
     private final AccessControl access;
     private final AuditedChanges changes;
-    private final SnsTopics service;
     private final TopicActions topics;
     private final SubscriptionActions subscriptions;
     private final PublishActions publishing;
@@ -46,7 +45,6 @@ class SnsEndpoint implements AwsService {
     SnsEndpoint(AccessControl access, AuditedChanges changes, SnsTopics service, SnsPublisher publisher) {
         this.access = access;
         this.changes = changes;
-        this.service = service;
         topics = new TopicActions(service);
         subscriptions = new SubscriptionActions(service);
         publishing = new PublishActions(publisher);
@@ -93,7 +91,6 @@ class SnsEndpoint implements AwsService {
                     "The action " + SqsException.quoted(call.action())
                             + " is not supported. This server has the actions of SNS for topics that feed SQS queues.");
         }
-        service.requireAvailable();
         int streamId = call.account().streamId();
         if (action.kind() == SnsAction.Kind.SEND) {
             access.sendMessages(streamId, CatalogService.ABSENT);

@@ -22,7 +22,6 @@ import io.keptlog.service.catalog.PartitionCreator;
 import io.keptlog.service.retention.Holder;
 import io.keptlog.service.retention.WaitingJobs;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.carry.CarryLog;
@@ -78,9 +77,6 @@ public final class Carrier implements WaitingJobs {
 
     @Override
     public long backlogStart(PartitionLog log, GroupEntry group, long fromOffset, long endOffset) {
-        if (!catalog.uses(Format.QUEUES)) {
-            return fromOffset;
-        }
         for (long from = Math.max(fromOffset, log.status().firstOffset()); from < endOffset; ) {
             Unfinished page;
             try {
@@ -102,9 +98,7 @@ public final class Carrier implements WaitingJobs {
 
     @Override
     public long oldestJob(PartitionLog log, GroupEntry group, long endOffset) {
-        long[] jobs = catalog.uses(Format.QUEUES)
-                ? needs.of(log.spec(), group, 0, endOffset).offsets()
-                : new long[0];
+        long[] jobs = needs.of(log.spec(), group, 0, endOffset).offsets();
         return jobs.length == 0 ? endOffset : jobs[0];
     }
 
@@ -192,12 +186,8 @@ public final class Carrier implements WaitingJobs {
         void run() {
             long dueAfterMillis = needs.dueAfterMillis(topic, log, end);
             try {
-                if (catalog.uses(Format.QUEUES)) {
-                    while (reached < end && carryPage(dueAfterMillis)) {
-                        scannedEnds.asMap().merge(opened, reached, Math::max);
-                    }
-                } else {
-                    stopAtFirstEventNotDue(dueAfterMillis);
+                while (reached < end && carryPage(dueAfterMillis)) {
+                    scannedEnds.asMap().merge(opened, reached, Math::max);
                 }
             } catch (KeptlogException e) {
                 // On a full disk, the segments before the first waiting job make the room for it.
@@ -263,15 +253,6 @@ public final class Carrier implements WaitingJobs {
 
         private CarryLog createLog() {
             return Carrier.this.createLog(log.spec());
-        }
-
-        /** A broker of an earlier release could not read a carry log, so such an event keeps its segment. Groups keep theirs by their offsets. */
-        private void stopAtFirstEventNotDue(long dueAfterMillis) {
-            reached = Math.clamp(scannedEnd(), reached, Math.max(reached, end));
-            reached = new SegmentScan(log, new long[0])
-                    .run(reached, end, enough, message -> message.deliverAtMillis() <= dueAfterMillis);
-            scannedEnds.asMap().merge(opened, reached, Math::max);
-            outOfTime = reached < end && enough.passed();
         }
     }
 

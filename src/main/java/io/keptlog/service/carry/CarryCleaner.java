@@ -22,7 +22,6 @@ import io.keptlog.service.retention.DeletionGuard;
 import io.keptlog.service.retention.DiskSpace;
 import io.keptlog.service.retention.JobGrace;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.carry.CarryLog;
@@ -144,9 +143,6 @@ public final class CarryCleaner implements AutoCloseable {
     }
 
     public synchronized void round() {
-        if (!catalog.uses(Format.QUEUES)) {
-            return;
-        }
         for (StreamEntry stream : catalog.state().streams().values()) {
             for (TopicEntry topic : stream.topics().values()) {
                 boolean claimed = topic.groups().values().stream().anyMatch(GroupEntry::claimed);

@@ -14,11 +14,10 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions.DeadLetterTopic;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.time.Duration;
 
 /**
- * For the dead letters whose originals a release before {@link Format#QUEUES} has deleted. Until {@link CarryCleaner} has carried them, one that was retried
+ * For the dead letters whose originals a release before 0.3.0 has deleted. Until {@link CarryCleaner} has carried them, one that was retried
  * holds back the retention of its copy. Thread-safe.
  */
 public final class RetriedCopies {
@@ -53,7 +52,7 @@ public final class RetriedCopies {
         PartitionRef ref = partition.ref();
         StreamEntry stream = catalog.state().streams().get(ref.streamId());
         long oldest = Long.MAX_VALUE;
-        if (stream == null || !catalog.uses(Format.JOBS)) {
+        if (stream == null) {
             return oldest;
         }
         var call = new ClaimCall.OldestNeededCopy(

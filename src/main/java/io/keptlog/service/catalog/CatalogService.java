@@ -7,7 +7,6 @@ import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionContext;
 import io.keptlog.domain.PartitionSpec;
-import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.IdempotencyWindow;
@@ -17,7 +16,6 @@ import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.Micros;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.catalog.PartitionCreator.Creation;
@@ -26,7 +24,6 @@ import io.keptlog.service.catalog.TopicOption.OptionSpec;
 import io.keptlog.service.catalog.TopicOption.OptionValue;
 import io.keptlog.service.catalog.TopicOption.TopicSettings;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.Replication;
@@ -196,7 +193,6 @@ public final class CatalogService {
         CatalogLookup.requireName(name, ErrorCode.INVALID_TOPIC_NAME);
         requirePartitionsCount(partitionsCount, 0);
         TopicOptions options = mark.apply(TopicOption.forCreation(settings, (int) partitionsCount));
-        requireReadableByAll(options);
         CatalogChange.TopicCreated created = creator.create((state, incarnations) -> {
             StreamEntry parent = CatalogLookup.stream(state, stream, Missing.SPECIFIC);
             requireFree(parent, name, ABSENT);
@@ -232,19 +228,12 @@ public final class CatalogService {
         CatalogChange.TopicUpdated updated = catalog.change(state -> {
             TopicEntry current = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
             TopicOptions options = TopicOption.forUpdate(current.options(), settings);
-            requireReadableByAll(options);
             String newName = name == null ? current.name() : name;
             requireFree(CatalogLookup.stream(state, stream, Missing.SPECIFIC), newName, current.id());
             return new CatalogChange.TopicUpdated(current.streamId(), current.id(), newName, options);
         });
         openLogs.topicChanged(before.findTopic(updated.streamId(), updated.topicId()), catalog.state());
         return topic(new Identifier.Numeric(updated.streamId()), new Identifier.Numeric(updated.topicId()));
-    }
-
-    private void requireReadableByAll(TopicOptions options) {
-        if (options.storedCompression() != StoredCompression.NONE) {
-            new FormatGate(catalog).require(Format.EVENTS, "Compressed topics");
-        }
     }
 
     private static void requireFree(StreamEntry stream, String name, int ownId) {

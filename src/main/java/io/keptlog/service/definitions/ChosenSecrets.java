@@ -38,7 +38,6 @@ public final class ChosenSecrets {
     private final Set<String> revokedHolders;
     private final Set<String> ofRelease040;
     private final int applicantId;
-    private final boolean withBrokersOf040;
     private final Consumer<String> warnings;
     private final Set<String> taken = new HashSet<>();
 
@@ -83,8 +82,7 @@ public final class ChosenSecrets {
         }
     }
 
-    /** @param withBrokersOf040 whether the cluster may have brokers that delete an entry without noting it */
-    ChosenSecrets(AppliedDefinitions before, int applicantId, boolean withBrokersOf040, Consumer<String> warnings) {
+    ChosenSecrets(AppliedDefinitions before, int applicantId, Consumer<String> warnings) {
         this.before = before;
         this.notes = new DeclaredSecrets(before);
         this.known = new HashSet<>(notes.marks(note -> true));
@@ -92,7 +90,6 @@ public final class ChosenSecrets {
         this.revokedHolders = notes.revokedHolders();
         this.ofRelease040 = notes.marks(note -> note.holder().isEmpty());
         this.applicantId = applicantId;
-        this.withBrokersOf040 = withBrokersOf040;
         this.warnings = warnings;
     }
 
@@ -206,9 +203,6 @@ public final class ChosenSecrets {
     private List<Note> note(Secret secret, boolean isRevoked) {
         var added = new ArrayList<Note>();
         secret.marks.forEach(mark -> added.add(new Note(isRevoked, applicantId, secret.holder, secret.holder, mark)));
-        if (withBrokersOf040 && secret.markOf040 != null) {
-            added.add(Note.ofRelease040(secret.markOf040));
-        }
         added.forEach(notes::add);
         known.addAll(secret.marks);
         return added;

@@ -9,15 +9,12 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.AppliedDefinitions;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.UserEntry;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.catalog.PartitionCreator;
 import io.keptlog.service.catalog.PartitionCreator.Incarnations;
 import io.keptlog.service.groups.GroupStarts;
-import io.keptlog.service.sns.SnsTopics;
 import io.keptlog.service.users.UserService.PasswordHashing;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -54,7 +51,6 @@ public final class DefinitionsService {
     private final InboxPlanner inboxes;
     private final SchedulePlanner schedules;
     private final SnsPlanner snsTopics;
-    private final SnsTopics sns;
     private final UserPlanner users;
     private final boolean isForDevelopment;
 
@@ -74,7 +70,6 @@ public final class DefinitionsService {
             InboxPlanner inboxes,
             SchedulePlanner schedules,
             SnsPlanner snsTopics,
-            SnsTopics sns,
             UserPlanner users,
             Optional<DevelopmentMode> development) {
         this.isForDevelopment = development.isPresent();
@@ -87,7 +82,6 @@ public final class DefinitionsService {
         this.inboxes = inboxes;
         this.schedules = schedules;
         this.snsTopics = snsTopics;
-        this.sns = sns;
         this.users = users;
     }
 
@@ -150,10 +144,6 @@ public final class DefinitionsService {
         if (dryRun || (first.isEmpty() && memory.apply(latest).equals(latest.definitions()))) {
             return first.outcome();
         }
-        new FormatGate(catalog).require(Format.MOVE_TASKS, "Definitions");
-        if (!first.change(latest.definitions()).snsTopics().isEmpty()) {
-            sns.requireAvailable();
-        }
         // The decision may be repeated on a later state; the last one counts.
         var recorded = new AtomicReference<Draft>();
         int partitions =
@@ -178,7 +168,7 @@ public final class DefinitionsService {
             Passwords passwords,
             GroupStarts.Lookup starts,
             Incarnations incarnations) {
-        var draft = new Draft(state, applicant, !catalog.uses(Format.BALANCES), leniency);
+        var draft = new Draft(state, applicant, leniency);
         warnOfPlaceholders(file, draft);
         topics.plan(file, draft, incarnations);
         groups.plan(file, draft, starts);

@@ -43,16 +43,15 @@ final class Draft {
     private final List<Resource> undeclaredOptions = new ArrayList<>();
 
     Draft(CatalogState before, Applicant applicant) {
-        this(before, applicant, false, Leniency.NONE);
+        this(before, applicant, Leniency.NONE);
     }
 
-    Draft(CatalogState before, Applicant applicant, boolean withBrokersOf040, Leniency leniency) {
+    Draft(CatalogState before, Applicant applicant, Leniency leniency) {
         this.leniency = leniency;
         this.before = before;
         this.applicant = applicant;
         this.held = Applicant.permissions(before, applicant.actor().userId());
-        this.secrets =
-                new ChosenSecrets(before.definitions(), applicant.actor().userId(), withBrokersOf040, warnings::add);
+        this.secrets = new ChosenSecrets(before.definitions(), applicant.actor().userId(), warnings::add);
     }
 
     int userId() {

@@ -19,11 +19,9 @@ import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.domain.claims.Settled;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.Arrays;
@@ -187,7 +185,6 @@ public final class ClaimService {
         if (group.entry.claimed()) {
             return group;
         }
-        new FormatGate(catalog).require(Format.EVENTS, "Claims");
         starts.change((state, lookup) -> {
             Group now = Group.find(state, name);
             GroupEntry entry = now.entry.protectsJobs() ? now.entry : lookup.protecting(now.topic, now.entry, null);
@@ -249,14 +246,6 @@ public final class ClaimService {
     }
 
     private Receipt call(Group group, PartitionSpec partition, ClaimCall.Settling call) {
-        new FormatGate(catalog).require(Format.EVENTS, "Claims");
-        if (call instanceof ClaimCall.Acknowledge ack && ack.results() != null && !catalog.uses(Format.RESULTS)) {
-            Receipt receipt = call(group, partition, ack.withoutResults());
-            return new Receipt(
-                    receipt.partitionId,
-                    receipt.settled.withNotKept(
-                            "Results are not available until every broker of the cluster is upgraded."));
-        }
         Settled settled = router.call(partition, group.entry.id(), call, Deadline.in(writeTimeout));
         if (!(call instanceof ClaimCall.Extend)) {
             new Permits(router, group).leasesEnded();

@@ -32,7 +32,6 @@ import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.service.send.ProduceService.Pending;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.carry.CarryLog;
 import java.lang.foreign.ValueLayout;
@@ -171,7 +170,7 @@ public final class DeadLetterService implements DeadLetterActions {
             this.source = source;
             this.target = target;
             this.partitionId = source.spec().ref().partitionId();
-            this.owner = catalog.uses(Format.BALANCES) ? LetterOwners.ofNewLetter(group, target) : null;
+            this.owner = LetterOwners.ofNewLetter(group, target);
         }
 
         DeadLetterCopy await(Pending pending) {

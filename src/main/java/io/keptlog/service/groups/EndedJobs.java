@@ -74,7 +74,6 @@ public final class EndedJobs {
 
     private Page listInSlices(GroupName name, Filter filter, SortKey after, int limit) {
         Group group = Group.find(catalog.state(), name);
-        lookup.requireUpgraded();
         var readers = new PriorityQueue<PartitionReader>(
                 Comparator.comparing(reader -> reader.first().sortKey, SortKey.ORDER));
         int firstRead = Math.max(

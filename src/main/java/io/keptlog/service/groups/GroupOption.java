@@ -11,6 +11,7 @@ import io.keptlog.domain.claims.GroupOptions.OnDeadLetter;
 import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.domain.claims.RateLimit;
+import io.keptlog.service.FormatGate;
 import io.keptlog.service.Micros;
 import io.keptlog.storage.Format;
 import java.math.BigDecimal;
@@ -39,61 +40,59 @@ public enum GroupOption {
      * {@code key}: one claim at a time for each key. {@code partition}: one claim at a time in each partition. {@code none}: no order. The
      * group's first claim fixes it.
      */
-    ORDER("order", choice(Order.values()), Format.EVENTS),
+    ORDER("order", choice(Order.values())),
     /**
      * Where the group begins in a partition without a stored offset: {@code first}, {@code now}, an RFC 3339 time, or a
      * duration ago. The server stores it as offsets. Once the group protects its jobs, only an earlier start has an effect.
      */
-    START("startMicros", start(), Format.EVENTS),
+    START("startMicros", start()),
     /** How long a worker has a claim before its messages come again, from 1s to 1h. */
-    LEASE("leaseMillis", lease(), Format.EVENTS),
+    LEASE("leaseMillis", lease()),
     /** The pause before the first retry, at most 30d. It doubles with each further retry, and jitter adds up to 20 %. */
-    BACKOFF("backoffMillis", pause(), Format.EVENTS),
+    BACKOFF("backoffMillis", pause()),
     /** The longest pause before a retry, at most 30d. A longer {@code backoff} raises its default. */
-    BACKOFF_MAX("backoffMaxMillis", pause(), Format.EVENTS),
+    BACKOFF_MAX("backoffMaxMillis", pause()),
     /** After so many deliveries, a message is a dead letter. At most 10,000. */
-    MAX_DELIVERIES("maxDeliveries", deliveries(), Format.EVENTS),
+    MAX_DELIVERIES("maxDeliveries", deliveries()),
     /** A topic of the same stream that gets the dead letters. */
-    DEAD_LETTER_TOPIC("deadLetterTopic", reference(), Format.EVENTS),
+    DEAD_LETTER_TOPIC("deadLetterTopic", reference()),
     /**
      * For a queue: another queue of the same stream and kind, which gets the dead letters and owns them. It sets {@code dead_letter_topic}, so give only one of
      * the two. The queue's reply shows it, and the group's does not.
      */
-    DEAD_LETTER_QUEUE("deadLetterTopic", reference(), Format.EVENTS),
+    DEAD_LETTER_QUEUE("deadLetterTopic", reference()),
     /**
      * What happens to a dead letter if there is no such topic. {@code block} keeps it until somebody retries or skips it. {@code skip}
      * counts it, logs it and goes on.
      */
-    ON_DEAD_LETTER("onDeadLetter", choice(OnDeadLetter.values()), Format.EVENTS),
+    ON_DEAD_LETTER("onDeadLetter", choice(OnDeadLetter.values())),
     /** A message can be claimed this long after its append, at most 30d. */
-    DELAY("delayMillis", pause(), Format.EVENTS),
+    DELAY("delayMillis", pause()),
     /** A paused group hands out nothing. Open claims can still be acknowledged. */
-    PAUSED("paused", flag(), Format.EVENTS),
+    PAUSED("paused", flag()),
     /** The group pauses itself after so many dead letters in a row in one partition; 0 means never. */
-    PAUSE_AFTER("pauseAfter", number(1_000_000), Format.EVENTS),
+    PAUSE_AFTER("pauseAfter", number(1_000_000)),
     /**
      * Makes the group an SQS queue of this name, which must be unique in the stream. A queue has the order {@code none}, or {@code key} if its name ends in
      * {@code .fifo}. Its {@code lease} may be from 0s to 12h, and {@code backoff} and {@code pause_after} default to 0. Without a {@code dead_letter_topic},
      * so does {@code max_deliveries}, which means no limit.
      */
-    QUEUE("queue", reference(), Format.QUEUES),
+    QUEUE("queue", reference()),
     /** With a {@code start} other than {@code first}: the group also runs the events that were sent before that time and scheduled for after it. */
-    KEEP_SCHEDULED("keepScheduled", flag(), Format.QUEUES),
+    KEEP_SCHEDULED("keepScheduled", flag()),
     /** The most deliveries in any span of time, such as {@code 10/s}, {@code 0.5/s} or {@code 500/1h}, including retries. The span is from 1s to 31d. */
-    RATE_LIMIT("rateLimit", rate(RateLimit.SPAN_MAX_MILLIS), Format.MOVE_TASKS),
+    RATE_LIMIT("rateLimit", rate(RateLimit.SPAN_MAX_MILLIS)),
     /** The most jobs that are under a lease at once; 0 means no limit. */
-    MAX_IN_FLIGHT("maxInFlight", number(1_000_000), Format.MOVE_TASKS),
+    MAX_IN_FLIGHT("maxInFlight", number(1_000_000)),
     /** Keys take turns, so that one with a backlog does not delay the others. A new standard queue has this on. */
-    FAIR("fair", flag(), Format.MOVE_TASKS),
+    FAIR("fair", flag()),
     /** How long the result of a job is kept after its acknowledgement, from 1s to 365d. */
     RESULT_EXPIRY(
-            "resultExpiryMillis",
-            span(GroupOptions.RESULT_EXPIRY_MIN_MILLIS, GroupOptions.RESULT_EXPIRY_MAX_MILLIS),
-            Format.RESULTS),
+            "resultExpiryMillis", span(GroupOptions.RESULT_EXPIRY_MIN_MILLIS, GroupOptions.RESULT_EXPIRY_MAX_MILLIS)),
     /** The most jobs of one key that are under a lease at once; 0 means no limit. Jobs without a key have no such limit. */
-    MAX_IN_FLIGHT_PER_KEY("maxInFlightPerKey", number(1_000_000), Format.RESULTS),
+    MAX_IN_FLIGHT_PER_KEY("maxInFlightPerKey", number(1_000_000)),
     /** The most deliveries of one key's jobs in any span of time. It is written like {@code rate_limit}, with a span from 1s to 1h. */
-    RATE_LIMIT_PER_KEY("rateLimitPerKey", rate(RateLimit.SPAN_MAX_PER_KEY_MILLIS), Format.RESULTS);
+    RATE_LIMIT_PER_KEY("rateLimitPerKey", rate(RateLimit.SPAN_MAX_PER_KEY_MILLIS));
 
     public static final List<String> KEYS =
             Arrays.stream(values()).map(GroupOption::key).toList();
@@ -130,18 +129,25 @@ public enum GroupOption {
 
     private final String component;
     private final Type type;
-    private final Format since;
+    private final @Nullable Format since;
 
     /** @param component that of {@link GroupOptions} which holds the value */
-    GroupOption(String component, Type type, Format since) {
+    GroupOption(String component, Type type) {
+        this(component, type, null);
+    }
+
+    /** @param since the format that adds the option, or null if the previous release can read it */
+    GroupOption(String component, Type type, @Nullable Format since) {
         this.component = component;
         this.type = type;
         this.since = since;
     }
 
-    /** The first format whose brokers can read it. */
-    Format since() {
-        return since;
+    /** @throws KeptlogException UPGRADE_IN_PROGRESS if a broker of the cluster cannot read this option */
+    void requireAvailable(FormatGate gate) {
+        if (since != null) {
+            gate.require(since, "Groups with the option '" + key() + "'");
+        }
     }
 
     public String key() {

@@ -31,18 +31,14 @@ final class GroupOptionsUpdate {
     private final Set<GroupOption> reset = EnumSet.noneOf(GroupOption.class);
     private final int userId;
     private final Instant now;
-    private final boolean fairQueues;
     /** Empty if the request takes it away, and null if it says nothing about it. */
     private final @Nullable String deadLetterQueue;
 
     /**
      * @param resetKeys options that return to their default
-     * @param fairQueues whether every broker can read the option {@code fair}, so that a new queue may get it
      * @throws KeptlogException UNSUPPORTED_OPTION_KEY, INVALID_OPTION_VALUE
      */
-    GroupOptionsUpdate(
-            Map<String, String> options, Set<String> resetKeys, int userId, Instant now, boolean fairQueues) {
-        this.fairQueues = fairQueues;
+    GroupOptionsUpdate(Map<String, String> options, Set<String> resetKeys, int userId, Instant now) {
         this.userId = userId;
         this.now = now;
         options.forEach((key, text) -> texts.put(GroupOption.of(key), text));
@@ -233,7 +229,7 @@ final class GroupOptionsUpdate {
         }
         // A queue of 0.3.0 is not fair, and a change of something else must not make it so.
         boolean anew = before.queue() == null || reset.contains(GroupOption.FAIR);
-        return options.queue() != null && !options.queue().fifo() && (anew ? fairQueues : before.fair());
+        return options.queue() != null && !options.queue().fifo() && (anew || before.fair());
     }
 
     private int maxDeliveries(GroupOptions before, GroupOptions options) {

@@ -22,7 +22,6 @@ import io.keptlog.service.OpenLogs;
 import io.keptlog.service.catalog.TopicOption.OptionValue;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.OffsetStore;
 import java.time.InstantSource;
 import java.util.Arrays;
@@ -41,7 +40,6 @@ import org.jspecify.annotations.Nullable;
  * and that of its offsets.
  */
 public final class GroupService {
-    private static final String OPTIONS = "Options of groups";
     private static final String START = GroupOption.START.key();
 
     private final Catalog catalog;
@@ -187,11 +185,8 @@ public final class GroupService {
     private Change changeOf(
             Map<String, String> options, Set<String> reset, int userId, UnaryOperator<QueueEntry> details) {
         var gate = new FormatGate(catalog);
-        gate.require(Format.EVENTS, OPTIONS);
-        var update = new GroupOptionsUpdate(options, reset, userId, clock.instant(), gate.isOpen(Format.MOVE_TASKS));
-        Arrays.stream(GroupOption.values())
-                .filter(update::sets)
-                .forEach(option -> gate.require(option.since(), "Groups with the option '" + option.key() + "'"));
+        var update = new GroupOptionsUpdate(options, reset, userId, clock.instant());
+        Arrays.stream(GroupOption.values()).filter(update::sets).forEach(option -> option.requireAvailable(gate));
         return (state, topic, group) -> {
             GroupEntry changed = update.applyTo(state, topic, group);
             if (update.sets(GroupOption.DEAD_LETTER_TOPIC)) {
@@ -205,9 +200,7 @@ public final class GroupService {
             if (update.sets(GroupOption.DEAD_LETTER_TOPIC) || reset.contains(GroupOption.DEAD_LETTER_TOPIC.key())) {
                 after = LetterOwners.withoutStaleName(state, topic.streamId(), after);
             }
-            return catalog.uses(Format.BALANCES)
-                    ? LetterOwners.keepingEarlierOwner(state, topic.streamId(), group, after)
-                    : after;
+            return LetterOwners.keepingEarlierOwner(state, topic.streamId(), group, after);
         };
     }
 

@@ -18,7 +18,6 @@ import io.keptlog.domain.claims.StartOffset;
 import io.keptlog.service.Micros;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.carry.CarryLog;
@@ -72,9 +71,6 @@ public final class GroupStarts {
      * @throws KeptlogException the first failure, after all groups have been tried
      */
     public void bringUpToDate() {
-        if (!catalog.uses(Format.BALANCES)) {
-            return;
-        }
         KeptlogException failure = null;
         CatalogState state = catalog.state();
         Supplier<List<RecoveryReport>> reported = Suppliers.memoize(reports::list);
@@ -116,10 +112,9 @@ public final class GroupStarts {
 
     /**
      * The offsets for one change of the catalog. It asks each log once, so the decision can be repeated without I/O.
-     * While a broker of an earlier release could take over, it gives no group offsets. For one thread.
+     * For one thread.
      */
     public final class Lookup {
-        private final boolean stores = catalog.uses(Format.BALANCES);
         /** A partition that it does not have is newer than the change, so all its messages are jobs. */
         private final Supplier<CatalogState> known = Suppliers.memoize(catalog::latest);
 
@@ -180,7 +175,7 @@ public final class GroupStarts {
         }
 
         private GroupEntry withStarts(TopicEntry topic, GroupEntry group, Function<PartitionSpec, StartOffset> start) {
-            return stores ? group.withStarts(topic.specs().stream().map(start)) : group;
+            return group.withStarts(topic.specs().stream().map(start));
         }
 
         private boolean hasCarryLog(PartitionSpec partition) {

@@ -7,9 +7,6 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Decided;
-import io.keptlog.service.FormatGate;
-import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.util.Objects;
 
 /** Cancels single jobs. The caller checks the permission first, and a long call repeats that check. Thread-safe. */
@@ -17,12 +14,10 @@ public final class JobCancellation {
     /** The group gets this long to read its backlog up to the job. It keeps what it has read, so a repeated call gets further. */
     private static final int READING_MAX_MILLIS = 20_000;
 
-    private final Catalog catalog;
     private final JobLookup lookup;
     private final ClaimService claims;
 
-    public JobCancellation(Catalog catalog, JobLookup lookup, ClaimService claims) {
-        this.catalog = catalog;
+    public JobCancellation(JobLookup lookup, ClaimService claims) {
         this.lookup = lookup;
         this.claims = claims;
     }
@@ -33,7 +28,6 @@ public final class JobCancellation {
      * @throws KeptlogException as {@link JobLookup#find}, and SERVER_BUSY if the group cannot reach the job now
      */
     public FoundJob cancel(JobAddress address) {
-        new FormatGate(catalog).require(Format.RESULTS, "Cancellations of jobs");
         FoundJob job = lookup.find(address);
         if (job.status().isEndedOrDead()) {
             return job;

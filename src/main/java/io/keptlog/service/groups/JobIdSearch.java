@@ -139,7 +139,6 @@ public final class JobIdSearch {
                 .sorted(Comparator.comparingInt(TopicEntry::id))
                 .flatMap(topic -> topic.specs().stream().map(partition -> new TopicPartition(topic, partition)))
                 .toList();
-        lookup.requireUpgraded();
         return new Search(searched, wanted, partitions);
     }
 

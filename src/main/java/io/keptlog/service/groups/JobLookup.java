@@ -17,13 +17,11 @@ import io.keptlog.domain.claims.JobStatus;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.service.CatalogLookup;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.LiveReader;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService.Group;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -155,7 +153,6 @@ public final class JobLookup {
     private record Seen(ClaimCall.FindJob.Message message, boolean hasId, boolean isForGroup, boolean isBeforeStart) {}
 
     private Answer ask(Group group, PartitionLog log, long offset, MessageSearch id, boolean withResult) {
-        requireUpgraded();
         PartitionLog.LogStatus end = log.status();
         if (offset < 0 || offset >= end.visibleEnd()) {
             if (end.state() == PartitionLog.LogStatus.State.DAMAGED) {
@@ -215,10 +212,6 @@ public final class JobLookup {
 
     JobMessages messages(PartitionLog log, long[] offsets, Map<Long, DeadLetterCopy> copies) {
         return new JobMessages(catalog, openLogs, log, offsets, copies);
-    }
-
-    void requireUpgraded() {
-        new FormatGate(catalog).require(Format.JOB_HISTORY, "Finished jobs and searches in a stream");
     }
 
     PartitionLog open(PartitionSpec partition) {

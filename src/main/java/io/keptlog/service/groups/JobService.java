@@ -20,12 +20,10 @@ import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.service.CatalogLookup;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.groups.ClaimService.Group;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -46,7 +44,6 @@ public final class JobService {
 
     static final int LISTING_MAX_MILLIS = 3_000;
     private static final int DECIDING_MAX_MILLIS = 10_000;
-    private static final String FEATURE = "Lists of jobs and decisions about them";
 
     private final Catalog catalog;
     private final OpenLogs openLogs;
@@ -89,7 +86,6 @@ public final class JobService {
 
     private Listing listInSlices(GroupName name, JobChoice choice, Position from, int limit) {
         Group group = Group.find(catalog.state(), name);
-        requireUpgraded(choice.searchesReady());
         // The time begins with the first time slice, so that every page gets somewhere.
         LongComputation.awaitTimeSlice();
         var enough = Deadline.inMillis(LISTING_MAX_MILLIS);
@@ -176,15 +172,6 @@ public final class JobService {
         return matches;
     }
 
-    private void requireUpgraded(boolean forReadyJobs) {
-        var gate = new FormatGate(catalog);
-        gate.require(Format.JOBS, FEATURE);
-        if (forReadyJobs) {
-            // Brokers from before this step do not know the state.
-            gate.require(Format.MOVE_TASKS, "Ready jobs and searches by id");
-        }
-    }
-
     private Part part(Group group, PartitionSpec partition, List<Listed> jobs) {
         Map<Long, DeadLetterCopy> copies = new HashMap<>();
         Map<Integer, String> users = new HashMap<>();
@@ -240,7 +227,6 @@ public final class JobService {
 
     private Outcome decideInSteps(GroupName name, Action action, Selection selection, boolean dryRun) {
         Group group = Group.find(catalog.state(), name);
-        requireUpgraded(selection.state == JobState.READY);
         Map<PartitionSpec, JobChoice> choices = choices(group, selection);
         boolean paused = group.entry().options().paused();
         if (!dryRun && !group.entry().claimed()) {

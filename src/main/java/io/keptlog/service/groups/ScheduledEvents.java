@@ -23,7 +23,6 @@ import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.read.OffsetService;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.carry.CarryLog;
 import java.time.InstantSource;
@@ -146,7 +145,7 @@ public final class ScheduledEvents {
     /** Whether a stored offset cannot move a group back: only the group knows its carried jobs, and only the partition's owner can hold off retention. */
     boolean needsRewind(TopicEntry topic, PartitionLog log) {
         return openLogs.carryLog(catalog, log.spec()) != null
-                || (topic.options().hasRetention() && !log.isOwnedHere() && catalog.uses(Format.MOVE_TASKS));
+                || (topic.options().hasRetention() && !log.isOwnedHere());
     }
 
     /** Whether a group that starts at this time must also look among the carried messages. */

@@ -8,9 +8,7 @@ import io.keptlog.domain.catalog.Identity;
 import io.keptlog.domain.catalog.IdentityIndex;
 import io.keptlog.domain.catalog.IdentityIndex.Match;
 import io.keptlog.domain.catalog.UserEntry;
-import io.keptlog.service.FormatGate;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.time.InstantSource;
 import java.util.Collection;
 import java.util.List;
@@ -126,7 +124,6 @@ public final class IdentityService implements AutoCloseable {
         wanted.stream()
                 .filter(one -> user == null || !user.identities().contains(one))
                 .forEach(this::requireValid);
-        new FormatGate(catalog).require(Format.SNS, "Identities");
         return wanted.stream().distinct().toList();
     }
 

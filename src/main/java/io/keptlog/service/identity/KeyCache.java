@@ -8,7 +8,6 @@ import io.keptlog.domain.PeriodicTask;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.IssuerKeys;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.io.IOException;
 import java.text.ParseException;
 import java.time.Duration;
@@ -133,7 +132,7 @@ final class KeyCache implements AutoCloseable {
             LOG.info("The keys of an issuer can be fetched again: issuer={}", issuer.name());
         }
         var wanted = new IssuerKeys(issuer.url(), keys.json());
-        if (!wanted.equals(stored()) && catalog.uses(Format.SNS)) {
+        if (!wanted.equals(stored())) {
             catalog.change(state -> new CatalogChange.IssuerKeysFetched(issuer.name(), wanted));
             known.set(new Known(keys, wanted));
             LOG.info("Stored the new keys of an issuer: issuer={}", issuer.name());

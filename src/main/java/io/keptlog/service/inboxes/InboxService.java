@@ -15,10 +15,8 @@ import io.keptlog.domain.catalog.InboxEntry.Settings;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.Micros;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.time.InstantSource;
@@ -40,13 +38,11 @@ public final class InboxService {
     private static final Pattern SECRET = Pattern.compile(Secrets.INBOX_PREFIX + "[\\w-]{20,95}");
 
     private final Catalog catalog;
-    private final FormatGate format;
     private final InstantSource clock;
     private final SecureRandom random = new SecureRandom();
 
-    public InboxService(Catalog catalog, FormatGate format, InstantSource clock) {
+    public InboxService(Catalog catalog, InstantSource clock) {
         this.catalog = catalog;
-        this.format = format;
         this.clock = clock;
     }
 
@@ -100,10 +96,6 @@ public final class InboxService {
     }
 
     private void requireValid(String name, Settings settings) {
-        format.require(Format.JOBS, "Inboxes");
-        if ("csv".equals(settings.split())) {
-            format.require(Format.QUEUES, "Inboxes that split CSV");
-        }
         CatalogLookup.requireName(name, ErrorCode.BAD_REQUEST);
         if (name.equals(".") || name.equals("..")) {
             throw new KeptlogException(

@@ -12,12 +12,10 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.read.EventCursor.Position;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import java.time.Duration;
@@ -48,7 +46,6 @@ public final class EventReadService {
 
     private final Catalog catalog;
     private final WaitingClients readers;
-    private final FormatGate format;
     private final ServiceObserver observer;
     private final InstantSource clock;
     private final Function<PartitionSpec, PartitionLog> logs;
@@ -58,13 +55,11 @@ public final class EventReadService {
             Catalog catalog,
             OpenLogs openLogs,
             WaitingClients readers,
-            FormatGate format,
             ServiceObserver observer,
             InstantSource clock,
             Duration openTimeout) {
         this.catalog = catalog;
         this.readers = readers;
-        this.format = format;
         this.observer = observer;
         this.clock = clock;
         this.logs =
@@ -162,7 +157,6 @@ public final class EventReadService {
      * @throws KeptlogException NOT_FOUND
      */
     public Slice one(Identifier stream, Identifier topic, long partitionId, long offset, Visibility visibility) {
-        format.require(Format.EVENTS, "Events");
         PartitionSpec partition = CatalogLookup.partition(catalog.state(), stream, topic, partitionId, Missing.PLAIN);
         Slice slice = logs.apply(partition).read(offset < 0 ? Long.MAX_VALUE : offset, 1, 1, visibility);
         if (slice.count() == 1 && slice.startOffset() == offset) {
@@ -182,7 +176,6 @@ public final class EventReadService {
     }
 
     private TopicReader reader(ReadRequest request) {
-        format.require(Format.EVENTS, "Events");
         TopicEntry topic = CatalogLookup.topic(catalog.state(), request.stream(), request.topic(), Missing.PLAIN);
         Integer named = request.partitionId() == null
                 ? null

@@ -12,9 +12,7 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.message.ScheduleStamp;
 import io.keptlog.domain.message.TaskName;
 import io.keptlog.service.CatalogLookup;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.Senders;
-import io.keptlog.storage.Format;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -45,11 +43,9 @@ public final class ScheduleRules {
     private static final Duration EVERY_MIN = Duration.ofSeconds(1);
     private static final Duration EVERY_MAX = Duration.ofDays(3_650);
 
-    private final FormatGate format;
     private final InstantSource clock;
 
-    public ScheduleRules(FormatGate format, InstantSource clock) {
-        this.format = format;
+    public ScheduleRules(InstantSource clock) {
         this.clock = clock;
     }
 
@@ -178,13 +174,6 @@ public final class ScheduleRules {
         ScheduleEntry old = topic.schedules().get(name);
         if (old != null && old.settings().equals(settings)) {
             return Senders.maySend(state, topic, old) ? old : old.withUser(userId);
-        }
-        format.require(Format.JOB_HISTORY, "Schedules");
-        if (settings.task() != null) {
-            format.require(Format.RESULTS, "Schedules with a task");
-        }
-        if (!TimeZones.isKnownToJava(settings.zone())) {
-            format.require(Format.RESULTS, "Schedules in this time zone");
         }
         requireRoom(topic.withoutSchedule(name), settings);
         long now = clock.millis();

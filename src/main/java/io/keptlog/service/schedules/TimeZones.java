@@ -50,7 +50,7 @@ final class TimeZones {
         return name != null || !isKnownToJava(upperCase) ? Optional.ofNullable(name) : Optional.of(upperCase);
     }
 
-    /** Returns whether the Java runtime knows this zone. Release 0.7.0 can use only those zones. */
+    /** Returns whether the Java runtime knows this zone. The schedules that release 0.7.0 stored have only such zones. */
     static boolean isKnownToJava(String name) {
         try {
             var unused = ZoneId.of(name);

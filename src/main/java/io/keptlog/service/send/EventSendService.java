@@ -8,10 +8,8 @@ import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.function.IntFunction;
@@ -22,15 +20,12 @@ import org.jspecify.annotations.Nullable;
 public final class EventSendService {
     private final Catalog catalog;
     private final ProduceService produce;
-    private final FormatGate format;
     private final BufferPool pool;
     private final InstantSource clock;
 
-    public EventSendService(
-            Catalog catalog, ProduceService produce, FormatGate format, BufferPool pool, InstantSource clock) {
+    public EventSendService(Catalog catalog, ProduceService produce, BufferPool pool, InstantSource clock) {
         this.catalog = catalog;
         this.produce = produce;
-        this.format = format;
         this.pool = pool;
         this.clock = clock;
     }
@@ -103,12 +98,11 @@ public final class EventSendService {
 
     private EventBatches newBatches(
             SendRequest request, Runnable beforeAppend, LongConsumer memory, IntFunction<BatchBuilder> builders) {
-        format.require(Format.EVENTS, "Events");
         TopicEntry topic = CatalogLookup.topic(catalog.state(), request.stream(), request.topic(), Missing.SPECIFIC);
         DeliveryTime time = request.deliveryTime();
         if (time != null) {
             Instant now = clock.instant();
-            requireDeliverable(time.millis(now), now, time.field());
+            DeliveryTime.requireWithinReach(time.millis(now), now, time.field());
         }
         return new EventBatches(
                 topic,
@@ -123,11 +117,6 @@ public final class EventSendService {
                 builders,
                 memory,
                 clock,
-                (millis, field) -> requireDeliverable(millis, clock.instant(), field));
-    }
-
-    private void requireDeliverable(long millis, Instant now, String field) {
-        DeliveryTime.requireWithinReach(millis, now, field);
-        format.require(Format.JOBS, "Events with a time of delivery");
+                (millis, field) -> DeliveryTime.requireWithinReach(millis, clock.instant(), field));
     }
 }

@@ -263,7 +263,7 @@ public final class CopyWriter {
             // Address the copy to the queue's group, and put the group in the idempotency key. Other groups of the same
             // topic must neither get this copy nor have their own copy dropped as its duplicate.
             int groupId = queue.group().id();
-            EventAttributes event = PublishedId.added(copy.target.copy().eventAt(now, queue, true), copy.messageId)
+            EventAttributes event = PublishedId.added(copy.target.copy().eventAt(now, queue), copy.messageId)
                     .withRouting(new Routing.Recipient(groupId));
             var key = IdempotencyKey.of(
                     ("\0\0sns " + groupId + " " + copy.messageId).getBytes(UTF_8),

@@ -9,11 +9,9 @@ import io.keptlog.domain.catalog.SnsTopicEntry;
 import io.keptlog.domain.catalog.SnsTopicEntry.Subscription;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.service.CatalogLookup;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.sqs.SqsException;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -38,11 +36,6 @@ public final class SnsTopics {
         this.catalog = catalog;
         this.streams = streams;
         this.rules = rules;
-    }
-
-    /** @throws KeptlogException UPGRADE_IN_PROGRESS if the catalog's format does not support SNS topics yet */
-    public void requireAvailable() {
-        new FormatGate(catalog).require(Format.SNS, "SNS topics");
     }
 
     /** Returns the stream's SNS topics, sorted by name. */
@@ -132,7 +125,6 @@ public final class SnsTopics {
     }
 
     public void delete(int streamId, String name) {
-        requireAvailable();
         if (stream(catalog.state(), streamId).snsTopics().containsKey(name)) {
             streams.deleteSnsTopic(new Identifier.Numeric(streamId), name);
         }
@@ -188,7 +180,6 @@ public final class SnsTopics {
     }
 
     private SnsTopicEntry save(int streamId, Function<StreamEntry, SnsTopicEntry> decide) {
-        requireAvailable();
         StreamEntry before = stream(catalog.state(), streamId);
         SnsTopicEntry result = decide.apply(before);
         if (!result.equals(before.snsTopics().get(result.name()))) {

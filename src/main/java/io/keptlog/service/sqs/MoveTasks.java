@@ -8,14 +8,12 @@ import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.claims.QueueCounts;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.groups.GroupService;
 import io.keptlog.service.groups.Queue;
 import io.keptlog.service.groups.QueueService;
 import io.keptlog.service.sqs.MoveTask.Status;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
@@ -54,7 +52,6 @@ public final class MoveTasks {
 
     /** The task is durable when this returns. */
     public MoveTask start(Account account, Queue source, @Nullable Queue destination, @Nullable Integer rate) {
-        new FormatGate(catalog).require(Format.MOVE_TASKS, "Move tasks");
         CatalogState state = catalog.state();
         if (!getsDeadLetters(state, source.topic())) {
             throw SqsException.invalid(

@@ -9,7 +9,6 @@ import io.keptlog.domain.claims.QueueCounts;
 import io.keptlog.domain.claims.QueueDelay;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.domain.message.EventAttributes;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.Micros;
 import io.keptlog.service.groups.GroupOption;
 import io.keptlog.service.groups.GroupReset;
@@ -21,7 +20,6 @@ import io.keptlog.service.groups.RedriveAllowPolicy;
 import io.keptlog.service.retention.DiskSpace;
 import io.keptlog.service.retention.PurgedMessages;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.time.InstantSource;
 import java.util.Collection;
 import java.util.HashMap;
@@ -117,7 +115,6 @@ public final class QueueAdmin {
 
     /** Does nothing if the queue exists and has the given attributes. */
     public void create(Account account, String name, Map<String, String> attributes, Map<String, String> tags) {
-        new FormatGate(catalog).require(Format.QUEUES, "Queues");
         boolean fifo = QueueEntry.isFifo(name);
         boolean saysFifo = Boolean.parseBoolean(attributes.get(QueueAttribute.FIFO_QUEUE.wireName()));
         Queue existing = find(account, name);
@@ -177,9 +174,6 @@ public final class QueueAdmin {
                     .orElseThrow(() ->
                             RedriveAllowPolicy.invalid(SqsException.quoted(source) + " is not the ARN of a queue"));
             account.requireSame(arn.accountId());
-        }
-        if (!allowed.allowsAll()) {
-            new FormatGate(catalog).require(Format.MOVE_TASKS, "Redrive allow policies");
         }
         return wanted;
     }

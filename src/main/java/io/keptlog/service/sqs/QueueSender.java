@@ -9,14 +9,12 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.catalog.IdempotencyWindow;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
-import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.TimedIds;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.Micros;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.groups.ClaimService.GroupName;
@@ -28,8 +26,6 @@ import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.service.send.ProduceService.Pending;
 import io.keptlog.service.send.ProduceService.Receipt;
 import io.keptlog.service.send.WriteOptions;
-import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.time.Instant;
@@ -57,21 +53,14 @@ public final class QueueSender {
     private static final byte[] ANY_BODY = {};
 
     private final ProduceService produce;
-    private final FormatGate gate;
     private final OpenLogs openLogs;
     private final BufferPool pool;
     private final InstantSource clock;
     private final Duration timeout;
 
     public QueueSender(
-            ProduceService produce,
-            Catalog catalog,
-            OpenLogs openLogs,
-            BufferPool pool,
-            InstantSource clock,
-            Duration timeout) {
+            ProduceService produce, OpenLogs openLogs, BufferPool pool, InstantSource clock, Duration timeout) {
         this.produce = produce;
-        this.gate = new FormatGate(catalog);
         this.openLogs = openLogs;
         this.pool = pool;
         this.clock = clock;
@@ -91,9 +80,6 @@ public final class QueueSender {
     private record Frame(List<Integer> indexes, List<UUID> ids, Pending pending) {}
 
     public Sent send(Queue queue, List<SqsMessage> messages, Invocation invocation) {
-        if (messages.stream().anyMatch(message -> message.event().hasParts())) {
-            gate.require(Format.MOVE_TASKS, "Attributes of more than " + EventAttributes.VALUE_MAX_BYTES + " bytes");
-        }
         GroupName name = queue.groupName();
         var appends = new PartitionAppends(
                 produce, name.stream(), name.topic(), Partitioning.BALANCED, AS_THE_TOPIC_SAYS, () -> {});
@@ -149,7 +135,7 @@ public final class QueueSender {
                 SqsMessage message = messages.get(index);
                 UUID id = TimedIds.next(now, queue.topic().id());
                 ids.add(id);
-                batch.attributes(message.eventAt(now, queue, gate.isOpen(Format.MOVE_TASKS)));
+                batch.attributes(message.eventAt(now, queue));
                 batch.begin();
                 batch.payload(message.body(), 0, message.body().length);
                 batch.end(id.getMostSignificantBits(), id.getLeastSignificantBits(), Micros.of(now));

@@ -27,7 +27,6 @@ import io.keptlog.service.groups.LetterSource;
 import io.keptlog.service.groups.Queue;
 import io.keptlog.service.send.ProduceService.Pending;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.HashMap;
@@ -197,25 +196,8 @@ final class Redelivery {
     }
 
     private Recalled ask(Question question, DeadLetterCopy.Partition place, Map<Long, Long> originals) {
-        var deadline = Deadline.in(timeout);
-        if (catalog.uses(Format.BALANCES)) {
-            return router.call(
-                    question.partition,
-                    question.groupId,
-                    new ClaimCall.Recall(question.action, place, originals),
-                    deadline);
-        }
-        var copies = new HashMap<Long, DeadLetterCopy>();
-        var settled = new HashSet<Long>();
-        if (question.action == Action.RETRY) {
-            originals.forEach(
-                    (offset, original) -> copies.put(original, new DeadLetterCopy(place.ownedBy(null), offset)));
-            for (long original :
-                    router.call(question.partition, question.groupId, new ClaimCall.Redrive(copies), deadline)) {
-                settled.add(Objects.requireNonNull(copies.get(original)).offset());
-            }
-        }
-        return new Recalled(settled, Set.of());
+        var recall = new ClaimCall.Recall(question.action, place, originals);
+        return router.call(question.partition, question.groupId, recall, Deadline.in(timeout));
     }
 
     private Set<Long> stillThere(Queue queue, PartitionSpec partition, long fromOffset, long toOffset) {
@@ -248,10 +230,8 @@ final class Redelivery {
         try {
             read(log, offsets, (index, message, attributes) -> {
                 Destination target = targets.get(index);
-                EventAttributes moved = DeadLetterHeaders.removed(attributes);
-                if (catalog.uses(Format.BALANCES)) {
-                    moved = moved.withRouting(new Routing.Recipient(target.groupId));
-                }
+                EventAttributes moved =
+                        DeadLetterHeaders.removed(attributes).withRouting(new Routing.Recipient(target.groupId));
                 // After a repair, another message can have this offset.
                 String move = "keptlog-move " + task.id() + " " + log.spec().incarnation() + " " + offsets[index] + " "
                         + message.timestampMicros() + " " + target.groupId;

@@ -61,16 +61,14 @@ public record SqsMessage(byte[] body, MessageMetadata metadata, EventAttributes 
 
     /**
      * The stored form of the metadata, with the time of delivery. The queue's delay is stored too, so that readers see it, unless it would bind other groups.
-     *
-     * @param queuesDelay whether every broker applies a queue's delay to events without a time
      */
-    public EventAttributes eventAt(Instant now, Queue queue, boolean queuesDelay) {
+    public EventAttributes eventAt(Instant now, Queue queue) {
         int ofQueue = Integer.parseInt(QueueAttribute.DELAY_SECONDS.stored(queue));
         int seconds = Objects.requireNonNullElse(delaySeconds, ofQueue);
         if (seconds == 0) {
             return ofQueue == 0 ? event : event.withDeliverAt(now.toEpochMilli());
         }
-        return delaySeconds == null && queuesDelay && queue.topic().groups().size() > 1
+        return delaySeconds == null && queue.topic().groups().size() > 1
                 ? event
                 : event.withDeliverAt(new DeliveryTime.After(Duration.ofSeconds(seconds)).millis(now));
     }

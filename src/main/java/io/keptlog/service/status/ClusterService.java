@@ -22,10 +22,8 @@ import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.catalog.StreamOptions;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.Replication;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -226,11 +224,9 @@ public final class ClusterService {
                 .ref();
     }
 
-    /** See {@link Replication#remove}. An older broker would go on placing ledgers on the bookie. */
+    /** See {@link Replication#remove}. */
     public Removal remove(String bookie) {
-        Replication cluster = cluster();
-        new FormatGate(catalog).require(Format.BALANCES, "Removals of bookies");
-        return cluster.remove(bookie);
+        return cluster().remove(bookie);
     }
 
     /** Reports what the loss of a bookie would mean. */

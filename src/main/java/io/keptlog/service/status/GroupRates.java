@@ -4,11 +4,8 @@ package io.keptlog.service.status;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.storage.AllBrokers;
-import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -25,12 +22,10 @@ public final class GroupRates {
     private static final Duration ASKING_MAX = Duration.ofSeconds(2);
 
     private final RateHistory history;
-    private final FormatGate gate;
     private final AllBrokers.Query<Question, RateHistory.Sums> everywhere;
 
-    public GroupRates(Catalog catalog, Optional<AllBrokers> brokers, InstantSource clock) {
+    public GroupRates(Optional<AllBrokers> brokers, InstantSource clock) {
         history = new RateHistory(clock.millis(), UsageSurvey.CONSUMERS_MAX);
-        gate = new FormatGate(catalog);
         everywhere = brokers.orElse(AllBrokers.ONLY_THIS)
                 .register("group-rates", Question.class, RateHistory.Sums.class, asked -> history.sum(asked.groups));
     }
@@ -60,10 +55,6 @@ public final class GroupRates {
         List<RateHistory.Group> keys =
                 groups.stream().map(one -> keyOf(one.topic(), one.entry())).toList();
         RateHistory.Sums own = history.sum(keys);
-        // A broker of an older release does not know the question.
-        if (!gate.isOpen(Format.JOB_HISTORY)) {
-            return total(List.of(own), false);
-        }
         AllBrokers.Replies<RateHistory.Sums> all = everywhere.ask(new Question(keys), Deadline.in(ASKING_MAX));
         return total(all.replies().isEmpty() ? List.of(own) : all.replies(), all.complete());
     }

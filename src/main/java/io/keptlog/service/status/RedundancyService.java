@@ -17,7 +17,6 @@ import io.keptlog.domain.Redundancy.NodeRoles;
 import io.keptlog.domain.Redundancy.RoleState;
 import io.keptlog.storage.AllBrokers;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.Replication;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -240,7 +239,7 @@ public final class RedundancyService {
             if (policy.ackQuorum() < 2) {
                 reasons.add(subject + " acknowledges a message that has only one copy. Raise its ack_quorum.");
             }
-            int needed = policy.ensembleSize() - (hasNodes() && catalog.uses(Format.BALANCES) ? policy.awayMax() : 0);
+            int needed = policy.ensembleSize() - (hasNodes() ? policy.awayMax() : 0);
             if (writable <= needed || cluster.lacksSpareBookie(policy)) {
                 reasons.add(subject + " needs " + count(needed, "writable bookie")
                         + ", and has none to spare. Bring back what is down or full, or add a bookie.");

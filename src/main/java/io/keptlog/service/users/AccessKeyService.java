@@ -10,10 +10,8 @@ import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.CatalogLookup;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.Micros;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.SecureRandom;
@@ -104,7 +102,6 @@ public final class AccessKeyService {
 
     /** The key expires with the actor's personal access token, if there is one. */
     public AccessKey create(int userId, Identifier stream, String name, Actor actor) {
-        new FormatGate(catalog).require(Format.QUEUES, "Access keys");
         requireName(name);
         String salt = newSalt();
         String id = ID_PREFIX + HEX.toHexDigits(userId) + HEX.toHexDigits(random.nextLong());

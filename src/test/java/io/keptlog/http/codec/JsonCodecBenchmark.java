@@ -104,7 +104,7 @@ public class JsonCodecBenchmark {
 
     @Setup
     public void store() {
-        try (ProduceBody taken = codec.readJson(new ByteArrayInputStream(body), body.length, true, bytes -> {})) {
+        try (ProduceBody taken = codec.readJson(new ByteArrayInputStream(body), body.length, bytes -> {})) {
             RecordRun heap = StoredMessage.runOf(taken.batch(), 1_000_000, 1_700_000_000_000_000L);
             MemorySegment mapped = arena.allocate(heap.records().byteSize());
             mapped.copyFrom(heap.records());
@@ -134,7 +134,7 @@ public class JsonCodecBenchmark {
 
     @Benchmark
     public long parseByHand() {
-        try (ProduceBody taken = codec.readJson(new ByteArrayInputStream(body), body.length, true, bytes -> {})) {
+        try (ProduceBody taken = codec.readJson(new ByteArrayInputStream(body), body.length, bytes -> {})) {
             return taken.batch().bodyCrc();
         }
     }

@@ -170,8 +170,7 @@ class PollWriterTest {
                 + "\",\"user_headers\":" + headers + "},"
                 + "{\"payload\":\"MQ==\",\"user_headers\":\"AQID\"},"
                 + "{\"payload\":\"AA\",\"user_headers\":null}]}";
-        try (ProduceBody taken =
-                codec.readJson(new ByteArrayInputStream(body.getBytes(UTF_8)), -1, true, bytes -> {})) {
+        try (ProduceBody taken = codec.readJson(new ByteArrayInputStream(body.getBytes(UTF_8)), -1, bytes -> {})) {
             RecordRun run = StoredMessage.runOf(taken.batch(), 0, 1);
             String text = write(new Polled(0, CONTEXT, StoredMessage.sliceOf(run), 2, null));
             assertThat(text).contains("\"user_headers\":" + headers + "}");

@@ -60,14 +60,14 @@ class ProduceJsonTest {
 
     private List<StoredMessage> stored(String... messages) {
         byte[] body = batch(messages);
-        try (ProduceBody taken = codec.readJson(new ByteArrayInputStream(body), body.length, true, bytes -> {})) {
+        try (ProduceBody taken = codec.readJson(new ByteArrayInputStream(body), body.length, bytes -> {})) {
             return StoredMessage.of(taken.batch());
         }
     }
 
     private static KeptlogException refused(ProduceCodec codec, InputStream body, long declared, ErrorCode code) {
         return Refusal.expect(
-                code, () -> codec.readJson(body, declared, true, bytes -> {}).close());
+                code, () -> codec.readJson(body, declared, bytes -> {}).close());
     }
 
     private String refused(byte[] body, ErrorCode code, @Nullable String field) {
@@ -137,7 +137,7 @@ class ProduceJsonTest {
     @Test
     void messagesCarryTheTimeTheyWereRead() {
         try (ProduceBody taken =
-                codec.readJson(new ByteArrayInputStream(batch("{'payload':'YQ=='}")), -1, true, bytes -> {})) {
+                codec.readJson(new ByteArrayInputStream(batch("{'payload':'YQ=='}")), -1, bytes -> {})) {
             var reader = new RecordReader(StoredMessage.runOf(taken.batch(), 0, 0));
             assertThat(reader.next()).isTrue();
             assertThat(reader.originTimestampMicros()).isEqualTo(NOW.getEpochSecond() * 1_000_000 + 123_456);
@@ -335,7 +335,7 @@ class ProduceJsonTest {
         ProduceCodec large = codec(64_000_000);
         String message = "{'payload':'YQ'}";
         byte[] most = batch((message + ",").repeat(999_999) + message);
-        try (ProduceBody taken = large.readJson(new ByteArrayInputStream(most), -1, true, bytes -> {})) {
+        try (ProduceBody taken = large.readJson(new ByteArrayInputStream(most), -1, bytes -> {})) {
             assertThat(taken.batch().count()).isEqualTo(1_000_000);
         }
         byte[] more = batch((message + ",").repeat(1_000_000) + message);
@@ -377,7 +377,7 @@ class ProduceJsonTest {
         byte[] body = batch(Collections.nCopies(3000, "{'payload':'YWJj'}").toArray(String[]::new));
         for (int size : new int[] {1, 7, 4096, 1_000_000}) {
             for (long declared : new long[] {-1, body.length}) {
-                try (ProduceBody taken = codec.readJson(pieces(body, size, null), declared, true, bytes -> {})) {
+                try (ProduceBody taken = codec.readJson(pieces(body, size, null), declared, bytes -> {})) {
                     assertThat(taken.batch().count()).isEqualTo(3000);
                 }
             }
@@ -389,7 +389,7 @@ class ProduceJsonTest {
         byte[] good = batch("{'payload':'YQ=='}");
         byte[] most = Arrays.copyOf(good, BODY_MAX_BYTES);
         Arrays.fill(most, good.length, most.length, (byte) ' ');
-        try (ProduceBody taken = codec.readJson(pieces(most, 65_536, null), -1, true, bytes -> {})) {
+        try (ProduceBody taken = codec.readJson(pieces(most, 65_536, null), -1, bytes -> {})) {
             assertThat(taken.batch().count()).isEqualTo(1);
         }
         byte[] more = Arrays.copyOf(most, BODY_MAX_BYTES + 1);

@@ -58,7 +58,7 @@ class SendMessagesPropertyTest {
         } catch (SendMessagesOracle.Refused e) {
             refusal = String.valueOf(e.getMessage());
         }
-        try (ProduceBody actual = codec.readJson(new ByteArrayInputStream(body), body.length, true, bytes -> {})) {
+        try (ProduceBody actual = codec.readJson(new ByteArrayInputStream(body), body.length, bytes -> {})) {
             if (expected == null) {
                 throw new AssertionError("taken, but " + refusal + ": " + shown);
             }

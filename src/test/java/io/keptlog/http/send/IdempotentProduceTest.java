@@ -12,7 +12,6 @@ import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ServerTestConfiguration;
 import io.keptlog.http.codec.ProduceCodec;
 import io.keptlog.http.edge.ErrorAdviceFixture;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.system.harness.Client;
@@ -62,7 +61,6 @@ class IdempotentProduceTest {
             handler = new ProduceHandler(
                     new ProduceCodec(2_000_000, new BufferPool(), server.clock),
                     server.produce,
-                    new FormatGate(server.catalogStore),
                     new Confirmations(ArchiveService.NONE));
         }
 

@@ -5,18 +5,11 @@ import static io.keptlog.system.harness.SnsClient.refused;
 import static io.keptlog.system.harness.SnsClient.value;
 import static io.keptlog.system.harness.SqsClient.xml;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.mockito.Mockito.mock;
-import static org.mockito.Mockito.when;
 
-import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.SnsTopicEntry;
-import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.sns.SnsRules;
-import io.keptlog.service.sns.SnsTopics;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.SnsClient;
@@ -155,15 +148,6 @@ class SnsTopicsTest extends SnsFixture {
                         .status())
                 .toList();
         assertThat(statuses).startsWith(200).endsWith(200, 400, 400);
-    }
-
-    @Test
-    void nothingIsStoredUntilEveryBrokerKnowsTheFormat(@Autowired CatalogService streams, @Autowired SnsRules rules) {
-        Catalog older = mock(Catalog.class);
-        when(older.uses(Format.BALANCES)).thenReturn(true);
-        var topics = new SnsTopics(older, streams, rules);
-        assertThatThrownBy(() -> topics.create(streamId, "t", Map.of(), Map.of()))
-                .hasFieldOrPropertyWithValue("code", ErrorCode.UPGRADE_IN_PROGRESS);
     }
 
     @Test

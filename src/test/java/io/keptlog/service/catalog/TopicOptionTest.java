@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions.Compression;
 import io.keptlog.service.Refusal;
@@ -80,30 +79,6 @@ class TopicOptionTest {
                         "1",
                         "3600000000",
                         "none");
-    }
-
-    @Test
-    void compressionCannotBeChosenBeforeEveryBrokerCanReadIt() {
-        try (var services = new ServiceFixture()) {
-            TopicSettings zstd = ServiceFixture.settings(Map.of("stored_compression", "zstd"));
-            Runnable update =
-                    () -> services.catalog.updateTopic(ServiceFixture.id(0), ServiceFixture.id(0), null, zstd);
-            Runnable create = () -> services.catalog.createTopic(ServiceFixture.id(0), "other", 1, zstd);
-            services.catalogStore.upgrading(true);
-            services.aTopic(1, Map.of("stored_compression", "none"));
-            for (Runnable change : List.of(update, create)) {
-                assertThatThrownBy(change::run).isInstanceOfSatisfying(KeptlogException.class, e -> assertThat(e.code())
-                        .isEqualTo(ErrorCode.UPGRADE_IN_PROGRESS));
-            }
-            services.catalogStore.upgrading(false);
-            update.run();
-            assertThat(services.catalog
-                            .topic(ServiceFixture.id(0), ServiceFixture.id(0))
-                            .entry()
-                            .options()
-                            .storedCompression())
-                    .isEqualTo(StoredCompression.ZSTD);
-        }
     }
 
     @ParameterizedTest

@@ -14,7 +14,6 @@ import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.catalog.UserEntry;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.identity.IdentityService;
 import io.keptlog.service.inboxes.InboxService;
 import io.keptlog.service.users.AccessKeyService;
@@ -106,7 +105,7 @@ class RevocationPropertyTest {
     private final UserService users = new UserService(catalog, hashing, clock);
     private final AccessKeyService keys = new AccessKeyService(catalog, clock, null);
     private final TokenService tokens = new TokenService(catalog, clock);
-    private final InboxService inboxes = new InboxService(catalog, new FormatGate(catalog), clock);
+    private final InboxService inboxes = new InboxService(catalog, clock);
     private List<byte[]> snapshot = catalog.feed().take().snapshot();
     private Random random;
     private String mainKind;

@@ -394,13 +394,11 @@ class RevokedSecretsTest extends DefinitionsFixture {
     }
 
     @Test
-    void aDeletionByAnEarlierBrokerRevokesWhatThisOneHasApplied() {
+    void aSecretThatRelease040NotedAndThatIsNotInUseIsRevoked() {
         Secret token = Secret.ofToken(catalog.state().users().get(UserEntry.ROOT_ID), "worker", "digest");
-        var during = new ChosenSecrets(AppliedDefinitions.NONE, 0, true, warning -> {});
-        during.replace(null, token);
+        List<String> notes = List.of(token.markOf040());
 
-        // Such a broker changes no note.
-        var later = new ChosenSecrets(AppliedDefinitions.NONE.withSecrets(during.texts()), 0, false, warning -> {});
+        var later = new ChosenSecrets(AppliedDefinitions.NONE.withSecrets(notes), 0, warning -> {});
 
         assertThat(later.isRevoked(token)).isTrue();
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.mockito.ArgumentMatchers.any;
 
 import io.keptlog.http.ServerTest;
+import io.keptlog.storage.Catalog;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
@@ -44,6 +45,7 @@ class BusySearchesTest {
             @Autowired Client root,
             @Autowired JobIdSearch search,
             @Autowired JobLookup lookup,
+            @Autowired Catalog catalog,
             @LocalServerPort int port) {
         String topic = WorkGroup.create(root, root.newTopic(1), "").fill("a").topic();
         var overHttp = new Client("http://127.0.0.1:" + port);
@@ -56,7 +58,10 @@ class BusySearchesTest {
         var computing = new AtomicInteger();
         var mayEnd = new AtomicBoolean();
         JobLookup endless = Mockito.spy(lookup);
-        Mockito.doAnswer(call -> arrived.incrementAndGet()).when(endless).requireUpgraded();
+        Catalog counting = Mockito.mock(Catalog.class, call -> {
+            arrived.incrementAndGet();
+            return catalog.state();
+        });
         Mockito.doAnswer(call -> {
                     computing.incrementAndGet();
                     while (!mayEnd.get()) {
@@ -72,6 +77,7 @@ class BusySearchesTest {
         try {
             scheduler.setParallelism(CARRIERS);
             ReflectionTestUtils.setField(search, "lookup", endless);
+            ReflectionTestUtils.setField(search, "catalog", counting);
             for (int i = 0; i < SEARCHES; i++) {
                 searches.add(inBackground(() -> searcher.get(Client.streamOf(topic) + "/jobs?id=unknown")));
             }
@@ -83,6 +89,7 @@ class BusySearchesTest {
         } finally {
             mayEnd.set(true);
             ReflectionTestUtils.setField(search, "lookup", lookup);
+            ReflectionTestUtils.setField(search, "catalog", catalog);
             scheduler.setParallelism(carriersBefore);
         }
         searches.forEach(one -> one.join().expect(200));

@@ -22,15 +22,12 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
-import io.keptlog.domain.claims.JobValue;
-import io.keptlog.domain.claims.Settled;
 import io.keptlog.service.Refusal;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService.ClaimRequest;
 import io.keptlog.service.groups.ClaimService.Claimed;
 import io.keptlog.service.groups.ClaimService.GroupName;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.system.harness.Await;
 import java.time.Duration;
@@ -118,22 +115,6 @@ class ClaimServiceTest {
         }
         Await.until("the workers wait", LONG, () -> asleep.get() >= workers);
         return all;
-    }
-
-    @Test
-    void untilEveryBrokerIsUpgradedAJobFinishesWithoutItsResultAndTheWorkerIsTold() {
-        fixture.catalogStore.upgradingFrom(Format.JOB_HISTORY);
-        produce(0, "a");
-        List<JobValue> results = List.of(new JobValue(0, new byte[] {'1'}));
-
-        Settled settled = claims.settle(
-                        GROUP,
-                        claim(Duration.ZERO, null).claimId(),
-                        token -> new ClaimCall.Acknowledge(1, token, null, null, results))
-                .settled();
-
-        assertThat(settled.messages()).isOne();
-        assertThat(settled.notKept()).contains("until every broker of the cluster is upgraded");
     }
 
     @Test
@@ -225,13 +206,6 @@ class ClaimServiceTest {
                 () -> claims.claim(new ClaimRequest(GROUP, 1, 1, null, 1_000, LONG, null, null, null), wait -> {
                     throw new AssertionError("the worker waits");
                 }));
-    }
-
-    @Test
-    void claimsAreRefusedUntilEveryBrokerKnowsThem() {
-        fixture.catalogStore.upgrading(true);
-        Refusal.expect(ErrorCode.UPGRADE_IN_PROGRESS, () -> claim(Duration.ZERO, null));
-        Refusal.expect(ErrorCode.UPGRADE_IN_PROGRESS, () -> claims.unblock(GROUP, 0, new ClaimCall.Unblock(0, true)));
     }
 
     @Test

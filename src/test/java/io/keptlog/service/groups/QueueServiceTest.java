@@ -28,7 +28,6 @@ import io.keptlog.service.groups.QueueService.Received;
 import io.keptlog.service.groups.QueueService.Results;
 import io.keptlog.service.groups.QueueService.VisibilityChange;
 import io.keptlog.storage.CatalogJson;
-import io.keptlog.storage.Format;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -182,8 +181,6 @@ class QueueServiceTest {
         assertThatThrownBy(() -> create("other", "lease", "13h")).hasMessageContaining("from 0s to 12h");
         assertThatThrownBy(() -> groups.update(queue.groupName(), Map.of("queue", "jobs.fifo"), Set.of(), 0))
                 .hasMessageContaining("is fixed");
-        fixture.catalogStore.upgradingFrom(Format.JOBS);
-        assertThatThrownBy(() -> create("other")).hasMessageContaining("until every broker");
     }
 
     @Test

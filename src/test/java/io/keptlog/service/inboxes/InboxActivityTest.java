@@ -9,12 +9,9 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.InboxEntry.Activity;
 import io.keptlog.domain.catalog.InboxEntry.Settings;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.Micros;
-import io.keptlog.service.Refusal;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.inboxes.InboxService.Inbox;
-import io.keptlog.storage.Format;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -27,8 +24,7 @@ class InboxActivityTest {
     @AutoClose
     private final ServiceFixture server = new ServiceFixture();
 
-    private final InboxService inboxes =
-            new InboxService(server.catalogStore, new FormatGate(server.catalogStore), server.clock);
+    private final InboxService inboxes = new InboxService(server.catalogStore, server.clock);
     private final InboxActivity here = new InboxActivity(server.catalogStore, server.clock);
     private final InboxActivity there = new InboxActivity(server.catalogStore, server.clock);
 
@@ -86,11 +82,5 @@ class InboxActivityTest {
         create();
         here.store();
         assertThat(here.of(current())).isEqualTo(Activity.NONE);
-    }
-
-    @Test
-    void noneIsCreatedWhileABrokerCouldNotReadIt() {
-        server.catalogStore.upgradingFrom(Format.EVENTS);
-        Refusal.expect(ErrorCode.UPGRADE_IN_PROGRESS, this::create);
     }
 }

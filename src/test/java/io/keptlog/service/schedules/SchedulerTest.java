@@ -3,7 +3,6 @@ package io.keptlog.service.schedules;
 
 import static io.keptlog.service.ServiceFixture.id;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
@@ -16,12 +15,10 @@ import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.ScheduleStamp;
 import io.keptlog.domain.message.Slice;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.groups.JobLookup;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.users.UserService;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.StoreNode;
 import java.lang.management.ManagementFactory;
@@ -73,7 +70,7 @@ class SchedulerTest {
 
     private ScheduleService service() {
         var withoutGroups = new JobLookup(server.catalogStore, server.openLogs, null, null);
-        var rules = new ScheduleRules(new FormatGate(server.catalogStore), server.clock);
+        var rules = new ScheduleRules(server.clock);
         return new ScheduleService(
                 server.catalogStore, rules, store, scheduler, server.produce, withoutGroups, server.clock);
     }
@@ -330,16 +327,6 @@ class SchedulerTest {
 
         assertThat(Instant.ofEpochMilli(Timetable.of(settings).underPresentRules(byJava, null)))
                 .isEqualTo("2026-11-30T12:00:00Z");
-    }
-
-    @Test
-    void aTaskWaitsUntilEveryBrokerCanStoreIt() {
-        server.catalogStore.upgradingFrom(Format.JOB_HISTORY);
-        set("1h", null, false);
-        var withTask = new ScheduleRules.Written(null, "1h", null, "report", "x", null, Map.of(), null, false);
-
-        assertThatThrownBy(() -> service().set(id(0), id(0), "tick", withTask, UserEntry.ROOT_ID))
-                .hasFieldOrPropertyWithValue("code", ErrorCode.UPGRADE_IN_PROGRESS);
     }
 
     @Test

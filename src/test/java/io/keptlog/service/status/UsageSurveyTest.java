@@ -50,7 +50,7 @@ class UsageSurveyTest {
                     server.catalogStore,
                     new LagService(server.catalogStore, server.openLogs, lags, Duration.ofMinutes(1)),
                     () -> new WorkerCounts(Map.of(), true)),
-            new GroupRates(server.catalogStore, Optional.empty(), server.clock),
+            new GroupRates(Optional.empty(), server.clock),
             server.clock);
 
     @Test

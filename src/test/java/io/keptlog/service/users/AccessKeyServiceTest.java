@@ -5,9 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
-import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.AccessKeyEntry;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
@@ -16,7 +14,6 @@ import io.keptlog.domain.catalog.UserEntry.TokenEntry;
 import io.keptlog.service.Micros;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.storage.CatalogJson;
-import io.keptlog.storage.Format;
 import java.time.Duration;
 import java.util.Map;
 import java.util.TreeMap;
@@ -81,14 +78,6 @@ class AccessKeyServiceTest {
         assertThat(keys.find(id)).isNotNull();
         server.passes(Duration.ofSeconds(1));
         assertThat(keys.find(id)).isNull();
-    }
-
-    @Test
-    void noKeyIsStoredUntilEveryBrokerCanReadIt() {
-        server.catalogStore.upgradingFrom(Format.JOBS);
-        assertThatThrownBy(() -> create(with(null), "early", null))
-                .isInstanceOfSatisfying(
-                        KeptlogException.class, e -> assertThat(e.code()).isEqualTo(ErrorCode.UPGRADE_IN_PROGRESS));
     }
 
     @Test
