@@ -17,6 +17,8 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ClientAdminTest extends ClientFixture {
     @Test
@@ -37,6 +39,72 @@ class ClientAdminTest extends ClientFixture {
         admin.deleteTopic(stream, "a b?");
         assertThat(admin.topics(stream)).containsExactly(TOPIC);
         assertThat(admin.topic("no-" + stream, TOPIC)).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "durability, Replicated, persisted",
+        "message_expiry, 1 month 1.5h, 30d",
+        "message_expiry, never, 1y",
+        "message_expiry, P1M1DT1M, P1M1DT1S",
+        "max_topic_size, 1.5 TiB, 1.5 TB",
+        "max_topic_size, 0, 10Gi",
+        "segment_size, 0, 3 MiB",
+        "idempotency_window, 1500ms, 3s",
+        "preallocate_segments, off, yes",
+        "replication_factor, 1, 2"
+    })
+    void aTopicMustHaveTheOptionsThatTheCallNames(String option, String value, String other) {
+        Admin admin = client.admin();
+        TopicInfo created = admin.createTopic(stream, "named", 1, Map.of(option, value));
+
+        assertThat(admin.createTopic(stream, "named", 1, Map.of(option, value)).options())
+                .isEqualTo(created.options());
+        assertThatThrownBy(() -> admin.createTopic(stream, "named", 1, Map.of(option, other)))
+                .hasMessageContainingAll(option, other)
+                .isInstanceOfSatisfying(
+                        KeptlogException.class, e -> assertThat(e.code()).isEqualTo("options_differ"));
+        assertThat(admin.createTopic(stream, "named", 1, Map.of()).options()).isEqualTo(created.options());
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "order, None, key",
+        "lease, 120 seconds, 3m",
+        "backoff, 0, 1s",
+        "backoff_max, PT1H, 1d",
+        "delay, 1500us, 1ms",
+        "result_expiry, 1 week, 1d",
+        "max_deliveries, 03, 4",
+        "fair, on, false",
+        "rate_limit, 0.5/s, 1/s",
+        "rate_limit, none, 5/s",
+        "rate_limit_per_key, 5 per minute, 10/2m",
+        "dead_letter_topic, dead, Dead",
+        "dead_letter_topic, 1, 0"
+    })
+    void aGroupMustHaveTheOptionsThatTheCallNamesExceptItsStart(String option, String value, String other) {
+        Admin admin = client.admin();
+        admin.createTopic(stream, "dead", 1, Map.of());
+        GroupInfo created = admin.createGroup(stream, TOPIC, "mail", Map.of(option, value));
+
+        assertThat(admin.createGroup(stream, TOPIC, "mail", Map.of(option, value, "start", "now"))
+                        .options())
+                .isEqualTo(created.options());
+        assertThatThrownBy(() -> admin.createGroup(stream, TOPIC, "mail", Map.of(option, other)))
+                .isInstanceOf(KeptlogException.class)
+                .hasMessageContaining("exists with other options: " + option);
+    }
+
+    @Test
+    void aQueueMustHaveTheDeadLetterQueueThatTheCallNames() {
+        Admin admin = client.admin();
+        admin.createTopic(stream, "dead", 1, Map.of());
+        admin.createGroup(stream, "dead", "g", Map.of("queue", "failed"));
+        admin.createGroup(stream, TOPIC, "g", Map.of("queue", "mails", "dead_letter_queue", "failed"));
+
+        assertThatThrownBy(() -> admin.createGroup(stream, TOPIC, "g", Map.of("dead_letter_queue", "dead")))
+                .hasMessageContaining("dead_letter_queue is 'failed', not 'dead'");
     }
 
     @Test

@@ -31,6 +31,8 @@ import tools.jackson.databind.JsonNode;
  * <p>Options have the server's names and units, such as {@code Map.of("durability", "persisted", "message_expiry", "30 days")}.
  */
 public final class Admin {
+    private static final String DEAD_LETTER_QUEUE = "dead_letter_queue";
+
     private final ClientContext context;
     private final Supplier<Retry.Policy> retries;
 
@@ -79,15 +81,21 @@ public final class Admin {
         return find(ClientContext.topicPath(stream, topic)).map(TopicInfo::new);
     }
 
-    /** Creates a topic unless it exists. One that exists is not changed, so compare the result with what you need. */
+    /**
+     * Creates a topic unless it exists. One that exists is not changed, and may have another number of partitions.
+     *
+     * @throws KeptlogException with the code {@code options_differ}, if the topic has another value for an option that this call names
+     */
     public TopicInfo createTopic(String stream, String topic, int partitions, Map<String, String> options) {
         Map<String, Object> members = Map.of(
                 "partitions_count",
                 Require.between(partitions, 1, Integer.MAX_VALUE, "partitions"),
                 "options",
                 options);
-        return new TopicInfo(create(
+        var info = new TopicInfo(create(
                 ClientContext.topicPath(stream, topic), ClientContext.streamPath(stream) + "/topics", topic, members));
+        OptionValues.requireSame("The topic " + stream + "/" + topic, options, info.options());
+        return info;
     }
 
     /** Changes the given options. Some, such as {@code durability}, are fixed when a topic is created. */
@@ -125,14 +133,41 @@ public final class Admin {
         return find(ClientContext.groupPath(stream, topic, group)).map(GroupInfo::new);
     }
 
-    /** Creates a group unless it exists. One that exists keeps its options. */
+    /**
+     * Creates a group unless it exists. One that exists is not changed.
+     *
+     * @throws KeptlogException with the code {@code options_differ}, if the group has another value for an option that this call names,
+     *     except for {@code start}
+     */
     public GroupInfo createGroup(String stream, String topic, String group, Map<String, String> options) {
         String groups = ClientContext.topicPath(stream, topic) + "/consumer-groups";
-        return new GroupInfo(create(
+        var info = new GroupInfo(create(
                 ClientContext.groupPath(stream, topic, group),
                 groups,
                 group,
                 options.isEmpty() ? Map.of() : Map.of("options", options)));
+        requireOptions(stream, topic, info, options);
+        return info;
+    }
+
+    private void requireOptions(String stream, String topic, GroupInfo group, Map<String, String> options) {
+        Map<String, String> named = new HashMap<>(options);
+        Map<String, String> actual = new HashMap<>(group.options());
+        // A start such as "now" means another time in each call.
+        named.remove("start");
+        // The call may give the topic's id, but the server reports its name.
+        named.computeIfPresent(
+                "dead_letter_topic",
+                (option, id) -> id.matches("[0-9]+")
+                        ? topic(stream, id).map(TopicInfo::name).orElse(id)
+                        : id);
+        // Only the queue's reply has this option.
+        String queue = actual.getOrDefault("queue", "");
+        if (named.containsKey(DEAD_LETTER_QUEUE) && !queue.isEmpty()) {
+            JsonNode reply = get(ClientContext.streamPath(stream) + "/queues/" + queue);
+            actual.put(DEAD_LETTER_QUEUE, reply.path(DEAD_LETTER_QUEUE).stringValue(""));
+        }
+        OptionValues.requireSame("The group " + stream + "/" + topic + "/" + group.name(), named, actual);
     }
 
     /** Changes the given options. */

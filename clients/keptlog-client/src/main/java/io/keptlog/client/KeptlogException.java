@@ -40,7 +40,7 @@ public class KeptlogException extends RuntimeException {
 
     /**
      * The server's error code, such as {@code topic_id_not_found}, or one of the client's own: {@code no_reply}, {@code http_error} (from a
-     * proxy), {@code checksum_mismatch}, {@code timeout}, {@code buffer_full}, {@code closed}, {@code interrupted} and {@code client_error}.
+     * proxy), {@code checksum_mismatch}, {@code options_differ}, {@code timeout}, {@code buffer_full}, {@code closed}, {@code interrupted} and {@code client_error}.
      */
     public String code() {
         return code;

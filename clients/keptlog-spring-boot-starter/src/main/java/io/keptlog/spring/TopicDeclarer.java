@@ -75,8 +75,9 @@ final class TopicDeclarer {
     private void declareGroup(KeptlogTopic topic, String group, Map<String, String> options) {
         Map<String, String> forNewGroup = new HashMap<>(options);
         forNewGroup.computeIfAbsent("start", option -> starts.get(new GroupName(topic.stream, topic.name, group)));
-        Map<String, String> actual =
-                admin.createGroup(topic.stream, topic.name, group, forNewGroup).options();
+        Map<String, String> actual = admin.group(topic.stream, topic.name, group)
+                .orElseGet(() -> admin.createGroup(topic.stream, topic.name, group, forNewGroup))
+                .options();
         Map<String, String> changes = new HashMap<>(options);
         changes.keySet().removeAll(ONLY_FOR_NEW_GROUPS);
         changes.entrySet().removeIf(option -> option.getValue().equals(actual.get(option.getKey())));
