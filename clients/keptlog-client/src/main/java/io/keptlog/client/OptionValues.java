@@ -30,15 +30,24 @@ final class OptionValues {
     private static final long YEAR = 31_557_600 * SECOND;
     /** The microseconds of each unit, by a pattern of its names. */
     private static final Map<String, Long> UNITS = Map.of(
-            "us|usec|micros|microseconds?", 1L,
-            "ms|msec|millis|milliseconds?", MILLI,
-            "s|secs?|seconds?", SECOND,
-            "m|mins?|minutes?", 60 * SECOND,
-            "h|hrs?|hours?", 3_600 * SECOND,
-            "d|days?", DAY,
-            "w|weeks?", 7 * DAY,
-            "months?", YEAR / 12,
-            "y|years?", YEAR);
+            "us|usec|micros|microseconds?",
+            1L,
+            "ms|msec|millis|milliseconds?",
+            MILLI,
+            "s|secs?|seconds?",
+            SECOND,
+            "m|mins?|minutes?",
+            60 * SECOND,
+            "h|hrs?|hours?",
+            3_600 * SECOND,
+            "d|days?",
+            DAY,
+            "w|weeks?",
+            7 * DAY,
+            "months?",
+            YEAR / 12,
+            "y|years?",
+            YEAR);
 
     /** The server reports a topic's missing limit as the largest unsigned 64-bit number. */
     private static final String UNLIMITED = Long.toUnsignedString(-1);
@@ -120,7 +129,8 @@ final class OptionValues {
             return Optional.empty();
         }
         int power = size.group(2) == null ? 0 : "kmgtp".indexOf(size.group(2)) + 1;
-        BigDecimal unit = BigDecimal.valueOf(size.group(3) == null ? 1_000 : 1_024).pow(power);
+        BigDecimal unit =
+                BigDecimal.valueOf(size.group(3) == null ? 1_000 : 1_024).pow(power);
         return Optional.of(whole(new BigDecimal(size.group(1)).multiply(unit)));
     }
 

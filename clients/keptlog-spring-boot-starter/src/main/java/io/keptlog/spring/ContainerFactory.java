@@ -27,7 +27,6 @@ final class ContainerFactory {
     private final KeptlogClient client;
     private final Observations observations;
     private final KeptlogClientProperties properties;
-    private final KnownTypes knownTypes;
     private final boolean hasVirtualThreads;
 
     /** The listeners of a group read together, and so do the broadcast listeners of a bean. */
@@ -37,9 +36,7 @@ final class ContainerFactory {
             KeptlogClient client,
             Observations observations,
             KeptlogClientProperties properties,
-            KnownTypes knownTypes,
             boolean hasVirtualThreads) {
-        this.knownTypes = knownTypes;
         this.client = client;
         this.observations = observations;
         this.properties = properties;
@@ -51,11 +48,6 @@ final class ContainerFactory {
         for (ListenerEndpoint one : all) {
             var source = new Source(one.stream(), one.topic(), one.group(), one.isBroadcast() ? one.beanName() : "");
             bySource.computeIfAbsent(source, first -> new ArrayList<>()).add(one);
-            Class<?> payload = one.method().payloadClass();
-            TypeNames.withSubtypes(payload).forEach(knownTypes::add);
-            if (TypeNames.of(payload).isPresent()) {
-                one.types().forEach(name -> knownTypes.add(name, payload));
-            }
         }
         List<ListenerContainer> containers = new ArrayList<>();
         for (List<ListenerEndpoint> listeners : bySource.values()) {
@@ -78,8 +70,7 @@ final class ContainerFactory {
 
     private ListenerContainer container(List<ListenerEndpoint> listeners) {
         try {
-            var router =
-                    new TypeRouter(listeners, knownTypes, properties.listener().strictTypes());
+            var router = new TypeRouter(listeners);
             return listeners.get(0).isBroadcast() ? broadcast(listeners, router) : group(listeners, router);
         } catch (IllegalArgumentException | IllegalStateException e) {
             throw ListenerEndpoint.invalid(listeners.get(0).name(), e);

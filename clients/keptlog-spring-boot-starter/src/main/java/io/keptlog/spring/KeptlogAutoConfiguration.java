@@ -4,13 +4,10 @@ package io.keptlog.spring;
 import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.Producer;
 import io.micrometer.observation.ObservationRegistry;
-import java.util.List;
-import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
-import org.springframework.boot.autoconfigure.AutoConfigurationPackages;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -48,13 +45,8 @@ public final class KeptlogAutoConfiguration {
     }
 
     @Bean
-    KnownTypes keptlogKnownTypes(BeanFactory beans) {
-        return new KnownTypes(AutoConfigurationPackages.has(beans) ? AutoConfigurationPackages.get(beans) : List.of());
-    }
-
-    @Bean
-    PayloadConverter keptlogPayloadConverter(ObjectProvider<JsonMapper> mapper, KnownTypes knownTypes) {
-        return new PayloadConverter(mapper.getIfUnique(JsonMapper::shared), knownTypes);
+    PayloadConverter keptlogPayloadConverter(ObjectProvider<JsonMapper> mapper) {
+        return new PayloadConverter(mapper.getIfUnique(JsonMapper::shared));
     }
 
     @Bean
@@ -88,10 +80,9 @@ public final class KeptlogAutoConfiguration {
             KeptlogClient client,
             PayloadConverter converter,
             Observations observations,
-            KnownTypes knownTypes,
             Environment environment) {
-        var containers = new ContainerFactory(
-                client, observations, properties, knownTypes, Threading.VIRTUAL.isActive(environment));
+        var containers =
+                new ContainerFactory(client, observations, properties, Threading.VIRTUAL.isActive(environment));
         return new ListenerRegistry(
                 beans, converter, containers, properties.listener().autoStartup());
     }

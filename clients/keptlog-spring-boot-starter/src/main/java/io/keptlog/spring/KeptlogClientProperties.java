@@ -72,14 +72,12 @@ record KeptlogClientProperties(
      * @param concurrency Number of threads of a listener that does not set its own.
      * @param maxMessages Number of events that a thread claims at once. By default it takes one, and more while they are handled very fast.
      * @param handlerTimeout Time that a listener may take for one event or batch before it is interrupted.
-     * @param strictTypes Whether the only listener of a group takes just its own type, as several listeners do.
      */
     record Listener(
             @DefaultValue("true") boolean autoStartup,
             @DefaultValue("1") int concurrency,
             @Nullable Integer maxMessages,
-            @DefaultValue("1h") Duration handlerTimeout,
-            @DefaultValue("false") boolean strictTypes) {}
+            @DefaultValue("1h") Duration handlerTimeout) {}
 
     /**
      * Spring Modulith's externalized events.

@@ -46,8 +46,8 @@ public @interface KeptlogListener {
 
     /**
      * The names of the types that this method takes, as in the header {@code ce-type} or {@code keptlog-type}. The default is the name that
-     * {@link KeptlogTemplate} gives to the payload's class; the only method of a group also takes names that the application
-     * does not know, unless {@code keptlog.client.listener.strict-types} is set.
+     * {@link KeptlogTemplate} gives to the payload's class. Without this attribute, the only method of a group also takes
+     * the events that name no type.
      */
     String[] type() default {};
 

@@ -35,10 +35,8 @@ final class PayloadConverter {
     private static final Log LOG = LogFactory.getLog(PayloadConverter.class);
 
     private final JsonMapper json;
-    private final KnownTypes knownTypes;
 
-    PayloadConverter(JsonMapper json, KnownTypes knownTypes) {
-        this.knownTypes = knownTypes;
+    PayloadConverter(JsonMapper json) {
         this.json = json;
     }
 
@@ -64,12 +62,9 @@ final class PayloadConverter {
         }
         Message message = Message.of(json.writeValueAsBytes(payload)).withContentType("application/json");
         Class<?> type = payload instanceof Enum<?> constant ? constant.getDeclaringClass() : payload.getClass();
-        String name = TypeNames.of(type).orElse(null);
-        if (name == null) {
-            return message;
-        }
-        knownTypes.add(name, type);
-        return message.withHeader(TypeNames.HEADER, name);
+        return TypeNames.of(type)
+                .map(name -> message.withHeader(TypeNames.HEADER, name))
+                .orElse(message);
     }
 
     /** Returns the event's job, which writes its result and its progress with the application's mapper. */

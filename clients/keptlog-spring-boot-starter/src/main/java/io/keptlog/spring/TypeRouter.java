@@ -7,26 +7,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.concurrent.atomic.AtomicBoolean;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 import org.springframework.util.StringUtils;
 
 /** Chooses the method for an event by the name of its type. A method whose payload has no name, such as a String, takes what is left. */
 final class TypeRouter {
-    private static final Log LOG = LogFactory.getLog(TypeRouter.class);
     private static final int SHOWN_NAME_MAX = 80;
 
     private final Map<String, ListenerEndpoint> byName = new TreeMap<>();
-    private final AtomicBoolean hasWarned = new AtomicBoolean();
-    private final KnownTypes known;
     private @Nullable ListenerEndpoint forTheRest;
-    /** A lone method also takes unknown names, because the sender's class may be named differently. */
-    private @Nullable ListenerEndpoint forUnknownNames;
+    /** A lone method also takes the events that name no type, such as those sent with curl. */
+    private @Nullable ListenerEndpoint forUnnamed;
 
-    TypeRouter(List<ListenerEndpoint> listeners, KnownTypes known, boolean isStrict) {
-        this.known = known;
+    TypeRouter(List<ListenerEndpoint> listeners) {
         for (ListenerEndpoint listener : listeners) {
             List<String> names = listener.types().isEmpty()
                     ? TypeNames.takenBy(listener.method().payloadClass())
@@ -37,9 +30,8 @@ final class TypeRouter {
             if (names.isEmpty()) {
                 requireNone(forTheRest, listener, "neither payload has the name of a type");
                 forTheRest = listener;
-            } else if (!isStrict && listeners.size() == 1 && listener.types().isEmpty()) {
-                forUnknownNames = listener;
-                known.addThoseAround(listener.method().payloadClass());
+            } else if (listeners.size() == 1 && listener.types().isEmpty()) {
+                forUnnamed = listener;
             }
         }
     }
@@ -60,24 +52,8 @@ final class TypeRouter {
                 return Optional.of(listener.method());
             }
         }
-        ListenerEndpoint lone = forUnknownNames;
-        if (lone != null
-                && names.stream()
-                        .noneMatch(name -> known.isOtherThan(lone.method().payloadClass(), name))) {
-            warnOfOtherType(lone, event);
-            return Optional.of(lone.method());
-        }
-        return Optional.ofNullable(forTheRest).map(ListenerEndpoint::method);
-    }
-
-    private void warnOfOtherType(ListenerEndpoint listener, Event event) {
-        String sent = EventHeaders.last(event, TypeNames.HEADER);
-        if (sent != null && hasWarned.compareAndSet(false, true)) {
-            LOG.warn(
-                    "A listener gets an event of another type, because it takes all names that the application does not know."
-                            + " Set its type, or keptlog.client.listener.strict-types=true. This is logged once: listener="
-                            + listener.id() + " takes=" + byName.keySet() + " type=" + shown(sent));
-        }
+        ListenerEndpoint other = names.isEmpty() && forUnnamed != null ? forUnnamed : forTheRest;
+        return Optional.ofNullable(other).map(ListenerEndpoint::method);
     }
 
     /** @throws RejectException if no method takes the event */

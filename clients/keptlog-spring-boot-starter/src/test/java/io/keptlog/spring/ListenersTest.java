@@ -100,73 +100,19 @@ class ListenersTest extends WithTopic {
     }
 
     @Test
-    @ExtendWith(OutputCaptureExtension.class)
-    void aLoneListenerTakesANameThatTheApplicationDoesNotKnowAndWarnsOnce(CapturedOutput output) {
-        send(Message.json("{\"order\": 1}"), named("Created", 2), named("Created", 3));
-
-        with(new Lone())
-                .run(context -> assertThat(take(seen, 3)).containsExactly(new Placed(1), new Placed(2), new Placed(3)));
-        assertThat(output.getAll()).containsOnlyOnce("gets an event of another type");
-    }
-
-    private static Message named(String type, int order) {
-        return Message.json("{\"order\": " + order + "}").withHeader("keptlog-type", type);
-    }
-
-    @Test
-    void aLoneListenerDoesNotGetATypeThatIsDeclaredBesideItsOwn() {
+    void aLoneListenerTakesItsOwnTypeAndEventsThatNameNone() {
         createGroup(Map.of());
-        send(new Refunded(1), new Cancelled(2), new Placed(3));
+        send(
+                Message.json("{\"order\": 1}"),
+                Message.json("{\"order\": 2}").withHeader("keptlog-type", "OrderCancelled"),
+                Message.json("{\"order\": 3}").withHeader("ce-type", "order.returned"),
+                new Refunded(4),
+                new Placed(5));
 
         with(new Lone()).run(context -> {
-            assertThat(take(seen, 1)).containsExactly(new Placed(3));
-            assertThat(reasons(2).get(0)).startsWith("No listener takes the type Refunded.");
+            assertThat(take(seen, 2)).containsExactly(new Placed(1), new Placed(5));
+            assertThat(reasons(3).get(0)).startsWith("No listener takes the type OrderCancelled.");
         });
-    }
-
-    static class Base {
-        public int order;
-    }
-
-    static class Derived extends Base {}
-
-    class LoneBesideAnother {
-        @KeptlogListener(stream = "shop", topic = "${topic}", group = "g")
-        void on(Base event) {
-            seen.add(event.order);
-        }
-
-        @KeptlogListener(stream = "shop", topic = "${topic}", group = "other", type = "order.returned")
-        void on(Refunded order) {}
-    }
-
-    @Test
-    void aLoneListenerGetsItsSubtypesButNotWhatTheApplicationSendsOrListensTo() {
-        createGroup(Map.of());
-
-        with(new LoneBesideAnother()).run(context -> {
-            KeptlogTemplate own = context.getBean(KeptlogTemplate.class);
-            own.send("shop", topic, "key", new Placed(1)).join();
-            send(Message.json("{\"order\": 2}").withHeader("ce-type", "order.returned"));
-            var derived = new Derived();
-            derived.order = 3;
-            own.send("shop", topic, "key", derived).join();
-
-            assertThat(take(seen, 1)).containsExactly(3);
-        });
-    }
-
-    @Test
-    void inStrictModeALoneListenerTakesOnlyItsOwnType() {
-        createGroup(Map.of());
-        send(Message.json("{\"order\": 1}"), named("Created", 2), new Placed(3));
-
-        with(new Lone())
-                .withPropertyValues("keptlog.client.listener.strict-types=true")
-                .run(context -> {
-                    assertThat(take(seen, 1)).containsExactly(new Placed(3));
-                    assertThat(reasons(2).get(1)).startsWith("No listener takes the type Created.");
-                });
     }
 
     class Batches {
