@@ -4,11 +4,13 @@ package io.keptlog.settings;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.FileNames;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Quantities;
 import java.io.File;
 import java.lang.reflect.Parameter;
 import java.lang.reflect.RecordComponent;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -65,6 +67,8 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
     /** The defaults of the settings for which Spring takes an empty value for none. */
     private final Map<String, String> defaultIfEmpty = new TreeMap<>();
 
+    private final Set<String> durations = new TreeSet<>();
+
     public StartupChecks() {
         collect(PREFIX, KeptlogProperties.class);
     }
@@ -80,6 +84,9 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
                 }
             } else {
                 known.add(name);
+                if (component.getType() == Duration.class) {
+                    durations.add(name);
+                }
                 if (component.getType() != String.class && component.getType() != List.class) {
                     DefaultValue given = component.getAnnotation(DefaultValue.class);
                     defaultIfEmpty.put(name, given == null ? "computed" : String.join(",", given.value()));
@@ -108,10 +115,24 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
                     place);
         }
         check(event.getEnvironment());
+        checkDurations(event.getEnvironment());
         warnOfEmptyValues(event.getEnvironment());
         checkDataDirectory(event.getEnvironment());
         FormerDataDirectory.check(event.getEnvironment(), KeptlogProperties.Cluster.METADATA_URI);
         verifyTlsKeys(event.getEnvironment());
+    }
+
+    /** Spring would read a plain number as milliseconds, and the unit M as minutes. */
+    private void checkDurations(ConfigurableEnvironment environment) {
+        Binder settings = Binder.get(environment);
+        for (String name : durations) {
+            String text = settings.bind(name, String.class).orElse("").strip().replaceFirst("^\\+", "");
+            String hint = Quantities.durationHint(text);
+            if (!hint.isEmpty() && !text.equals("0")) {
+                throw new KeptlogException(
+                        ErrorCode.INVALID_CONFIGURATION, name + " is " + text + ", but needs a clear unit." + hint);
+            }
+        }
     }
 
     /** An unset variable in a script gives an empty value. Servers may depend on the default that they get then, so they still start. */

@@ -33,8 +33,8 @@ class SettingUnitsTest {
                         "keptlog.scrub.every=2 weeks",
                         "keptlog.scrub.rate=4M",
                         "keptlog.max-request-body=1Mi",
-                        "keptlog.flush-age=1M",
-                        "keptlog.write-timeout=500")
+                        "keptlog.flush-age=1m",
+                        "keptlog.write-timeout=500ms")
                 .run(context -> {
                     KeptlogProperties settings = context.getBean(KeptlogProperties.class);
                     assertThat(settings.retentionInterval()).isEqualTo(Duration.ofMinutes(90));
