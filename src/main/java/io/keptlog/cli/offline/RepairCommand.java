@@ -125,11 +125,14 @@ public final class RepairCommand implements Callable<Integer> {
     }
 
     private @Nullable PartitionSpec spec(Path root, Matcher parts) throws IOException {
-        LoadedJournal loaded = JournalRecovery.load(files, FileCatalog.directories(root));
-        var replay = new CatalogReplay(loaded, Instant.now().getEpochSecond());
-        if (loaded.condition() == LoadedJournal.Condition.DAMAGED || replay.problem() != null) {
-            throw new DataDirectoryException(
-                    "the catalog is damaged. Restore the directory catalog/ from a backup first.");
+        CatalogReplay replay;
+        try (var recovery = new JournalRecovery(files, FileCatalog.directories(root))) {
+            LoadedJournal loaded = recovery.load();
+            replay = new CatalogReplay(loaded, Instant.now().getEpochSecond());
+            if (loaded.condition() == LoadedJournal.Condition.DAMAGED || replay.problem() != null) {
+                throw new DataDirectoryException(
+                        "the catalog is damaged. Restore the directory catalog/ from a backup first.");
+            }
         }
         StreamEntry stream = replay.state().findStream(Identifier.parse(parts.group(1), "stream"));
         TopicEntry topic = stream == null ? null : stream.findTopic(Identifier.parse(parts.group(2), "topic"));

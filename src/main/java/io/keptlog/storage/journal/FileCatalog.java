@@ -91,8 +91,8 @@ public final class FileCatalog implements Catalog {
             JournalEnvironment environment,
             JournalSettings settings,
             long syncMaxMillis) {
-        try {
-            LoadedJournal loaded = JournalRecovery.load(data.files(), settings.directories());
+        try (var recovery = new JournalRecovery(data.files(), settings.directories())) {
+            LoadedJournal loaded = recovery.load();
             var replay = new CatalogReplay(loaded, environment.clock().instant().getEpochSecond());
             String refusal = refusal(data, loaded, replay);
             var catalog = new FileCatalog(settings, environment, syncMaxMillis, replay.state(), refusal);
@@ -335,19 +335,25 @@ public final class FileCatalog implements Catalog {
         /**
          * @param nowSeconds Unix time; revocations of tokens that have expired by then are left out
          */
-        public CatalogReplay(LoadedJournal loaded, long nowSeconds) {
+        public CatalogReplay(LoadedJournal loaded, long nowSeconds) throws IOException {
             var snapshot = new ByteArrayOutputStream();
-            for (Frame frame : loaded.earlier().isEmpty() ? loaded.frames() : loaded.earlier()) {
-                try {
-                    switch (frame.kind()) {
-                        case SNAPSHOT -> snapshot.writeBytes(frame.payload());
-                        case SNAPSHOT_END -> state = CatalogJson.decodeState(snapshot.toByteArray());
-                        case RECORD -> apply(CatalogJson.decode(frame.payload()), nowSeconds);
-                    }
-                } catch (IllegalArgumentException | IllegalStateException e) {
-                    problem = "record " + frame.index() + " cannot be applied: " + e.getMessage();
-                    return;
+            Frames frames = loaded.earlier().isEmpty() ? loaded.frames() : loaded.earlier();
+            frames.read(frame -> {
+                if (problem == null) {
+                    apply(frame, snapshot, nowSeconds);
                 }
+            });
+        }
+
+        private void apply(Frame frame, ByteArrayOutputStream snapshot, long nowSeconds) {
+            try {
+                switch (frame.kind()) {
+                    case SNAPSHOT -> snapshot.writeBytes(frame.payload());
+                    case SNAPSHOT_END -> state = CatalogJson.decodeState(snapshot.toByteArray());
+                    case RECORD -> apply(CatalogJson.decode(frame.payload()), nowSeconds);
+                }
+            } catch (IllegalArgumentException | IllegalStateException e) {
+                problem = "record " + frame.index() + " cannot be applied: " + e.getMessage();
             }
         }
 

@@ -42,7 +42,7 @@ record FileClaimLog(Journal journal, OffsetTable table, Incarnation partition, C
         List<byte[]> encoded = changes.stream()
                 .map(change -> OffsetRecord.encode(List.of(change)))
                 .toList();
-        journal.lockOrRefuse();
+        journal.lockToAppend(encoded.stream().mapToLong(record -> record.length).sum(), deadline);
         try {
             if (!position().equals(after)) {
                 return OptionalLong.empty();

@@ -22,7 +22,6 @@ import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import io.keptlog.storage.journal.Journal.JournalEnvironment;
 import io.keptlog.storage.journal.Journal.JournalSettings;
-import io.keptlog.storage.journal.JournalFile.Frame;
 import io.keptlog.storage.journal.JournalRecovery.LoadedJournal;
 import io.keptlog.storage.journal.JournalRecovery.LoadedJournal.Condition;
 import io.keptlog.storage.journal.OffsetRecord.Incarnation;
@@ -32,6 +31,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
 import org.slf4j.Logger;
@@ -90,8 +90,8 @@ public final class FileOffsetStore implements OffsetStore {
             JournalSettings settings,
             ConsumerLimit limit) {
         var store = new FileOffsetStore(reports, settings, environment, limit);
-        try {
-            LoadedJournal loaded = JournalRecovery.load(data.files(), settings.directories());
+        try (var recovery = new JournalRecovery(data.files(), settings.directories())) {
+            LoadedJournal loaded = recovery.load();
             boolean understood = store.replay(loaded.earlier());
             understood = store.replay(loaded.frames()) && understood;
             boolean damaged = loaded.condition() == Condition.DAMAGED
@@ -123,17 +123,17 @@ public final class FileOffsetStore implements OffsetStore {
     }
 
     /** Whether every frame could be read. */
-    private boolean replay(List<Frame> frames) {
-        boolean understood = true;
-        for (Frame frame : frames) {
+    private boolean replay(Frames frames) throws IOException {
+        var understood = new AtomicBoolean(true);
+        frames.read(frame -> {
             try {
                 OffsetRecord.decode(frame.payload()).forEach(table::apply);
             } catch (IllegalArgumentException e) {
                 LOG.warn("{}: record {} cannot be read: {}", COMPONENT, frame.index(), e.getMessage());
-                understood = false;
+                understood.set(false);
             }
-        }
-        return understood;
+        });
+        return understood.get();
     }
 
     @Override
@@ -145,7 +145,7 @@ public final class FileOffsetStore implements OffsetStore {
     @Override
     public long store(PartitionSpec partition, ConsumerKey consumer, long offset) {
         Incarnation incarnation = Incarnation.of(partition);
-        journal.lockOrRefuse();
+        journal.lockToAppend(OffsetRecord.BYTES, Deadline.inMillis(Journal.LOCK_WAIT_MILLIS));
         try {
             table.requireRoom(incarnation, consumer);
             ConsumerOffset before = table.get(incarnation, consumer);
@@ -160,7 +160,7 @@ public final class FileOffsetStore implements OffsetStore {
     @Override
     public long delete(PartitionSpec partition, ConsumerKey consumer) {
         Incarnation incarnation = Incarnation.of(partition);
-        journal.lockOrRefuse();
+        journal.lockToAppend(OffsetRecord.BYTES, Deadline.inMillis(Journal.LOCK_WAIT_MILLIS));
         try {
             if (!table.knows(incarnation, consumer)) {
                 throw new KeptlogException(

@@ -23,6 +23,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -64,11 +65,11 @@ public final class FileRecoveryReports implements RecoveryReports, AutoCloseable
         var settings =
                 new JournalSettings(COMPONENT, data, List.of(directory), ErrorCode.SYNC_FAILED, ErrorCode.SYNC_FAILED);
         var reports = new FileRecoveryReports(settings, environment);
-        try {
+        try (var recovery = new JournalRecovery(data.files(), settings.directories())) {
             // This journal is opened before the others.
             LocalizedNames.rename(
                     data.files(), data.resolve("offsets"), directory, FileCatalog.directories(data.root()));
-            LoadedJournal loaded = JournalRecovery.load(data.files(), settings.directories());
+            LoadedJournal loaded = recovery.load();
             int unknown = reports.replay(loaded.earlier()) + reports.replay(loaded.frames());
             unknown += loaded.condition() == Condition.DAMAGED ? reports.replay(loaded.beyond()) : 0;
             reports.reportItself(loaded, data.made(PART), unknown);
@@ -95,20 +96,20 @@ public final class FileRecoveryReports implements RecoveryReports, AutoCloseable
         }
     }
 
-    private int replay(List<Frame> frames) {
-        int unknown = 0;
-        for (Frame frame : frames) {
+    private int replay(Frames frames) throws IOException {
+        var unknown = new AtomicInteger();
+        frames.read(frame -> {
             if (frame.kind() != Frame.Kind.SNAPSHOT_END) {
                 try {
                     KeptReport kept = ReportRecord.read(frame.payload());
                     remember(kept.id() == ReportRecord.NO_NUMBER ? numbered(kept.report()) : kept);
                 } catch (JacksonException | IllegalArgumentException e) {
                     LOG.warn("A recovery report cannot be read: {}", e.getMessage());
-                    unknown++;
+                    unknown.incrementAndGet();
                 }
             }
-        }
-        return unknown;
+        });
+        return unknown.get();
     }
 
     /**

@@ -20,7 +20,6 @@ import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.journal.JournalFile.Frame;
 import io.keptlog.storage.journal.JournalFile.Mark;
 import io.keptlog.storage.journal.JournalRecovery.LoadedJournal;
-import io.keptlog.storage.journal.JournalRecovery.LoadedJournal.Condition;
 import io.keptlog.storage.sync.GroupCommit;
 import io.keptlog.storage.sync.GroupCommit.Outcome;
 import io.keptlog.storage.sync.GroupCommit.Syncable;
@@ -34,6 +33,7 @@ import java.util.Objects;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -54,6 +54,8 @@ import org.slf4j.LoggerFactory;
 public final class Journal implements SyncTarget, AutoCloseable {
     /** A journal is compacted when the records after its snapshot are larger than this and larger than the snapshot. */
     private static final int JOURNAL_COMPACT_BYTES = 4 << 20;
+    /** A compaction begins after an fsync. When it is overdue by this much, the journal asks for that fsync itself. */
+    private static final int JOURNAL_OVERDUE_BYTES = 1 << 20;
     /** How long to wait after an abandoned compaction. */
     private static final int JOURNAL_REWRITE_PAUSE_MILLIS = 10_000;
     /** One part of a snapshot; limits the memory that a compaction takes. */
@@ -64,7 +66,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Journal.class);
     private static final long CHECKPOINT_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final long RESERVE_MILLIS = 5_000;
-    private static final long LOCK_WAIT_MILLIS = 5_000;
+    static final long LOCK_WAIT_MILLIS = 5_000;
 
     final JournalSettings settings;
     final JournalEnvironment environment;
@@ -78,6 +80,9 @@ public final class Journal implements SyncTarget, AutoCloseable {
     /** Guards all fields below. The journal's owner may hold it to decide and append in one step. */
     final ReentrantLock lock = new ReentrantLock();
 
+    /** Signalled when a compaction has failed, or its generation has become the active one. */
+    final Condition compactionOver = lock.newCondition();
+
     final JournalFeed feed;
 
     /** The generation that takes the records; null until there is space for the first one. */
@@ -88,6 +93,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
     private long appended;
     private boolean flushScheduled;
     private @Nullable JournalCompaction compaction;
+    private long compactNotBeforeNanos = System.nanoTime();
     private long lateEnd;
     private @Nullable Runnable late;
     private volatile boolean closed;
@@ -110,7 +116,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
 
     /** Logs and stores what recovery found, and what was done about it. Returns whether it was stored. */
     boolean report(Consumer<RecoveryReport> reports, LoadedJournal found, Action action, String detail) {
-        boolean nothingLost = found.condition() == Condition.ONE_COPY_BAD && action == Action.REBUILT;
+        boolean nothingLost = found.condition() == LoadedJournal.Condition.ONE_COPY_BAD && action == Action.REBUILT;
         var report = new RecoveryReport(
                 environment.clock.instant(),
                 null,
@@ -220,6 +226,9 @@ public final class Journal implements SyncTarget, AutoCloseable {
                 compaction.appended(records);
             }
             wrote(records.size());
+            if (isCompactionDue(JOURNAL_OVERDUE_BYTES)) {
+                kick();
+            }
             applied.run();
             feed.appended(records);
             return appended;
@@ -258,6 +267,42 @@ public final class Journal implements SyncTarget, AutoCloseable {
                             + "; nothing was changed.",
                     1);
         }
+    }
+
+    /**
+     * Takes the {@link #lock} for a request that will append this many bytes. While a compaction lags behind the
+     * writers, it first waits for that compaction, because the journal would otherwise grow without limit.
+     */
+    void lockToAppend(long bytes, Deadline deadline) {
+        lockOrRefuse();
+        if (!hasRoomFor(bytes) && !awaitRoom(bytes, deadline)) {
+            lock.unlock();
+            throw KeptlogException.retryable(
+                    ErrorCode.TRANSIENT_NOT_ACCEPTED,
+                    "Writes arrive faster than the disk can compact the " + settings.component
+                            + "; nothing was changed.",
+                    1);
+        }
+    }
+
+    private boolean awaitRoom(long bytes, Deadline deadline) {
+        var soon =
+                Deadline.inNanos(Math.min(deadline.remainingNanos(), TimeUnit.MILLISECONDS.toNanos(LOCK_WAIT_MILLIS)));
+        return soon.await(compactionOver, () -> hasRoomFor(bytes));
+    }
+
+    /** A fenced journal never completes its compaction. Its writers must get that refusal instead of waiting. */
+    private boolean hasRoomFor(long bytes) {
+        return compaction == null || compaction.hasRoomFor(bytes) || closed || groupCommit.failure() != null;
+    }
+
+    /** Call with the lock held. */
+    private boolean isCompactionDue(long overdueBytes) {
+        return active != null
+                && active.recordBytes() - overdueBytes > Math.max(settings.compactBytes, active.snapshotBytes())
+                && compaction == null
+                && !closed
+                && System.nanoTime() - compactNotBeforeNanos >= 0;
     }
 
     /** The end of everything appended so far. Call with the lock held. */
@@ -448,7 +493,6 @@ public final class Journal implements SyncTarget, AutoCloseable {
     /** The fsyncs that {@link GroupCommit} runs, one at a time. */
     private final class JournalSync implements Syncable {
         private long lastCheckpointNanos = System.nanoTime() - CHECKPOINT_NANOS;
-        private long compactNotBeforeNanos = System.nanoTime();
 
         @Override
         public String component() {
@@ -495,7 +539,6 @@ public final class Journal implements SyncTarget, AutoCloseable {
                 lock.unlock();
             }
             if (ended != null && !switchGeneration(ended)) {
-                compactNotBeforeNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(JOURNAL_REWRITE_PAUSE_MILLIS);
                 ended.discard();
             }
             lock.lock();
@@ -509,9 +552,8 @@ public final class Journal implements SyncTarget, AutoCloseable {
         }
 
         private void prepareNext(JournalFile generation, long nowNanos) throws IOException {
-            boolean large = generation.recordBytes() > Math.max(settings.compactBytes, generation.snapshotBytes());
-            if (large && compaction == null && !closed && nowNanos - compactNotBeforeNanos >= 0) {
-                compaction = new JournalCompaction(Journal.this, generation.number() + 1, state.get());
+            if (isCompactionDue(0)) {
+                compaction = new JournalCompaction(Journal.this, generation, state.get());
                 background.execute(compaction);
             }
             if (nowNanos - lastCheckpointNanos >= CHECKPOINT_NANOS && generation.writeCheckpoint()) {
@@ -534,7 +576,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
             try {
                 next = done.complete();
                 if (next == null) {
-                    compaction = null;
+                    abandonCompaction();
                     return false;
                 }
                 mark = next.written();
@@ -546,10 +588,12 @@ public final class Journal implements SyncTarget, AutoCloseable {
             JournalFile old;
             lock.lock();
             try {
-                compaction = null;
                 if (done.complete() == null) {
+                    abandonCompaction();
                     return false;
                 }
+                compaction = null;
+                compactionOver.signalAll();
                 next.publish();
                 old = Objects.requireNonNull(active, "active");
                 active = next;
@@ -560,6 +604,12 @@ public final class Journal implements SyncTarget, AutoCloseable {
             closeFile(old);
             retireOthers(next, old.number(), List.of());
             return true;
+        }
+
+        /** Call with the lock held. */
+        private void abandonCompaction() {
+            compaction = null;
+            compactNotBeforeNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(JOURNAL_REWRITE_PAUSE_MILLIS);
         }
     }
 

@@ -14,12 +14,20 @@ import org.slf4j.LoggerFactory;
 /**
  * Writes the next generation beside the active one: a snapshot, then the records appended meanwhile, which wait in a bounded backlog. Its
  * fsync here leaves little to do for the journal, which completes the generation and switches to it between two fsyncs of the active one.
- * A crash leaves temporary files, which the next start deletes. A failure ends this compaction only, except that a failed fsync fences the
+ * Writers wait when the backlog is full, so a compaction ends under any load. A crash leaves temporary files, which the next start deletes. A failure ends this compaction only, except that a failed fsync fences the
  * journal.
  */
 final class JournalCompaction implements Runnable {
-    /** Records that arrive during a compaction are queued; if they exceed this size, the compaction is abandoned and tried later. */
+    /** This much may be appended during one compaction. A large snapshot takes longer to write, and allows a part of its own size. */
     private static final int JOURNAL_BACKLOG_BYTES = 16 << 20;
+
+    private static final int BACKLOG_PART_OF_SNAPSHOT = 4;
+
+    /** Larger writes leave the last quarter of the backlog to the others, so that one group's results do not stop all groups. */
+    private static final int SMALL_WRITE_BYTES = 4 << 10;
+
+    /** The backlog is written in parts of this size, because each write copies its records. */
+    private static final int COPY_PART_BYTES = 1 << 20;
 
     private static final Logger LOG = LoggerFactory.getLogger(JournalCompaction.class);
     /** A smaller backlog is copied by the journal. */
@@ -28,18 +36,24 @@ final class JournalCompaction implements Runnable {
     private final Journal journal;
     private final long number;
     private final Iterable<byte[]> snapshot;
+    private final long maxBytes;
 
     // The journal's lock guards these fields.
     private List<byte[]> backlog = new ArrayList<>();
     private long backlogBytes;
+
+    /** All that was appended since the snapshot, including what has left the backlog. */
+    private long appendedBytes;
+
     private @Nullable JournalFile next;
     private boolean failed;
     private boolean ended;
 
     /** Call with the journal's lock held, so that the backlog begins where the snapshot ends. */
-    JournalCompaction(Journal journal, long number, Iterable<byte[]> snapshot) {
+    JournalCompaction(Journal journal, JournalFile active, Iterable<byte[]> snapshot) {
         this.journal = journal;
-        this.number = number;
+        this.number = active.number() + 1;
+        this.maxBytes = Math.max(JOURNAL_BACKLOG_BYTES, active.snapshotBytes() / BACKLOG_PART_OF_SNAPSHOT);
         this.snapshot = snapshot;
     }
 
@@ -86,8 +100,11 @@ final class JournalCompaction implements Runnable {
         } finally {
             journal.lock.unlock();
         }
-        if (!records.isEmpty()) {
-            generation.append(Frame.Kind.RECORD, records);
+        for (int from = 0, to = 0; from < records.size(); from = to) {
+            for (long partBytes = 0; to < records.size() && partBytes < COPY_PART_BYTES; to++) {
+                partBytes += JournalLayout.frameBytes(records.get(to).length);
+            }
+            generation.append(Frame.Kind.RECORD, records.subList(from, to));
         }
         return bytes;
     }
@@ -105,9 +122,15 @@ final class JournalCompaction implements Runnable {
         try {
             failed = true;
             backlog = new ArrayList<>();
+            journal.compactionOver.signalAll();
         } finally {
             journal.lock.unlock();
         }
+    }
+
+    /** Returns whether a write of this size may go ahead during this compaction. Call with the journal's lock held. */
+    boolean hasRoomFor(long bytes) {
+        return failed || appendedBytes < (bytes <= SMALL_WRITE_BYTES ? maxBytes : maxBytes / 4 * 3);
     }
 
     /** The active generation has taken these records. Call with the journal's lock held. */
@@ -117,10 +140,12 @@ final class JournalCompaction implements Runnable {
         }
         for (byte[] bytes : records) {
             backlog.add(bytes);
-            backlogBytes += bytes.length;
+            backlogBytes += JournalLayout.frameBytes(bytes.length);
+            appendedBytes += JournalLayout.frameBytes(bytes.length);
         }
-        if (backlogBytes > JOURNAL_BACKLOG_BYTES) {
-            fail(new IOException("more than " + JOURNAL_BACKLOG_BYTES + " bytes were appended meanwhile"));
+        // Only writers that do not ask for room can get this far, such as a huge change of the catalog.
+        if (backlogBytes > 2 * maxBytes) {
+            fail(new IOException("more than " + 2 * maxBytes + " bytes were appended meanwhile"));
         }
     }
 

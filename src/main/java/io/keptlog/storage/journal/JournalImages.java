@@ -10,6 +10,7 @@ import io.keptlog.storage.journal.JournalRecovery.LoadedJournal;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 
@@ -30,20 +31,21 @@ public final class JournalImages {
     }
 
     private static JournalChanges read(FileLayer files, List<Path> directories, String name) throws IOException {
-        LoadedJournal loaded = JournalRecovery.load(files, directories);
-        if (loaded.condition() == LoadedJournal.Condition.DAMAGED
-                || loaded.condition() == LoadedJournal.Condition.EMPTY) {
-            throw new IOException("The " + name + " is damaged: " + loaded.detail() + ". Run 'keptlog verify'.");
+        try (var recovery = new JournalRecovery(files, directories)) {
+            LoadedJournal loaded = recovery.load();
+            if (loaded.condition() == LoadedJournal.Condition.DAMAGED
+                    || loaded.condition() == LoadedJournal.Condition.EMPTY) {
+                throw new IOException("The " + name + " is damaged: " + loaded.detail() + ". Run 'keptlog verify'.");
+            }
+            var snapshot = new ArrayList<byte[]>();
+            var records = new ArrayList<byte[]>();
+            loaded.frames().read(frame -> {
+                if (frame.kind() != JournalFile.Frame.Kind.SNAPSHOT_END) {
+                    (frame.kind() == JournalFile.Frame.Kind.SNAPSHOT ? snapshot : records).add(frame.payload());
+                }
+            });
+            return new JournalChanges(snapshot, records);
         }
-        return new JournalChanges(
-                payloads(loaded, JournalFile.Frame.Kind.SNAPSHOT), payloads(loaded, JournalFile.Frame.Kind.RECORD));
-    }
-
-    private static List<byte[]> payloads(LoadedJournal loaded, JournalFile.Frame.Kind kind) {
-        return loaded.frames().stream()
-                .filter(frame -> frame.kind() == kind)
-                .map(JournalFile.Frame::payload)
-                .toList();
     }
 
     /** @throws IllegalArgumentException or IllegalStateException: the records are not a catalog's */

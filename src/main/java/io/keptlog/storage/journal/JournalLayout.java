@@ -71,8 +71,8 @@ final class JournalLayout {
         return ChecksummedFile.seal(block, HEADER_MAGIC, 0, 0);
     }
 
-    static @Nullable Header header(MemorySegment file) {
-        ByteBuffer content = content(file, 0, BLOCK_BYTES, HEADER_MAGIC, 0, 0);
+    static @Nullable Header header(MemorySegment block) {
+        ByteBuffer content = content(block, BLOCK_BYTES, HEADER_MAGIC, 0, 0);
         return content == null || content.getInt() != VERSION
                 ? null
                 : new Header(content.getLong(8), content.getLong(16));
@@ -88,19 +88,16 @@ final class JournalLayout {
     }
 
     /** How many frames were on stable storage according to this slot; 0 when it is not valid. */
-    static long slotFrames(long id, MemorySegment file, long at) {
-        ByteBuffer content = content(file, at, BLOCK_BYTES, SLOT_MAGIC, id, 0);
+    static long slotFrames(long id, MemorySegment block) {
+        ByteBuffer content = content(block, BLOCK_BYTES, SLOT_MAGIC, id, 0);
         return content == null ? 0 : content.getLong(8);
     }
 
     /** The content of a valid block, or null. The seed prevents that a block of another file or place is accepted. */
-    private static @Nullable ByteBuffer content(
-            MemorySegment file, long at, long length, int magic, long id, long position) {
-        if (at + length > file.byteSize()) {
-            return null;
-        }
-        MemorySegment block = file.asSlice(at, length);
-        return ChecksummedFile.isValid(block, magic, id, position) ? ChecksummedFile.content(block) : null;
+    private static @Nullable ByteBuffer content(MemorySegment block, long length, int magic, long id, long position) {
+        return block.byteSize() == length && ChecksummedFile.isValid(block, magic, id, position)
+                ? ChecksummedFile.content(block)
+                : null;
     }
 
     static int frameBytes(int payloadBytes) {
@@ -130,11 +127,11 @@ final class JournalLayout {
         return frames;
     }
 
-    /** The valid frame at this position, or null. */
-    static @Nullable Frame frame(long id, MemorySegment file, long at) {
-        int length = plausibleLength(file, at);
+    /** Returns the frame that consists of these bytes without its padding, or null if it is not valid at this position. */
+    static @Nullable Frame frame(long id, long position, MemorySegment bytes) {
+        int length = plausibleLength(bytes, bytes.byteSize());
         ByteBuffer content =
-                length < 0 ? null : content(file, at, FRAME_HEADER_BYTES + (long) length, FRAME_MAGIC, id, at);
+                length < 0 ? null : content(bytes, FRAME_HEADER_BYTES + (long) length, FRAME_MAGIC, id, position);
         Frame.Kind kind = content == null ? null : Frame.Kind.of(content.getInt(4));
         if (content == null || kind == null) {
             return null;
@@ -144,13 +141,17 @@ final class JournalLayout {
         return new Frame(kind, content.getLong(8), content.getLong(16), payload);
     }
 
-    /** The payload length in the frame header at this position, or −1 when there is no plausible header. */
-    static int plausibleLength(MemorySegment file, long at) {
-        long left = file.byteSize() - at - FRAME_HEADER_BYTES;
-        if (left < 0 || file.get(ChecksummedFile.U32, at) != FRAME_MAGIC) {
+    /**
+     * Returns the payload length in this frame header, or −1 if the header is not plausible.
+     *
+     * @param leftBytes the bytes from the beginning of the header to the end of the file
+     */
+    static int plausibleLength(MemorySegment header, long leftBytes) {
+        if (header.byteSize() < FRAME_HEADER_BYTES || header.get(ChecksummedFile.U32, 0) != FRAME_MAGIC) {
             return -1;
         }
-        int length = file.get(ChecksummedFile.U32, at + ChecksummedFile.CONTENT_AT);
-        return length >= 0 && length <= Math.min(left, JournalFile.JOURNAL_RECORD_MAX_BYTES) ? length : -1;
+        int length = header.get(ChecksummedFile.U32, ChecksummedFile.CONTENT_AT);
+        long max = Math.min(leftBytes - FRAME_HEADER_BYTES, JournalFile.JOURNAL_RECORD_MAX_BYTES);
+        return length >= 0 && length <= max ? length : -1;
     }
 }

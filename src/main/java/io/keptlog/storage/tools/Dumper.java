@@ -339,8 +339,13 @@ public final class Dumper {
         return bytes;
     }
 
-    private void journal() {
-        ScannedFile scanned = JournalRecovery.read(files, file);
+    private void journal() throws IOException {
+        try (var recovery = new JournalRecovery(files, List.of())) {
+            journal(recovery.read(file));
+        }
+    }
+
+    private void journal(ScannedFile scanned) throws IOException {
         sink.accept(Line.of("journal")
                 .with("generation", scanned.generation())
                 .name("verdict", scanned.verdict())
@@ -350,8 +355,7 @@ public final class Dumper {
                 .with("end_position", scanned.endPosition())
                 .withUnlessNull("detail", scanned.detail().isEmpty() ? null : scanned.detail()));
         var snapshot = new ByteArrayOutputStream();
-        Stream.concat(scanned.frames().stream(), scanned.beyond().stream())
-                .forEach(frame -> journalFrame(frame, snapshot));
+        scanned.frames().plus(scanned.beyond()).read(frame -> journalFrame(frame, snapshot));
     }
 
     /** @param snapshot collects the parts of the snapshot: it is split at any byte, so it can only be read as a whole */

@@ -35,7 +35,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Function;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -137,54 +136,58 @@ public final class Verifier {
 
     /** @return the catalog, or null when it may be incomplete */
     private @Nullable CatalogState catalog() {
-        LoadedJournal loaded = load("catalog journal", "catalog", FileCatalog.directories(data.root()));
-        if (loaded == null) {
+        try (var recovery = new JournalRecovery(files, FileCatalog.directories(data.root()))) {
+            LoadedJournal loaded = load("catalog journal", "catalog", recovery);
+            var replay = new CatalogReplay(loaded, Instant.now().getEpochSecond());
+            if (replay.problem() != null) {
+                damage("catalog journal", Found.JOURNAL_DAMAGE, data.root().resolve("catalog"), replay.problem() + ".");
+            }
+            boolean whole = replay.problem() == null
+                    && loaded.condition() != Condition.DAMAGED
+                    && loaded.condition() != Condition.EMPTY;
+            return whole ? replay.state() : null;
+        } catch (IOException e) {
+            unreadableJournal("catalog journal", "catalog", e);
             return null;
         }
-        var replay = new CatalogReplay(loaded, Instant.now().getEpochSecond());
-        if (replay.problem() != null) {
-            damage("catalog journal", Found.JOURNAL_DAMAGE, data.root().resolve("catalog"), replay.problem() + ".");
-        }
-        boolean whole = replay.problem() == null
-                && loaded.condition() != Condition.DAMAGED
-                && loaded.condition() != Condition.EMPTY;
-        return whole ? replay.state() : null;
     }
 
     /** Checks that this version can read each record of a journal. */
     private void decode(String component, String part, Function<byte[], ?> decoder) {
         Path directory = data.root().resolve(part);
-        LoadedJournal loaded = load(component, part, List.of(directory));
-        if (loaded == null) {
-            return;
-        }
-        Stream.of(loaded.earlier(), loaded.frames(), loaded.beyond())
-                .flatMap(List::stream)
-                .filter(frame -> frame.kind() != Frame.Kind.SNAPSHOT_END)
-                .forEach(frame -> {
-                    try {
+        try (var recovery = new JournalRecovery(files, List.of(directory))) {
+            LoadedJournal loaded = load(component, part, recovery);
+            loaded.earlier().plus(loaded.frames()).plus(loaded.beyond()).read(frame -> {
+                try {
+                    if (frame.kind() != Frame.Kind.SNAPSHOT_END) {
                         Object unused = decoder.apply(frame.payload());
-                    } catch (RuntimeException e) {
-                        damage(
-                                component,
-                                Found.JOURNAL_DAMAGE,
-                                directory,
-                                "Record " + frame.index() + " is intact, but this version cannot read it: "
-                                        + e.getMessage());
                     }
-                });
+                } catch (RuntimeException e) {
+                    damage(
+                            component,
+                            Found.JOURNAL_DAMAGE,
+                            directory,
+                            "Record " + frame.index() + " is intact, but this version cannot read it: "
+                                    + e.getMessage());
+                }
+            });
+        } catch (IOException e) {
+            unreadableJournal(component, part, e);
+        }
     }
 
-    /** Reads every frame of every copy. Returns null when that is impossible. */
-    private @Nullable LoadedJournal load(String component, String part, List<Path> copies) {
+    private void unreadableJournal(String component, String part, IOException cause) {
+        damage(
+                component,
+                Found.READ_ERROR,
+                data.root().resolve(part),
+                "The journal cannot be read: " + cause.getMessage());
+    }
+
+    /** Checks every frame of every copy. */
+    private LoadedJournal load(String component, String part, JournalRecovery recovery) throws IOException {
         Path directory = data.root().resolve(part);
-        LoadedJournal loaded;
-        try {
-            loaded = JournalRecovery.load(files, copies);
-        } catch (IOException e) {
-            damage(component, Found.READ_ERROR, directory, "The journal cannot be read: " + e.getMessage());
-            return null;
-        }
+        LoadedJournal loaded = recovery.load();
         journalRecords += loaded.frames().size() + loaded.beyond().size();
         boolean torn = loaded.condition() == Condition.TORN;
         if (loaded.condition() == Condition.EMPTY) {

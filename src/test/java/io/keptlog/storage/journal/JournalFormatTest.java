@@ -8,7 +8,6 @@ import io.keptlog.storage.file.FileLayer.Mode;
 import io.keptlog.storage.file.FileLayer.StoreFile;
 import io.keptlog.storage.file.SimulatedFiles;
 import io.keptlog.storage.journal.JournalFile.Frame;
-import io.keptlog.storage.journal.JournalRecovery.LoadedJournal;
 import io.keptlog.storage.journal.JournalRecovery.LoadedJournal.Condition;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -59,15 +58,23 @@ class JournalFormatTest {
         }
     }
 
-    private LoadedJournal load(byte[] bytes) throws IOException {
+    private Loaded load(byte[] bytes) throws IOException {
         try (StoreFile file = files.open(FILE, Mode.READ_WRITE)) {
             file.truncate(0);
             file.write(MemorySegment.ofArray(bytes), 0);
         }
-        return JournalRecovery.load(files, List.of(DIRECTORY));
+        try (var recovery = new JournalRecovery(files, List.of(DIRECTORY))) {
+            var found = recovery.load();
+            var loaded = new Loaded(found.condition(), new ArrayList<>(), new ArrayList<>());
+            found.frames().read(loaded.frames()::add);
+            found.beyond().read(loaded.beyond()::add);
+            return loaded;
+        }
     }
 
-    private void isPrefix(LoadedJournal loaded, String as) {
+    private record Loaded(Condition condition, List<Frame> frames, List<Frame> beyond) {}
+
+    private void isPrefix(Loaded loaded, String as) {
         List<Frame> records = loaded.frames().stream()
                 .filter(f -> f.kind() == Frame.Kind.RECORD)
                 .toList();
@@ -83,7 +90,7 @@ class JournalFormatTest {
     @Test
     void whatIsWrittenIsRead() throws IOException {
         for (int round = 0; round < 50; round++) {
-            LoadedJournal loaded = load(write(random.nextInt(30), random.nextBoolean()));
+            Loaded loaded = load(write(random.nextInt(30), random.nextBoolean()));
             assertThat(loaded.condition()).as("seed " + seed).isEqualTo(Condition.CLEAN);
             assertThat(loaded.frames()).hasSize(written.size() + 1);
             isPrefix(loaded, "seed " + seed);
@@ -97,7 +104,7 @@ class JournalFormatTest {
             int at = JournalLayout.FRAMES_AT + random.nextInt((int) end - JournalLayout.FRAMES_AT);
             bytes[at] ^= (byte) (1 << random.nextInt(8));
             String as = "seed " + seed + " round " + round + " byte " + at;
-            LoadedJournal loaded = load(bytes);
+            Loaded loaded = load(bytes);
             isPrefix(loaded, as);
             // A bit of the padding after a payload belongs to nothing.
             boolean padding = loaded.frames().size() == written.size() + 1;
@@ -115,7 +122,7 @@ class JournalFormatTest {
                 length--; // A missing zero reads as a zero.
             }
             for (int cut = 0; cut < length; cut += 1 + random.nextInt(40)) {
-                LoadedJournal loaded = load(Arrays.copyOf(bytes, cut));
+                Loaded loaded = load(Arrays.copyOf(bytes, cut));
                 isPrefix(loaded, "seed " + seed + " cut " + cut);
                 // A cut in the padding after the last payload takes nothing away.
                 boolean whole = loaded.frames().size() == written.size() + 1;
@@ -135,7 +142,7 @@ class JournalFormatTest {
             int snapshotEnd = JournalLayout.FRAMES_AT + JournalLayout.FRAME_HEADER_BYTES;
             int from = snapshotEnd + random.nextInt((int) end - snapshotEnd);
             Arrays.fill(bytes, from / 512 * 512 < snapshotEnd ? snapshotEnd : from / 512 * 512, bytes.length, (byte) 0);
-            LoadedJournal loaded = load(bytes);
+            Loaded loaded = load(bytes);
             isPrefix(loaded, "seed " + seed);
             assertThat(loaded.condition()).as("seed " + seed).isIn(Condition.CLEAN, Condition.TORN);
         }
@@ -152,7 +159,7 @@ class JournalFormatTest {
                     System.arraycopy(before, sector, bytes, sector, 512);
                 }
             }
-            LoadedJournal loaded = load(bytes);
+            Loaded loaded = load(bytes);
             isPrefix(loaded, "seed " + seed + " round " + round);
             assertThat(loaded.condition())
                     .as("seed " + seed + " round " + round)
@@ -166,7 +173,7 @@ class JournalFormatTest {
         byte[] bytes = write(0, false);
         int at = JournalLayout.FRAMES_AT + JournalLayout.FRAME_HEADER_BYTES;
         System.arraycopy(other, at, bytes, at, other.length - at);
-        LoadedJournal loaded = load(bytes);
+        Loaded loaded = load(bytes);
         assertThat(loaded.frames()).hasSize(1);
         assertThat(loaded.beyond()).isEmpty();
 
@@ -181,7 +188,7 @@ class JournalFormatTest {
     void aHeaderOfAnotherVersionIsNotRead() throws IOException {
         byte[] bytes = write(2, false);
         bytes[8] = 2;
-        LoadedJournal loaded = load(bytes);
+        Loaded loaded = load(bytes);
         assertThat(loaded.condition()).isEqualTo(Condition.DAMAGED);
         assertThat(loaded.frames()).isEmpty();
     }
