@@ -195,6 +195,18 @@ public enum ErrorCode {
     CLAIM_EXPIRED(409),
     /** An earlier message of the same key or partition is not acknowledged. Nothing was changed. */
     ACK_OUT_OF_ORDER(409),
+    /**
+     * The group is a queue or has claimed, so storing or deleting its offset would end or repeat jobs. Look at its messages with
+     * {@code keptlog tail}, repeat jobs with a reset, or end them with a skip.
+     */
+    GROUP_TAKES_NO_OFFSET(409),
+    /** The reset would only move the group forward, and a reset ends no job. Skip the jobs instead. Nothing was changed. */
+    NOTHING_TO_REPEAT(409),
+    /**
+     * The group has forgotten how some of the jobs have ended that the reset would repeat, so they may have been skipped or cancelled.
+     * {@code reason} counts them. Choose a later time, or add {@code include_skipped}.
+     */
+    JOB_ENDS_FORGOTTEN(409),
     /** The claim's id is damaged, or belongs to another group. */
     CLAIM_NOT_FOUND(404),
     /**

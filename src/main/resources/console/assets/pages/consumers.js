@@ -36,7 +36,8 @@ function lag(messages) {
 
 /** A group's lag is in the table of groups: its stored offsets don't tell which of the later messages it has finished. */
 function consumer(frame, positions, open, groups, again) {
-  const isGroup = positions[0].consumer_kind === 'consumer_group' && groups.some((group) => group.id === positions[0].consumer_id);
+  const group = positions[0].consumer_kind === 'consumer_group' ? groups.find(({id}) => id === positions[0].consumer_id) : undefined;
+  const isGroup = group !== undefined;
   const behind = positions.reduce((sum, p) => sum + BigInt(p.lag), 0n);
   // The lag counts only partitions in which the consumer has stored an offset.
   const part = positions.length < frame.topic.partitions.length && h('span', {class: 'quiet'}, ` in ${positions.length} of ${frame.topic.partitions.length} partitions; no offset stored in the rest`);
@@ -58,7 +59,7 @@ function consumer(frame, positions, open, groups, again) {
               'span',
               {class: 'row-actions'},
               h('a', {class: 'button small', href: `#${frame.at}?partition=${p.partition_id}&from=offset&value=${BigInt(p.stored_offset) + 1n}`, 'aria-label': `Next messages of ${name(p)} in partition ${p.partition_id}`}, 'Next messages'),
-              button('Delete', () => forget(frame, p, again), {kind: 'small', 'aria-label': `Delete the offset of ${name(p)} in partition ${p.partition_id}`}),
+              group?.takes_offsets !== false && button('Delete', () => forget(frame, p, again), {kind: 'small', 'aria-label': `Delete the offset of ${name(p)} in partition ${p.partition_id}`}),
             ),
           {number: true},
         ],

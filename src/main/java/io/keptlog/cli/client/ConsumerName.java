@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.client;
 
+import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.client.internal.Body;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
@@ -10,6 +11,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.MissingNode;
 
 /** A consumer or a consumer group, and its stored offsets. A command takes it as an argument group. */
 public final class ConsumerName {
@@ -29,18 +31,31 @@ public final class ConsumerName {
 
     /** A consumer and a group can have the same name, but each has its own offsets. */
     public void warnIfAlsoAGroup(ServerClient client, TopicName topic) throws IOException {
-        if (group != null) {
-            return;
-        }
-        try {
-            client.get(topic.path() + ServerClient.path("consumer-groups", id()));
+        if (group == null && !findGroup(client, topic).isMissingNode()) {
             System.err.println(
                     "Note: there is also a group " + id() + ", with its own offsets. To choose it, use --group.");
+        }
+    }
+
+    /** Refuses a queue, or a group that has claimed, before the command has printed anything. The server would refuse its offset later. */
+    public void requireTakesOffsets(ServerClient client, TopicName topic) throws IOException {
+        if (group != null && !findGroup(client, topic).path("takes_offsets").asBoolean(true)) {
+            throw new Impossible(
+                    "The group " + group + " hands out jobs, so changing its offset would end or repeat them."
+                            + " Nothing was changed. Use 'keptlog tail' to look at the messages, 'keptlog group reset' to repeat"
+                            + " jobs, or 'keptlog group skip' to end them.");
+        }
+    }
+
+    /** Returns a missing node if there is no group of this name, or if the user may not see it. */
+    private JsonNode findGroup(ServerClient client, TopicName topic) throws IOException {
+        try {
+            return client.get(topic.path() + ServerClient.path("consumer-groups", id()));
         } catch (ServerRefused e) {
-            // There is no such group, or this user may not see it.
             if (e.status() != HttpURLConnection.HTTP_NOT_FOUND && e.status() != HttpURLConnection.HTTP_FORBIDDEN) {
                 throw e;
             }
+            return MissingNode.getInstance();
         }
     }
 

@@ -29,7 +29,7 @@ import tools.jackson.databind.JsonNode;
         name = "consume",
         description =
                 "Prints the messages after the stored offset of a consumer or group, and stores the new offset after"
-                        + " each batch (at least once). Creates the group if it does not exist. Does not share work: see 'keptlog work'.",
+                        + " each batch (at least once). Creates the group if it does not exist. Does not share work, and refuses a queue or a group that has claimed: see 'keptlog work' and 'keptlog tail'.",
         footer = ServerCommand.EXIT_CODES)
 public final class ConsumeCommand extends ServerCommand {
     private static final int BATCH_MAX = 10_000;
@@ -73,6 +73,12 @@ public final class ConsumeCommand extends ServerCommand {
     protected void run(ServerClient client) throws IOException, InterruptedException {
         if (batch < 1 || batch > BATCH_MAX) {
             throw new Misuse("--batch must be between 1 and " + BATCH_MAX + ".");
+        }
+        if (!noStore) {
+            boolean unused = request(isRetry -> {
+                consumer.requireTakesOffsets(client, topic);
+                return true;
+            });
         }
         if (consumer.isGroup()) {
             System.err.println(

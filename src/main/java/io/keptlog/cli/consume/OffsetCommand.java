@@ -25,7 +25,8 @@ import tools.jackson.databind.node.ArrayNode;
 
 @Command(
         name = "offset",
-        description = "Shows, sets and deletes the stored offsets of a consumer or group.",
+        description =
+                "Shows, sets and deletes the stored offsets of a consumer or group. Those of a queue, or of a group that has claimed, can only be shown.",
         footer = ServerCommand.EXIT_CODES,
         synopsisSubcommandLabel = "(show | set | delete)",
         subcommands = {OffsetCommand.Show.class, OffsetCommand.Store.class, OffsetCommand.Delete.class})
@@ -106,6 +107,7 @@ public final class OffsetCommand {
                         "OFFSET must be a number or 'last'. To start again at the oldest message, use 'offset delete'.");
             }
             topic.requireUnambiguous(client);
+            consumer.requireTakesOffsets(client, topic);
             int[] partitions = topic.partitions(client, partition);
             if (!last && partitions.length > 1) {
                 throw new Misuse("Topic " + topic + " has " + partitions.length
@@ -136,6 +138,7 @@ public final class OffsetCommand {
         @Override
         protected void run(ServerClient client) throws IOException, InterruptedException {
             topic.requireUnambiguous(client);
+            consumer.requireTakesOffsets(client, topic);
             ArrayNode offsets = storedOffsets(client);
             if (offsets.isEmpty()) {
                 throw new Impossible(consumer.id() + " has no stored offset in " + topic

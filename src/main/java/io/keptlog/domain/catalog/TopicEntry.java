@@ -253,6 +253,11 @@ public record TopicEntry(
             return starts != null || claimed || !options.explicit().isEmpty();
         }
 
+        /** Whether a client may store its offset. The offset of a queue, or of a group that has claimed, follows its jobs. */
+        public boolean takesOffsets() {
+            return !claimed && options.queue() == null;
+        }
+
         /** Null if the group has no stored start. */
         public @Nullable StartOffset startIn(PartitionSpec partition) {
             return starts == null

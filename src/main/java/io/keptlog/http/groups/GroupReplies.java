@@ -110,6 +110,10 @@ final class GroupReplies {
                             types = {"string", "null"})
                     @Nullable
                     String pauseReason,
+            @Schema(
+                            description =
+                                    "Whether a client may store its offset. False for a queue, and for a group that has claimed.")
+                    boolean takesOffsets,
             @Schema(description = "The problems that need attention. Empty if all is well.")
                     List<FindingReply> attention,
             @JsonUnwrapped LagReply lag,
@@ -125,6 +129,7 @@ final class GroupReplies {
                     OptionReply.of(view.options()),
                     options.paused(),
                     options.pauseReason(),
+                    view.entry().takesOffsets(),
                     FindingReply.ofAll(attention.of(one)),
                     LagReply.of(one.lag()),
                     ClaimCounts.of(one.lag()));
