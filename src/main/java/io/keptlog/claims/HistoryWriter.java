@@ -68,9 +68,12 @@ final class HistoryWriter {
         }
         if (!ended.spans.isEmpty()) {
             changes.make(new Change.Outcomes(List.copyOf(ended.spans)));
-            long forgotten = Math.max(ended.droppedEnd, history.excessEnd(rangesMax));
-            if (forgotten > 0) {
-                changes.make(new Change.Forgotten(forgotten));
+            if (ended.droppedEnd > 0) {
+                changes.make(new Change.Forgotten(ended.droppedEnd));
+            }
+            Change.History trimmed = history.trimmedTo(rangesMax);
+            if (trimmed != null) {
+                changes.make(trimmed);
             }
         }
         if (!ended.runs.isEmpty() && end != JobEnd.FINISHED) {
@@ -92,6 +95,7 @@ final class HistoryWriter {
         private final JobEnd end;
         private final ArrayDeque<JobHistory.Span> spans = new ArrayDeque<>(0);
         private final ArrayDeque<Ending.Run> runs = new ArrayDeque<>(1);
+        private final long rangedEnd = history.rangedEnd();
 
         /** The exclusive end of the spans for which there was no room. */
         private long droppedEnd;
@@ -107,8 +111,10 @@ final class HistoryWriter {
             if (runs.size() > ClaimCall.MESSAGES_MAX) {
                 runs.removeFirst();
             }
-            if (end != JobEnd.DONE || wasMoved || from < history.exactFrom()) {
+            if (end != JobEnd.DONE || wasMoved) {
                 addSpan(from, to, new JobHistory.Outcome(end, wasMoved));
+            } else if (from < rangedEnd) {
+                addSpan(from, Math.min(to, rangedEnd), JobHistory.Outcome.DONE);
             }
         }
 

@@ -6,25 +6,34 @@ import com.google.common.collect.Range;
 import com.google.common.collect.RangeMap;
 import com.google.common.collect.TreeRangeMap;
 import io.keptlog.domain.claims.JobEnd;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * How the finished jobs of one group in one partition have ended. Most jobs are done, so the history has only the
  * ranges of the other jobs: a finished offset from {@link #exactFrom} on that is in no range is done. Before that
- * offset, only the ranges are known. So a job that ends there always gets a range, even if it is done.
+ * offset, only the ranges are known.
+ *
+ * <p>A full history forgets the ranges that have ended first, and raises {@link #exactFrom} past them. That must not
+ * affect a job that has ended later, so a job that is done gets a range too if it ends before {@link #rangedEnd}.
  *
  * <p>A message that is addressed to another group gets no range either. Whoever reads the history must therefore check
  * that the message was meant for this group. Not thread-safe.
  */
 final class JobHistory {
+    /** The history keeps so many ranges of jobs that are simply done, and as many of other jobs. */
     static final int RANGES_MAX = 10_000;
 
     /** The limit of ranges while the group is among the largest ones, and the memory for claims is short. */
     static final int RANGES_MAX_SHORT = 100;
 
-    private static final int RANGE_BYTES = 160;
+    /** A full history forgets one part in so many at once, because it must then be stored whole. */
+    private static final int FORGOTTEN_PARTS = 10;
+
+    private static final int RANGE_BYTES = 184;
 
     /** @param wasMoved whether the job was copied to a dead letter topic before it ended */
     record Outcome(JobEnd end, boolean wasMoved) {
@@ -35,17 +44,18 @@ final class JobHistory {
     /** @param to exclusive */
     record Span(long from, long to, Outcome outcome) {}
 
-    private final RangeMap<Long, Outcome> ranges = TreeRangeMap.create();
+    /** @param order is higher for a range whose last job has ended later */
+    private record Ended(Outcome outcome, long order) {}
+
+    private final RangeMap<Long, Ended> ranges = TreeRangeMap.create();
+    private long nextOrder;
+    private long doneRanges;
     private long exactFrom = Long.MAX_VALUE;
     private long beganMillis;
 
     /** Returns false until the group's first step has begun the history. Nothing is recorded until then. */
     boolean hasBegun() {
         return exactFrom != Long.MAX_VALUE;
-    }
-
-    long exactFrom() {
-        return exactFrom;
     }
 
     long beganMillis() {
@@ -56,33 +66,92 @@ final class JobHistory {
         beganMillis = history.beganMillis();
         exactFrom = history.exactFrom();
         ranges.clear();
+        doneRanges = 0;
         add(history.spans());
     }
 
+    /** Returns the whole history, with its spans in the order in which they have ended. */
     Change.History snapshot() {
         return new Change.History(
                 beganMillis,
                 exactFrom,
-                ranges.asMapOfRanges().entrySet().stream().map(JobHistory::span).toList());
+                ranges.asMapOfRanges().entrySet().stream()
+                        .sorted(Comparator.comparingLong(range -> range.getValue().order))
+                        .map(JobHistory::span)
+                        .toList());
+    }
+
+    /** Returns the offset before which a job that is done needs a range. */
+    long rangedEnd() {
+        return ranges.asMapOfRanges().isEmpty()
+                ? exactFrom
+                : Math.max(exactFrom, ranges.span().upperEndpoint());
     }
 
     void add(List<Span> spans) {
-        spans.forEach(span -> ranges.putCoalescing(Range.closedOpen(span.from, span.to), span.outcome));
+        for (Span span : spans) {
+            Range<Long> joined = Range.closedOpen(span.from, span.to);
+            for (long neighbour : new long[] {span.from - 1, span.to}) {
+                Map.Entry<Range<Long>, Ended> range = ranges.getEntry(neighbour);
+                if (range != null && range.getValue().outcome.equals(span.outcome)) {
+                    joined = joined.span(range.getKey());
+                }
+            }
+            set(joined.lowerEndpoint(), joined.upperEndpoint(), new Ended(span.outcome, nextOrder++));
+        }
+    }
+
+    /** Replaces what is known of these offsets. Null leaves them without a range. */
+    private void set(long from, long to, @Nullable Ended ended) {
+        doneRanges -= doneRangesTouching(from, to);
+        if (ended == null) {
+            ranges.remove(Range.closedOpen(from, to));
+        } else {
+            ranges.put(Range.closedOpen(from, to), ended);
+        }
+        doneRanges += doneRangesTouching(from, to);
+    }
+
+    private long doneRangesTouching(long from, long to) {
+        long count = 0;
+        for (Ended ended :
+                ranges.subRangeMap(Range.closed(from - 1, to)).asMapOfRanges().values()) {
+            count += ended.outcome.equals(Outcome.DONE) ? 1 : 0;
+        }
+        return count;
     }
 
     /** Makes the end of every job before this offset unknown. */
     void forgetBefore(long offset) {
-        ranges.remove(Range.lessThan(offset));
+        set(0, offset, null);
         exactFrom = Math.max(exactFrom, offset);
     }
 
-    /** Returns the offset before which the history must be forgotten to have at most so many ranges, or 0. */
-    long excessEnd(int rangesMax) {
-        int excess = ranges.asMapOfRanges().size() - rangesMax;
-        return excess <= 0
-                ? 0
-                : Objects.requireNonNull(Iterables.get(ranges.asMapOfRanges().keySet(), excess - 1))
-                        .upperEndpoint();
+    /** Returns the history without the ranges that have ended first, or null if it has at most so many of each kind. */
+    Change.@Nullable History trimmedTo(int rangesMax) {
+        long excessDone = excess(doneRanges, rangesMax);
+        long excessOthers = excess(ranges.asMapOfRanges().size() - doneRanges, rangesMax);
+        if (excessDone == 0 && excessOthers == 0) {
+            return null;
+        }
+        var kept = new ArrayList<Span>();
+        long newExactFrom = exactFrom;
+        for (Span span : snapshot().spans()) {
+            boolean isDone = span.outcome.equals(Outcome.DONE);
+            if (isDone && excessDone > 0) {
+                excessDone--;
+            } else if (!isDone && excessOthers > 0) {
+                excessOthers--;
+                newExactFrom = Math.max(newExactFrom, span.to);
+            } else {
+                kept.add(span);
+            }
+        }
+        return new Change.History(beganMillis, newExactFrom, kept);
+    }
+
+    private static long excess(long count, int max) {
+        return count <= max ? 0 : count - max + max / FORGOTTEN_PARTS;
     }
 
     /** Returns whether {@link #dropDeleted} has anything to drop. */
@@ -98,7 +167,7 @@ final class JobHistory {
      */
     void dropDeleted(long firstKept) {
         for (Range<Long> range : droppable(firstKept)) {
-            ranges.remove(range);
+            set(range.lowerEndpoint(), range.upperEndpoint(), null);
             exactFrom = Math.max(exactFrom, range.upperEndpoint());
         }
     }
@@ -106,14 +175,14 @@ final class JobHistory {
     private List<Range<Long>> droppable(long firstKept) {
         return ranges.asMapOfRanges().entrySet().stream()
                 .takeWhile(range -> range.getKey().upperEndpoint() <= firstKept)
-                .filter(range -> range.getValue().end != JobEnd.LOST)
+                .filter(range -> range.getValue().outcome.end != JobEnd.LOST)
                 .map(Map.Entry::getKey)
                 .toList();
     }
 
     /** Call this when a recovery has truncated the log, because new messages will reuse the offsets from there on. */
     void cutAt(long logEnd) {
-        ranges.remove(Range.atLeast(logEnd));
+        set(logEnd, Long.MAX_VALUE, null);
         if (hasBegun()) {
             exactFrom = Math.min(exactFrom, logEnd);
         }
@@ -124,7 +193,7 @@ final class JobHistory {
      * means nothing for an unfinished job.
      */
     Span endingWith(long offset) {
-        Map.Entry<Range<Long>, Outcome> nearest = Iterables.getFirst(
+        Map.Entry<Range<Long>, Ended> nearest = Iterables.getFirst(
                 ranges.subRangeMap(Range.lessThan(offset + 1))
                         .asDescendingMapOfRanges()
                         .entrySet(),
@@ -138,8 +207,8 @@ final class JobHistory {
                 : new Span(afterNearest, offset + 1, Outcome.UNKNOWN);
     }
 
-    private static Span span(Map.Entry<Range<Long>, Outcome> range) {
-        return new Span(range.getKey().lowerEndpoint(), range.getKey().upperEndpoint(), range.getValue());
+    private static Span span(Map.Entry<Range<Long>, Ended> range) {
+        return new Span(range.getKey().lowerEndpoint(), range.getKey().upperEndpoint(), range.getValue().outcome);
     }
 
     long heapBytes() {

@@ -98,7 +98,7 @@ class JobEndsTest {
         node.ack(node.claim(1));
         node.kill();
 
-        assertThat(LongStream.of(1, 3, 4, 5, jobs - 1).mapToObj(this::end))
+        assertThat(LongStream.of(1, 2_003, 4, 2_005, jobs - 1).mapToObj(this::end))
                 .containsExactly(FINISHED, FINISHED, DONE, SKIPPED, SKIPPED);
         assertThat(node.call(new ClaimCall.ListEnded(DONE, 0, jobs, 10)).offsets())
                 .containsExactly(4);
