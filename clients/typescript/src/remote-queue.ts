@@ -36,6 +36,9 @@ export class RemoteQueue {
     readonly name: string,
     readonly options: readonly WireOption[],
   ) {
+    if (/^\d+$/.test(stream)) {
+      throw new TypeError(`"${stream}" cannot name a stream, because it would be read as an id. Add a letter to it.`);
+    }
     this.transport = client.transport;
     this.streamPath = `/streams/${encodeURIComponent(stream)}`;
     this.sends = new SharedRequests(this.transport);
@@ -106,7 +109,10 @@ export class RemoteQueue {
   }
 }
 
-/** Prefers the name, which stays right when a queue is created again. A path would read a name of digits as an id. */
+/**
+ * Prefers the name, which stays right when a queue is created again. A path would read a name of digits as an id,
+ * and only a leading zero tells that id from another name.
+ */
 function identifier(name: string, id: number): string {
-  return /^\d+$/.test(name) ? String(id) : encodeURIComponent(name);
+  return /^\d+$/.test(name) ? `0${String(id)}` : encodeURIComponent(name);
 }

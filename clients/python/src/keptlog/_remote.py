@@ -39,6 +39,8 @@ class RemoteQueue:
     """Thread-safe, but only for the process that has created it."""
 
     def __init__(self, transport: Transport, stream: str, name: str, options: Mapping[str, str]) -> None:
+        if stream.isascii() and stream.isdigit():
+            raise ValueError(f"{stream!r} cannot name a stream, because it would be read as an id. Add a letter to it.")
         self.transport = transport
         self.name = name
         self.stream_path = f"/streams/{quote(stream, safe='')}"
@@ -139,8 +141,9 @@ class RemoteQueue:
 
 def _layout_of(stream_path: str, queue: Any) -> Layout:
     def segment(name: str, id: int) -> str:
-        # Names are safer, because a server that starts afresh gives the ids to others. But digits are read as an id.
-        return str(id) if name.isdigit() else quote(name, safe="")
+        # Names are safer, because a server that starts afresh gives the ids to others. But digits are read as an id,
+        # and only a leading zero tells that id from another name.
+        return f"0{id}" if name.isdigit() else quote(name, safe="")
 
     group = queue["group"]
     topic_path = f"{stream_path}/topics/{segment(queue['topic_name'], queue['topic_id'])}"

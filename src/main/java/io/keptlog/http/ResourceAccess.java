@@ -11,6 +11,8 @@ import jakarta.servlet.http.HttpServletRequest;
 import java.util.Map;
 import java.util.function.ObjIntConsumer;
 import org.springframework.stereotype.Component;
+import org.springframework.web.context.request.RequestContextHolder;
+import org.springframework.web.context.request.ServletRequestAttributes;
 import org.springframework.web.servlet.HandlerMapping;
 
 /**
@@ -39,7 +41,15 @@ public class ResourceAccess {
 
     /** Finds the topic that the path names, and checks the permission. The request's {@link CallerCheck} repeats that after waits. */
     public Topic topic(HttpServletRequest request, TopicCheck check) {
-        return needs(topic(named(request), check), check);
+        Topic at = needs(topic(named(request), check), check);
+        refuseAmbiguousNumbersIfAsked(request);
+        return at;
+    }
+
+    private void refuseAmbiguousNumbersIfAsked(HttpServletRequest request) {
+        if (AmbiguousNumbers.asksForCheck(request)) {
+            AmbiguousNumbers.refuse(request, catalog.state());
+        }
     }
 
     /** Tells the request's {@link CallerCheck} which permission the request needs on the topic, and returns the topic. */
@@ -70,6 +80,9 @@ public class ResourceAccess {
         Identifier stream = Identifier.parse(text, "stream_id");
         int number = catalog.streamId(stream);
         check.accept(access, number);
+        if (RequestContextHolder.getRequestAttributes() instanceof ServletRequestAttributes current) {
+            refuseAmbiguousNumbersIfAsked(current.getRequest());
+        }
         return numbered(number, stream);
     }
 
@@ -79,10 +92,18 @@ public class ResourceAccess {
                 : new Identifier.Numeric(number);
     }
 
+    /** Works like {@link #topicToSendTo}, and refuses an ambiguous number for every client, because Iggy has no such route. */
+    public Topic topicToSendEventsTo(HttpServletRequest request) {
+        Topic at = topicToSendTo(request);
+        AmbiguousNumbers.refuse(request, catalog.state());
+        return at;
+    }
+
     /** Works like {@link #topic}. If a cluster's catalog changes before an append, the caller and the topic's name are checked again. */
     public Topic topicToSendTo(HttpServletRequest request) {
         Topic named = named(request);
         Topic at = needs(topic(named, AccessControl::sendMessages), AccessControl::sendMessages);
+        refuseAmbiguousNumbersIfAsked(request);
         CallerCheck caller = CallerCheck.current();
         caller.onNewerCatalog(() -> {
             caller.now();

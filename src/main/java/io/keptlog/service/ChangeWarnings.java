@@ -4,7 +4,6 @@ package io.keptlog.service;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.Quantities;
-import io.keptlog.domain.catalog.IdempotencyWindow;
 import io.keptlog.domain.catalog.Identity;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
@@ -27,8 +26,7 @@ import org.jspecify.annotations.Nullable;
  * print what the API says.
  */
 public final class ChangeWarnings {
-    public static final String EXPIRY = "message_expiry";
-
+    private static final String EXPIRY = "message_expiry";
     private static final String COMPRESSION = "compression_algorithm";
     private static final Set<String> OF_DEAD_LETTERS =
             Set.of("queue", "max_deliveries", "dead_letter_topic", "dead_letter_queue");
@@ -62,7 +60,6 @@ public final class ChangeWarnings {
     public enum Code {
         IGNORED,
         SHORT_EXPIRY,
-        NO_UNIT,
         NUMERIC_NAME,
         KEYS_MOVED,
         QUEUE_NOT_PERSISTED,
@@ -99,13 +96,7 @@ public final class ChangeWarnings {
         var found = new ArrayList<Notice>();
         String expiry = options.getOrDefault(EXPIRY, members.get(EXPIRY));
         if (expiry != null) {
-            found.addAll(ofExpiry(EXPIRY, result.messageExpiryMicros(), !lacksUnit(expiry)));
-        }
-        for (String key : found.isEmpty() ? List.of(EXPIRY, IdempotencyWindow.KEY) : List.of(IdempotencyWindow.KEY)) {
-            if (lacksUnit(options.getOrDefault(key, ""))) {
-                found.add(new Notice(
-                        Code.NO_UNIT, "'" + key + "' has no unit, so it counts as microseconds. Add one, as in 7d."));
-            }
+            found.addAll(ofExpiry(EXPIRY, result.messageExpiryMicros(), !Quantities.lacksUnit(expiry)));
         }
         if ((options.containsKey(COMPRESSION) || members.containsKey(COMPRESSION))
                 && result.compression() != TopicOptions.Compression.NONE) {
@@ -115,20 +106,6 @@ public final class ChangeWarnings {
                             + "' is only remembered. To compress messages, set stored_compression to lz4 or zstd."));
         }
         return found;
-    }
-
-    /** Whether these options, as they were typed, cut the expiry short with a number that lacks its unit. */
-    public static boolean shortensExpiryByMistake(
-            TopicOptions before, TopicOptions after, Map<String, String> options) {
-        long micros = after.messageExpiryMicros();
-        return lacksUnit(options.getOrDefault(EXPIRY, ""))
-                && !ofExpiry(EXPIRY, micros, false).isEmpty()
-                && (before.messageExpiryMicros() <= 0 || micros < before.messageExpiryMicros());
-    }
-
-    /** The numbers for the default and for "never" need none. */
-    private static boolean lacksUnit(String duration) {
-        return Quantities.number(duration.strip()).orElse(0L) > 0;
     }
 
     /** @param micros unsigned; 0 for the default */

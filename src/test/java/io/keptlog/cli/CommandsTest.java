@@ -106,6 +106,13 @@ class CommandsTest {
         assertThat(told("topic", "update", "shop", "orders", "--name", "7")).contains("read as an ID");
         assertThat(told("topic", "update", "shop", "orders", "-c", "message_expiry=604800000"))
                 .contains("needs a unit");
+        assertThat(told("topic", "create", "shop", "orders", "-c", "message_expiry=604800"))
+                .contains("needs a unit", "604800s");
+        assertThat(told("topic", "create", "shop", "2026")).contains("read as an ID");
+        assertThat(told("stream", "create", "2026")).contains("read as an ID");
+        assertThat(told("backup", directory.toString(), "--keep", "30")).contains("--keep", "30d for days");
+        assertThat(told("produce", "shop", "orders", "--deliver-after", "5M")).contains("5m for minutes");
+        assertThat(told("produce", "shop", "orders", "--retry-for=-1")).contains("is not a time");
         String file = Files.writeString(directory.resolve("file"), "{\"global\": {\"read_topic\": true}}")
                 .toString();
         assertThat(told("user", "create", "ada", "--new-password-file", file, "--permissions", file))

@@ -46,7 +46,7 @@ class EntrancesTest {
     private static final Map<String, List<String>> OF_TOPICS = table(
             """
             compression_algorithm gzip zip
-            message_expiry 7d 604800 1209600 604800000000 500ms soon
+            message_expiry 7d 0 6M 500ms soon
             max_topic_size 2GiB 1KiB
             segment_size 1MiB 1000
             durability Persisted safe
@@ -170,8 +170,7 @@ class EntrancesTest {
                         stream -> api("POST", stream, "/topics", Map.of("name", name, "options", options)),
                         "topic create %s " + name,
                         "{topics: {" + name + ": {options: %s}}}");
-                // 'topic update' refuses a number without a unit, which the other entrances have always accepted.
-                if (option.updatable() && !(option.key().equals("message_expiry") && value.matches("[0-9]+"))) {
+                if (option.updatable()) {
                     compare(
                             "/topics/t",
                             options,
@@ -265,13 +264,39 @@ class EntrancesTest {
     }
 
     @Test
-    void aNameOfDigits() {
-        compare(
-                "/topics/3",
-                Map.of(),
-                stream -> api("POST", stream, "/topics", Map.of("name", "2026")),
-                "topic create %s 2026",
-                "{topics: {2026: }}");
+    void onlyIggysRoutesTakeANameOfDigitsOrAnExpiryWithoutAUnit() {
+        String stream = streams.get(Entrance.API);
+        for (String file : List.of("{topics: {2026: }}", "{topics: {t: {groups: {7: }}}}")) {
+            assertThat(file(stream, file, Map.of()).refusal).contains("as an ID");
+        }
+        assertThat(file("2026", "{}", Map.of()).refusal).contains("as an ID");
+        Map<String, String> week = Map.of("message_expiry", "604800");
+        for (String topic : List.of("t", "new")) {
+            assertThat(file(stream, "{topics: {" + topic + ": {options: %s}}}", week).refusal)
+                    .contains("604800s for seconds");
+        }
+        assertThat(api("POST", stream, "/topics", Map.of("name", "2026", "options", week)).warnings)
+                .hasSize(2);
+        assertThat(file(stream, "{topics: {2026: }, queues: {5: }}", Map.of()).refusal)
+                .as("an existing topic, and a queue, whose name no path reads as an ID")
+                .isEmpty();
+    }
+
+    @Test
+    void aNumberThatIsAlsoANameIsRefused() {
+        String stream = streams.get(Entrance.API);
+        String topics = "/streams/" + stream + "/topics/";
+        root.post(topics + "t/consumer-groups", "{'name': '1'}").expect(200);
+        root.post(topics + "t/consumer-groups", "{'name': 'other'}").expect(200);
+        assertThat(command("group show " + stream + " t 1").refusal).contains("also the name of a group", "write 00");
+
+        api("POST", stream, "/topics", Map.of("name", "1"));
+        assertThat(root.send("POST", topics + "1/events", "x").refused(400).text("/reason"))
+                .contains("also the name of a topic", "write 03");
+        assertThat(command("tail " + stream + " 1 --no-follow").refusal).contains("also the name of a topic");
+        root.send("POST", topics + "03/events", "x").expect(201).has("/confirmations/0/topic_id", 3);
+        root.send("POST", topics + "01/events", "x").expect(201).has("/confirmations/0/topic_id", 1);
+        root.get(topics + "1").expect(200).has("/id", 1).has("/messages_count", 1);
     }
 
     @Test

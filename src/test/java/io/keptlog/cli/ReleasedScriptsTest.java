@@ -40,7 +40,6 @@ class ReleasedScriptsTest {
         "-o message_expiry=1h -o segment_size=2MiB, segment_size, 2097152, -o KEY=VALUE is deprecated",
         "-omessage_expiry=1h -o json, message_expiry, 3600000000, -o KEY=VALUE is deprecated",
         "-o=message_expiry=1h -o=json, message_expiry, 3600000000, -o KEY=VALUE is deprecated",
-        "--option message_expiry=604800000000, message_expiry, 604800000000, counts as microseconds",
         "--durability persisted --option durability=replicated, durability, persisted, is ignored",
         "--option consumer_offset_durability=replicated --offset-durability Persisted, consumer_offset_durability, persisted, is ignored"
     })
@@ -81,16 +80,6 @@ class ReleasedScriptsTest {
     @Test
     void streamCreatePassesAnOptionAfterOToTheServer() {
         assertThat(run("stream create " + stream + "-2 -o colour=red").err()).contains("unsupported_option_key");
-    }
-
-    @Test
-    void aNameOfDigitsIsCreatedWithAWarning() {
-        assertThat(run("topic create " + stream + " 2026").err()).contains("as an ID");
-        assertThat(root.get(Client.topic(stream, "0")).json().path("name").asString())
-                .isEqualTo("2026");
-        CommandRun run = run("stream create 987654321 -o json");
-        assertThat(run.err()).contains("as an ID");
-        assertThat(run.out()).contains("\"name\":\"987654321\"");
     }
 
     @Test

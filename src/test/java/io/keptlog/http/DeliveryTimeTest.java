@@ -36,6 +36,12 @@ class DeliveryTimeTest extends EventsFixture {
     }
 
     @Test
+    void aDelayInTheUnitMIsRefusedWithBothMeanings() {
+        assertThat(send("?deliver_after=5M", Client.JSON, "{}").refused(400).text("/reason"))
+                .contains("5m for minutes", "5months for months");
+    }
+
+    @Test
     void everyEventOfABodyGetsTheTimeAndReadersSeeItAtOnce() {
         Instant before = Instant.now();
         send("?deliver_after=1h+30min&key_from=/k", Client.NDJSON, "{\"k\":1}\n".repeat(1_001) + "{}\ntext\n")

@@ -87,7 +87,8 @@ public final class GroupCommand {
 
         private static boolean addOfTopic(ServerClient client, JsonNode stream, String topic, ArrayNode rows)
                 throws IOException {
-            String path = ServerClient.path("streams", stream.path("id").asString(), "topics", topic);
+            // The zero tells the ID from a name of the same digits.
+            String path = ServerClient.path("streams", "0" + stream.path("id").asString(), "topics", topic);
             JsonNode found = client.get(path);
             ObjectNode place = rows.objectNode()
                     .set("stream_id", stream.path("id"))

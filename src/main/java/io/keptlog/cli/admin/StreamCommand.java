@@ -42,6 +42,7 @@ public final class StreamCommand {
                     @Nullable
                     Map<String, String> options)
             throws IOException, InterruptedException {
+        NumericNames.requireName(stream);
         try (ServerClient client = server.connect()) {
             Map<String, Object> body = new HashMap<>(Map.of("name", stream));
             if (options != null && !options.isEmpty()) {

@@ -88,6 +88,8 @@ public final class TopicCommand {
                     @Nullable
                     Map<String, String> options)
             throws IOException, InterruptedException {
+        NumericNames.requireName(topic.topic());
+        requireUnit(options);
         Map<String, String> chosen = new HashMap<>(options == null ? Map.of() : options);
         choose(chosen, DURABILITY, durability);
         choose(chosen, OFFSET_DURABILITY, offsetDurability);
@@ -108,9 +110,11 @@ public final class TopicCommand {
     }
 
     /** The API reads a plain number as microseconds, which would delete messages far sooner than anybody means. */
-    private static boolean lacksUnit(@Nullable Map<String, String> options) {
-        return options != null
-                && options.getOrDefault("message_expiry", "").strip().matches("0*[1-9][0-9]*");
+    private static void requireUnit(@Nullable Map<String, String> options) throws Misuse {
+        String expiry = options == null ? "" : options.getOrDefault("message_expiry", "");
+        if (Quantities.lacksUnit(expiry)) {
+            throw new Misuse("message_expiry needs a unit." + Quantities.durationHint(expiry));
+        }
     }
 
     /** The body of a request that creates a topic. */
@@ -320,9 +324,7 @@ public final class TopicCommand {
                     List<String> reset)
             throws IOException, InterruptedException {
         NumericNames.requireName(name);
-        if (lacksUnit(options)) {
-            throw new Misuse("message_expiry needs a unit, for example '7 days' or '12 hours'.");
-        }
+        requireUnit(options);
         Map<String, Object> changes = new HashMap<>();
         if (name != null) {
             changes.put("name", name);

@@ -22,9 +22,8 @@ public enum Warning {
     SHORT_EXPIRY(
             "`message_expiry` or a token's `expiry` is less than a second, or `message_expiry` has no unit and is less than an"
                     + " hour. A number without a unit means microseconds."),
-    NO_UNIT(
-            "`message_expiry` or `idempotency_window` in a topic's `options` has no unit, so it counts as microseconds."),
-    NUMERIC_NAME("A stream, topic, group or user got a name of digits, which paths and commands read as an ID."),
+    NUMERIC_NAME(
+            "A stream, topic, group or user got a name of digits through one of Iggy's routes. Paths and commands read it as an ID."),
     SENDERS_STOPPED(
             "A user was deleted, deactivated or restricted, and inboxes, schedules or dead letters were sent with that user's"
                     + " permissions. The reason names the first few, and `GET /attention` lists them."),

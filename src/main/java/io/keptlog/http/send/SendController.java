@@ -74,7 +74,7 @@ class SendController {
     @FastRoute(body = FastRoute.Body.EVENTS, shareable = true)
     @PostMapping("/events")
     void sendEvents(HttpServletRequest request, HttpServletResponse response) throws IOException {
-        Topic at = resources.topicToSendTo(request);
+        Topic at = resources.topicToSendEventsTo(request);
         // A client that computes partitions needs their number, also if it may not read the topic.
         ReplyHeader.PARTITIONS_COUNT.set(response, Integer.toString(events.partitionsCount(at.stream(), at.topic())));
         if (SendBatchesHandler.handles(request)) {

@@ -413,6 +413,10 @@ public final class CatalogService {
         return found == null ? ABSENT : found.id();
     }
 
+    public CatalogState state() {
+        return catalog.state();
+    }
+
     /** The id, or {@link #ABSENT}. */
     public int topicId(int streamId, Identifier topic) {
         StreamEntry stream = catalog.state().streams().get(streamId);

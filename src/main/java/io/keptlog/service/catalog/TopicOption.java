@@ -45,7 +45,7 @@ public enum TopicOption {
     MESSAGE_EXPIRY(
             OptionKind.UINT64,
             true,
-            "a duration such as \"7 days\", microseconds, \"unlimited\", or 0 for the server's default",
+            "a duration such as \"7 days\", \"unlimited\", or 0 for the server's default",
             "Age after which messages are deleted. They may stay a quarter of it longer, and while a consumer has not read them.",
             text -> neverOr(text, Quantities.micros(text)),
             o -> Long.toUnsignedString(o.messageExpiryMicros())),
@@ -121,10 +121,12 @@ public enum TopicOption {
     IDEMPOTENCY_WINDOW(
             OptionKind.UINT64,
             true,
-            "a duration from 1 second to 30 days such as \"24h\", microseconds, or 0 for the server's default",
+            "a duration from 1 second to 30 days such as \"24h\", or 0 for the server's default",
             "How long a request that sends events is recognised by its Idempotency-Key."
                     + " Raising it does not bring back keys that have expired.",
-            text -> Quantities.micros(text).flatMap(TopicOption::idempotencyWindow),
+            text -> Quantities.micros(text)
+                    .filter(micros -> !Quantities.lacksUnit(text))
+                    .flatMap(TopicOption::idempotencyWindow),
             o -> Long.toString(TimeUnit.SECONDS.toMicros(IdempotencyWindow.seconds(o)))),
     STORED_COMPRESSION(
             OptionKind.STRING,
@@ -184,6 +186,18 @@ public enum TopicOption {
                             + ", the number of copies that this stream keeps; got \"" + OptionsBlock.shown(wanted)
                             + "\". In a cluster, the stream's option write_quorum sets it.",
                     REPLICATION_FACTOR.key);
+        }
+    }
+
+    /**
+     * Refuses an expiry without a unit. Only Iggy's routes take one, as microseconds.
+     *
+     * @throws KeptlogException INVALID_OPTION_VALUE
+     */
+    public static void requireUnits(Map<String, String> options) {
+        String expiry = options.get(MESSAGE_EXPIRY.key);
+        if (expiry != null && Quantities.lacksUnit(expiry)) {
+            throw invalid(MESSAGE_EXPIRY, expiry);
         }
     }
 
@@ -251,9 +265,11 @@ public enum TopicOption {
         if (amount == TopicOptions.UNLIMITED) {
             return "unlimited";
         }
-        return this == MESSAGE_EXPIRY || this == IDEMPOTENCY_WINDOW
-                ? Quantities.writtenMicros(amount)
-                : Quantities.writtenBytes(amount);
+        return isDuration() ? Quantities.writtenMicros(amount) : Quantities.writtenBytes(amount);
+    }
+
+    private boolean isDuration() {
+        return this == MESSAGE_EXPIRY || this == IDEMPOTENCY_WINDOW;
     }
 
     /** Limits the preallocated space of one topic; also called when partitions are added later. */
@@ -363,7 +379,7 @@ public enum TopicOption {
         return new KeptlogException(
                 ErrorCode.INVALID_OPTION_VALUE,
                 "Invalid value for option " + option.key + ": \"" + OptionsBlock.shown(text) + "\". Allowed: "
-                        + option.rule + ".",
+                        + option.rule + "." + (option.isDuration() ? Quantities.durationHint(text) : ""),
                 option.key);
     }
 

@@ -242,9 +242,9 @@ final class CredentialPlanner {
                 : Quantities.duration(text)
                         .filter(Duration::isPositive)
                         .map(TimeUnit.MICROSECONDS::convert)
-                        .orElseThrow(
-                                () -> expiry.invalid(
-                                        "The expiry must be a duration with its unit, such as 90d. Leave it out for a token that never expires."));
+                        .orElseThrow(() -> expiry.invalid(
+                                "The expiry must be a duration with its unit, such as 90d. Leave it out for a token that never expires."
+                                        + Quantities.durationHint(text)));
     }
 
     /** The expiry may come from the token that the file is applied with, which is easy to overlook. */

@@ -3,6 +3,7 @@ package io.keptlog.service.definitions;
 
 import com.google.common.base.Ascii;
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.Secrets;
@@ -59,6 +60,13 @@ record Entry(String name, int line, @Nullable String text, String written, Map<S
 
     KeptlogException invalid(String reason) {
         return error(ErrorCode.BAD_REQUEST, reason);
+    }
+
+    /** For a new stream, topic, group or user. */
+    void requireNameThatIsNoId() {
+        if (located(() -> Identifier.parse(name, "name")) instanceof Identifier.Numeric) {
+            throw invalid("Commands and the API would read this name as an ID. Add a letter to it.");
+        }
     }
 
     void requirePermission(boolean held, String permission) {

@@ -406,7 +406,9 @@ public final class GroupPlanner {
             wanted.put(PROTECTS_JOBS, "true");
         }
         if (draft.report(one.resource, old == null, Draft.differences(present, wanted))) {
-            draft.warnOfChange(one.resource, ChangeWarnings.ofName(old == null ? one.name : null));
+            if (old == null && group.options().queue() == null) {
+                one.entry.requireNameThatIsNoId();
+            }
             GroupView view = GroupView.of(after, draft.latest(one.topic), group);
             draft.warnOfChange(
                     one.resource, ChangeWarnings.ofGroup(view.topic(), group, view.deadLetterTopic(), changed));

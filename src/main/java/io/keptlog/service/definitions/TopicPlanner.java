@@ -100,7 +100,9 @@ public final class TopicPlanner {
         }
         if (draft.report(resource, old == null, Draft.differences(present, options))) {
             declared.requirePermission(draft.held.on(id).manageStream(), "manage_stream");
-            draft.warnOfChange(resource, ChangeWarnings.ofName(old == null ? declared.name() : null));
+            if (old == null) {
+                declared.requireNameThatIsNoId();
+            }
             draft.warnOfChange(
                     resource, () -> quorumWarnings.apply(options).stream().map(QuorumPolicy.Warning::text));
             draft.put(new CatalogChange.StreamCreated(id, Micros.now(clock), declared.name(), options));
@@ -139,7 +141,10 @@ public final class TopicPlanner {
         declared.requirePermission(draft.held.on(stream.id()).manageTopics(), "manage_topics");
         boolean forQueue =
                 parent.get(Shape.QUEUES).has(name) && !stream.queues().containsKey(name);
-        Map<String, String> options = declared.get(Shape.OPTIONS).texts();
+        if (!forQueue) {
+            declared.requireNameThatIsNoId();
+        }
+        Map<String, String> options = options(declared);
         if (forQueue) {
             QueueLifecycle.TOPIC_DEFAULTS.options().forEach(options::putIfAbsent);
         }
@@ -150,7 +155,6 @@ public final class TopicPlanner {
         if (parent.get(Shape.TOPICS).has(name)) {
             Resource resource = Resource.stream(stream.name()).topic(name);
             draft.report(resource, true, Draft.differences(Map.of(), values(topic, TopicOptions.DEFAULT)));
-            draft.warnOfChange(resource, ChangeWarnings.ofName(name));
             draft.warn(
                     resource,
                     ChangeWarnings.ofTopic(
@@ -191,16 +195,15 @@ public final class TopicPlanner {
         return more;
     }
 
-    /** Leaves out an expiry that was probably meant in seconds, because a warning would come after the messages are gone. */
+    private static Map<String, String> options(Entry topic) {
+        Map<String, String> options = topic.get(Shape.OPTIONS).texts();
+        topic.check(() -> TopicOption.requireUnits(options));
+        return options;
+    }
+
     private TopicEntry withOptions(Entry declared, Resource resource, StreamEntry stream, TopicEntry old, Draft draft) {
-        Map<String, String> options = declared.get(Shape.OPTIONS).texts();
+        Map<String, String> options = options(declared);
         TopicEntry topic = declared.located(() -> catalog.withOptions(stream, old, options));
-        if (ChangeWarnings.shortensExpiryByMistake(old.options(), topic.options(), options)) {
-            draft.warn("The " + resource + " keeps its " + ChangeWarnings.EXPIRY + ", because a number without a unit"
-                    + " counts as microseconds, and this one would delete its messages. Add a unit, as in 7d.");
-            options.remove(ChangeWarnings.EXPIRY);
-            topic = declared.located(() -> catalog.withOptions(stream, old, options));
-        }
         draft.warn(resource, ChangeWarnings.ofTopic(topic.options(), Map.of(), options));
         return topic;
     }

@@ -77,7 +77,7 @@ public final class UserPlanner {
                 declared.check(mayChange);
             }
             if (old == null) {
-                draft.warnOfChange(resource, ChangeWarnings.ofName(declared.name()));
+                declared.requireNameThatIsNoId();
             }
             draft.leaves(resource, keysInUse(user, state), declared.members().keySet());
             user = credentials.plan(declared, user, state, draft);

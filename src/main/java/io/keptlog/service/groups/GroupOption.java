@@ -279,13 +279,10 @@ public enum GroupOption {
         String number = parts[0].strip();
         BigDecimal rate = RATE.matcher(number).matches() ? new BigDecimal(number) : BigDecimal.ZERO;
         long deliveries = rate.setScale(0, RoundingMode.CEILING).longValue();
-        // A capital M is a month, but whoever writes 10/M is as likely to mean a minute.
-        long spanMillis = span.endsWith("M")
-                ? 0
-                : Quantities.duration(span)
-                        .or(() -> Quantities.duration("1" + span))
-                        .map(Duration::toMillis)
-                        .orElse(0L);
+        long spanMillis = Quantities.duration(span)
+                .or(() -> Quantities.duration("1" + span))
+                .map(Duration::toMillis)
+                .orElse(0L);
         if (deliveries > 0 && spanMillis <= spanMaxMillis) {
             // A fraction becomes the next whole number in a longer span, so 0.5/s is 1/2s.
             spanMillis = BigDecimal.valueOf(spanMillis)
@@ -337,7 +334,7 @@ public enum GroupOption {
                 .orElseThrow(() -> new KeptlogException(
                         invalid,
                         "'" + field + "' must be a duration with its unit, such as 30s, from " + duration(minMillis)
-                                + " to " + duration(maxMillis) + ".",
+                                + " to " + duration(maxMillis) + "." + Quantities.durationHint(plain),
                         field));
     }
 
@@ -365,7 +362,8 @@ public enum GroupOption {
             throw new KeptlogException(
                     invalid,
                     "'" + field
-                            + "' must be first, now, a time with its zone such as 2026-12-26T08:00:00Z, or a duration ago such as 15m.",
+                            + "' must be first, now, a time with its zone such as 2026-12-26T08:00:00Z, or a duration ago such as 15m."
+                            + Quantities.durationHint(plain),
                     field);
         }
         if (time.isAfter(now)) {

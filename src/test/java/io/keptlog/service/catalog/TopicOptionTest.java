@@ -86,7 +86,7 @@ class TopicOptionTest {
         "message_expiry, 7 days, 604800000000",
         "message_expiry, 1h 30min, 5400000000",
         "message_expiry, 1000, 1000",
-        "message_expiry, 2M, 5259600000000",
+        "message_expiry, 2 months, 5259600000000",
         "message_expiry, 2m, 120000000",
         "message_expiry, 0, 18446744073709551615",
         "message_expiry, never, 18446744073709551615",
@@ -123,6 +123,8 @@ class TopicOptionTest {
     @ParameterizedTest
     @CsvSource({
         "message_expiry, 7 dayz",
+        "message_expiry, 2M",
+        "idempotency_window, 3600000",
         "message_expiry, -1",
         "message_expiry, 18446744073709551616",
         "message_expiry, 1e3",

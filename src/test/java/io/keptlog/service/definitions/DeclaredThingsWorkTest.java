@@ -23,7 +23,6 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import tools.jackson.databind.JsonNode;
 
 /** A file mends what it declares, or says that it does not work. */
 class DeclaredThingsWorkTest extends DefinitionsFixture {
@@ -84,28 +83,11 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
     }
 
     @Test
-    void aWeekInSecondsGetsAWarningAtEveryRun() {
-        String text = "streams: {shop: {topics: {orders: {options: {message_expiry: 604800}}}}}";
+    void aVeryShortExpiryGetsAWarningAtEveryRun() {
+        String text = "streams: {shop: {topics: {orders: {options: {message_expiry: 604800us}}}}}";
         for (Reply reply : List.of(send(root, file(text), true), apply(text), apply(text))) {
             assertThat(warnings(reply)).singleElement().asString().contains(shop + "/orders", "only 0.6048 s");
         }
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"30d", "never"})
-    void aWeekInSecondsDoesNotShortenTheExpiryOfATopic(String expiry) {
-        String text = "streams: {shop: {topics: {orders: {partitions: %d, options: {message_expiry: %s}}}}}";
-        apply(text.formatted(1, expiry));
-        JsonNode kept = root.get(orders).at("/message_expiry");
-        assertThat(warnings(apply(text.formatted(2, "604800"))))
-                .singleElement()
-                .asString()
-                .contains("keeps its message_expiry", "microseconds");
-        assertThat(root.get(orders).has("/partitions_count", 2).at("/message_expiry"))
-                .isEqualTo(kept);
-
-        apply(text.formatted(2, "604800us"));
-        root.get(orders).has("/message_expiry", 604_800);
     }
 
     @Test

@@ -49,7 +49,6 @@ class ExportPropertyTest {
             "no",
             "null",
             "~",
-            "0123",
             "1e3",
             "true",
             "<<",
@@ -73,8 +72,9 @@ class ExportPropertyTest {
             "password",
             "o".repeat(120));
 
-    /** These may be in a tag, but not in a name. */
-    private static final List<String> CONTROLS = List.of("", "a\tb", "a:\tb\n", "\n\t\n", "\r\n", "\u0085", "\u007F");
+    /** These may be in a tag, but a file cannot create a name with them. */
+    private static final List<String> CONTROLS =
+            List.of("", "0123", "a\tb", "a:\tb\n", "\n\t\n", "\r\n", "\u0085", "\u007F");
 
     private static final Map<String, List<String>> OF_TOPICS = new TreeMap<>(Map.ofEntries(
             entry("compression_algorithm", List.of("gzip")),

@@ -91,7 +91,7 @@ public final class Admin {
                 "partitions_count",
                 Require.between(partitions, 1, Integer.MAX_VALUE, "partitions"),
                 "options",
-                options);
+                Require.units(options));
         var info = new TopicInfo(create(
                 ClientContext.topicPath(stream, topic), ClientContext.streamPath(stream) + "/topics", topic, members));
         OptionValues.requireSame("The topic " + stream + "/" + topic, options, info.options());
@@ -100,7 +100,7 @@ public final class Admin {
 
     /** Changes the given options. Some, such as {@code durability}, are fixed when a topic is created. */
     public void updateTopic(String stream, String topic, Map<String, String> options) {
-        update(ClientContext.topicPath(stream, topic), options);
+        update(ClientContext.topicPath(stream, topic), Require.units(options));
     }
 
     /** Adds partitions, which moves keys to other partitions. This call is not repeated after a lost reply. */

@@ -2,6 +2,7 @@
 package io.keptlog.client;
 
 import java.time.Duration;
+import java.util.Map;
 
 /** Checks of arguments. Each throws IllegalArgumentException. */
 final class Require {
@@ -9,6 +10,16 @@ final class Require {
     private static final Duration LONGEST = Duration.ofDays(36_500);
 
     private Require() {}
+
+    /** The server would read an expiry without a unit as microseconds. 0 and 2^64 - 1 stand for its default and for no limit. */
+    static Map<String, String> units(Map<String, String> topicOptions) {
+        String expiry = topicOptions.getOrDefault("message_expiry", "").strip();
+        that(
+                !expiry.matches("0*[1-9][0-9]*") || expiry.equals(Long.toUnsignedString(-1)),
+                "message_expiry needs a unit. Write #ms for milliseconds, #s for seconds or #d for days."
+                        .replace("#", expiry));
+        return topicOptions;
+    }
 
     static void that(boolean condition, String message) {
         if (!condition) {

@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.ObjIntConsumer;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -29,6 +30,8 @@ public record Request(
         Duration timeout,
         Consumer<Answer> onHead,
         ObjIntConsumer<byte[]> onPartialBody) {
+    private static final Pattern NUMBER = Pattern.compile("/(?:streams|topics|consumer-groups)/[0-9]+(?:[/?]|$)");
+
     public Request(String method, String path, Map<String, String> headers, Body body, Duration timeout) {
         this(method, path, headers, body, timeout, head -> {}, (bytes, length) -> {});
     }
@@ -41,6 +44,11 @@ public record Request(
         var all = new LinkedHashMap<>(headers);
         all.put(name, value);
         return new Request(method, path, all, body, timeout, onHead, onPartialBody);
+    }
+
+    /** The server reads a number in a path as an id. This asks it to refuse one that is also the name of something else. */
+    Request refusingAmbiguousNumbers() {
+        return NUMBER.matcher(path).find() ? withHeader("Prefer", "handling=strict") : this;
     }
 
     /** Returns this request with the value as its body, in JSON. */

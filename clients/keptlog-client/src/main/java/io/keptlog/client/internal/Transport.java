@@ -138,7 +138,8 @@ public final class Transport implements AutoCloseable {
 
     private Answer exchange(int index, Request request) throws IOException, InterruptedException {
         return authenticator.send(
-                request, (one, authorization) -> connections.exchange(endpoints.get(index), one, authorization));
+                request.refusingAmbiguousNumbers(),
+                (one, authorization) -> connections.exchange(endpoints.get(index), one, authorization));
     }
 
     private Answer accept(Answer answer, int index) throws ServerRefused {
