@@ -199,6 +199,14 @@ sealed interface Change {
     /** These running jobs are cancelled. Each ends as skipped when it stops running, unless its worker finishes it. */
     record Cancelled(OffsetRanges offsets) implements Change {}
 
+    /**
+     * These messages lie beyond the window's end, and stay skipped although a reset has moved the group back before
+     * them. The change replaces the earlier one, and exists only from {@link io.keptlog.storage.Format#MANAGE_JOBS} on.
+     *
+     * @param epoch of the log at the reset. If a recovery later truncates the log, other messages get those offsets
+     */
+    record StaySkipped(long epoch, OffsetRanges offsets) implements Change {}
+
     /** Records the deliveries of single keys, as {@link Delivered} does for the whole group. Only a group with {@code rate_limit_per_key} makes this change. */
     record KeysDelivered(List<KeySlice> slices) implements Change {
         /** @param key the hash of the key, as in {@link Job#key} */

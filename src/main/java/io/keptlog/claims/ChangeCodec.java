@@ -65,6 +65,7 @@ import java.util.TreeMap;
  * 31 cancelled  offsets
  * 32 keys       their number, and for each the hash of a key, and a slice of its deliveries: the first time as a
  *               difference from the previous one (zigzag), the distance to the last time, deliveries
+ * 33 skipped    the epoch of the log, offsets
  * </pre>
  */
 final class ChangeCodec {
@@ -97,6 +98,7 @@ final class ChangeCodec {
     private static final int RESULTS_DROPPED = 30;
     private static final int CANCELLED = 31;
     private static final int KEYS_DELIVERED = 32;
+    private static final int STAY_SKIPPED = 33;
     private static final int BUFFER_BYTES = 128;
     private static final List<Status> STATUSES = List.of(Status.ENDED, Status.OPEN, Status.PREFETCHED);
 
@@ -266,6 +268,11 @@ final class ChangeCodec {
             }
             case Change.Cancelled c -> {
                 out.writeUInt32NoTag(CANCELLED);
+                write(out, c.offsets());
+            }
+            case Change.StaySkipped c -> {
+                out.writeUInt32NoTag(STAY_SKIPPED);
+                out.writeUInt64NoTag(c.epoch());
                 write(out, c.offsets());
             }
             case Change.KeysDelivered c -> {
@@ -461,6 +468,7 @@ final class ChangeCodec {
                 new Change.ResultsLogged(
                         offsets(in), new ResultIndex(in.readUInt64() - 1, in.readUInt32(), in.readUInt64()));
             case RESULTS_DROPPED -> new Change.ResultsDropped(in.readUInt64());
+            case STAY_SKIPPED -> new Change.StaySkipped(in.readUInt64(), offsets(in));
             case CANCELLED -> new Change.Cancelled(offsets(in));
             case KEYS_DELIVERED -> keysDelivered(in);
             case DELIVERED -> new Change.Delivered(in.readUInt64(), in.readUInt64(), in.readUInt64());

@@ -12,6 +12,7 @@ import io.keptlog.claims.Change.Transition;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.GroupOptions.Order;
+import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.Progress.DeadLetter;
 import io.keptlog.storage.ClaimRecord;
 import java.util.ArrayList;
@@ -24,6 +25,7 @@ import java.util.Map;
 import java.util.NavigableSet;
 import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
 /**
@@ -65,6 +67,7 @@ final class ClaimState {
     private Totals totals = new Totals(0, 0);
     private Change.Start start = Change.Start.NONE;
     private long firstJobOffset;
+    private long skippedEpoch;
     private long delayMillis;
     private Change.Round round = Change.Round.NONE;
     private long replayedEnd;
@@ -104,19 +107,13 @@ final class ClaimState {
             if (!body.changes().isEmpty()) {
                 state.followClock(lastMillis, body.wallMillis());
                 lastMillis = body.wallMillis();
+                // Only the snapshot of a rewind lowers the end with changes, and they describe the state after that.
+                state.cutIfShorter(record.end(), options, now);
             }
             var then = new Now(now.millis(), body.wallMillis());
             body.changes().forEach(change -> state.apply(change, then));
 
-            if (record.end() < window.endOffset()) {
-                state.countCut(record.end(), options);
-                window.cutAt(record.end());
-                state.history.cutAt(record.end());
-                state.results.cutAt(record.end());
-                state.cancelled.tailSet(record.end()).clear();
-                state.mayHaveJobsFrom(record.end());
-                state.claims.cutAt(record.end(), now.millis());
-            }
+            state.cutIfShorter(record.end(), options, now);
             if (window.startOffset() <= record.offset()) {
                 // No change has ended these jobs, so the records that said how they ended are missing.
                 state.history.forgetBefore(record.offset() + 1);
@@ -127,6 +124,19 @@ final class ClaimState {
         state.replayedEnd = window.endOffset();
         state.followClock(lastMillis, now.wallMillis());
         return state;
+    }
+
+    /** Forgets everything from this offset on, if the window reaches beyond it. */
+    private void cutIfShorter(long end, GroupOptions options, Now now) {
+        if (end < window.endOffset()) {
+            countCut(end, options);
+            window.cutAt(end);
+            history.cutAt(end);
+            results.cutAt(end);
+            cancelled.tailSet(end).clear();
+            mayHaveJobsFrom(end);
+            claims.cutAt(end, now.millis());
+        }
     }
 
     /**
@@ -239,7 +249,7 @@ final class ClaimState {
      */
     boolean isFinished(long offset) {
         Job job = window.get(offset);
-        return job == null ? offset < window.endOffset() : job.phase == Phase.MOVED;
+        return job == null ? window.isFinished(offset) : job.phase == Phase.MOVED;
     }
 
     /**
@@ -296,6 +306,7 @@ final class ClaimState {
             case Change.ResultsLogged c -> results.logged(c);
             case Change.ResultsDropped c -> results.dropped(c);
             case Change.Cancelled c -> Arrays.stream(c.offsets().toArray()).forEach(cancelled::add);
+            case Change.StaySkipped c -> staySkipped(c);
             case Change.Moved c -> move(c);
             case Change.Ends c -> ends = c;
             case Change.Removals c -> {
@@ -313,6 +324,21 @@ final class ClaimState {
                 }
             }
         }
+    }
+
+    private void staySkipped(Change.StaySkipped change) {
+        OffsetRanges offsets = change.offsets();
+        var skipped = new JobHistory.Outcome(JobEnd.SKIPPED, false);
+        history.cutAt(window.endOffset());
+        history.add(IntStream.range(0, offsets.ranges())
+                .mapToObj(range -> new JobHistory.Span(offsets.from(range), offsets.to(range), skipped))
+                .toList());
+        window.skipAhead(offsets);
+        skippedEpoch = change.epoch();
+    }
+
+    Change.StaySkipped skippedAhead() {
+        return new Change.StaySkipped(skippedEpoch, window.ahead.ranges());
     }
 
     private void read(Job job) {
@@ -388,6 +414,10 @@ final class ClaimState {
     List<Change> snapshotBesidesPages() {
         var changes = new ArrayList<Change>(
                 List.of(guard, counts, totals, new Change.Unread(window.endOffset(), delayMillis)));
+        // This must be in the first record, which already makes a replay rewind the group.
+        if (window.ahead.count() > 0) {
+            changes.add(skippedAhead());
+        }
         if (start.offset() > window.startOffset()) {
             changes.add(start);
         }

@@ -7,7 +7,10 @@ import com.google.common.collect.TreeRangeSet;
 import com.google.common.primitives.Longs;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.JobEnd;
+import io.keptlog.domain.claims.Repeatable;
 import io.keptlog.storage.carry.CarryLog;
 import java.util.Arrays;
 import java.util.List;
@@ -15,73 +18,173 @@ import java.util.Map;
 import java.util.stream.LongStream;
 
 /**
- * Moves a group to an earlier time in one partition. Storing an offset cannot do that, because only the group knows
- * which messages in the carry log are its unfinished jobs. Of those jobs, the ones that were appended since the target
- * time begin again, and older ones stay as they are. An SQS queue also keeps its older jobs that are still in the log.
- * The result is stored as one snapshot, so a crash leaves all of the rewind or none of it. Use this class only inside a
- * step, which holds the group's lock.
+ * Makes the jobs of one partition run again from some time on. It ends no job that a user has not cancelled:
+ *
+ * <ul>
+ *   <li>Older jobs stay as they are, with their ends and their results.
+ *   <li>Later jobs begin again, whether they are finished or not. Those in the carry log do so only if they are
+ *       unfinished, or are not due yet and have never run.
+ *   <li>Skipped and cancelled jobs stay finished, unless the call includes them.
+ * </ul>
+ *
+ * The result is stored as one snapshot. Use this class only inside a step, which holds the group's lock.
  */
 final class GroupRewind {
     private static final int REMOVED_LETTERS_MAX = 100_000;
 
     private final GroupPartition partition;
     private final ClaimMachine machine;
+    private final ClaimState state;
     private final Window window;
-    private final ClaimCall.Rewind call;
+    private final ClaimCall.Repeat call;
+    private final GroupActions actions;
     private final boolean isQueue;
+    private final long firstInPlace;
 
-    GroupRewind(GroupPartition partition, ClaimMachine machine, ClaimCall.Rewind call) {
+    /** The offset of the first message in the log that is not older than the call's time. */
+    private final long target;
+
+    /** The offsets whose jobs must not run, because they are skipped, or are cancelled while they run. */
+    private final RangeSet<Long> skipped;
+
+    /** The offsets whose finished jobs may have been skipped. It may also contain unfinished jobs. */
+    private final RangeSet<Long> forgotten = TreeRangeSet.create();
+
+    /** The offsets of the messages in the carry log that begin again, in ascending order. */
+    private final long[] carried;
+
+    /** Reads what the rewind needs, and changes nothing. */
+    GroupRewind(GroupPartition partition, ClaimMachine machine, ClaimCall.Repeat call, GroupActions actions) {
         this.partition = partition;
         this.machine = machine;
-        this.window = machine.state().window;
+        this.state = machine.state();
+        this.window = state.window;
         this.call = call;
+        this.actions = actions;
         this.isQueue = machine.options().queue() != null;
+        this.firstInPlace = partition.log().status().firstOffset();
+        this.target = Math.max(firstInPlace, GroupStart.offset(call.toMicros(), partition.log()));
+        this.skipped = window.ahead.ranges().toRangeSet();
+        if (call.includeSkipped()) {
+            skipped.remove(Range.atLeast(target));
+        } else {
+            consultHistory();
+        }
+        CarryLog carry =
+                target == firstInPlace ? actions.carryLog(partition.log().spec()) : null;
+        this.carried = carry == null ? new long[0] : restarted(carry);
+    }
+
+    private void consultHistory() {
+        GroupEntry group = partition.require().entry();
+        long beforeStart = group.options().keepScheduled() ? 0 : GroupStart.passed(group, partition.log());
+        long firstJob = Math.max(state.firstJobOffset(), beforeStart);
+        Change.History history = state.history.snapshot();
+        long unknownEnd = Math.min(history.exactFrom(), window.endOffset());
+        forgotten.add(Range.closedOpen(Math.min(firstJob, unknownEnd), unknownEnd));
+        for (JobHistory.Span span : history.spans()) {
+            Range<Long> range = Range.closedOpen(span.from(), span.to());
+            forgotten.remove(range);
+            if (span.outcome().end() == JobEnd.SKIPPED) {
+                skipped.add(range);
+            }
+        }
+        state.cancelled.forEach(offset -> skipped.add(Range.closedOpen(offset, offset + 1)));
+    }
+
+    private long[] restarted(CarryLog carry) {
+        long end = Math.min(firstInPlace, window.endOffset());
+        var offsets = LongStream.builder();
+        for (long from = 0; from < end && carry.has(from); ) {
+            long to = Math.min(end, carry.endOfBatches(from, 1));
+            carry.list(from, to).stream().filter(this::restarts).forEach(entry -> offsets.add(entry.offset()));
+            from = to;
+        }
+        return offsets.build().toArray();
+    }
+
+    private boolean restarts(CarryLog.Entry entry) {
+        if (entry.appendMicros() < call.toMicros() || skipped.contains(entry.offset())) {
+            return false;
+        }
+        // A scheduled message does not expire before it is due, so the rewind brings it back as if it were still in the
+        // log. That does not hold for an SQS queue, whose messages can expire earlier.
+        return window.get(entry.offset()) != null
+                || (!isQueue
+                        && entry.deliverAtMillis() > machine.now().wallMillis()
+                        && state.history.endingWith(entry.offset()).outcome().end() != JobEnd.DONE);
+    }
+
+    Repeatable repeatable() {
+        long end = window.endOffset();
+        long repeated = Math.max(0, end - target) - countInPlace(skipped);
+        long unknown = countInPlace(forgotten);
+        for (Job job = window.next(JobCategory.ALL, target);
+                job != null;
+                job = window.next(JobCategory.ALL, job.offset + 1)) {
+            repeated -= job.mark.isUntouched() ? 1 : 0;
+            unknown -= forgotten.contains(job.offset) ? 1 : 0;
+        }
+        for (long offset : carried) {
+            Job job = window.get(offset);
+            repeated += job == null || !job.mark.isUntouched() ? 1 : 0;
+            unknown += job == null && forgotten.contains(offset) ? 1 : 0;
+        }
+        boolean revivesAhead = call.includeSkipped() && window.ahead.ranges().end() > target;
+        Job oldest = window.next(JobCategory.ALL, 0);
+        long oldestOffset = oldest == null ? Math.max(end, state.start().offset()) : oldest.offset;
+        return new Repeatable(repeated > 0 || revivesAhead, target > firstInPlace && oldestOffset < target, unknown);
+    }
+
+    /** Counts those of the offsets that lie between the target and the window's end. */
+    private long countInPlace(RangeSet<Long> offsets) {
+        return OffsetRanges.of(offsets.subRangeSet(Range.closedOpen(target, Math.max(target, window.endOffset()))))
+                .count();
     }
 
     /** Carries out the rewind. All reads come before the first change, so a failed read changes nothing. */
-    void apply(GroupActions actions) {
-        long first = partition.log().status().firstOffset();
-        long target = Math.max(first, GroupStart.offset(call.toMicros(), partition.log()));
-        CarryLog carry = actions.carryLog(partition.log().spec());
-        long[] restarted = carry == null ? new long[0] : restarted(carry, first);
-        boolean searches = call.keepScheduled() && !isQueue;
-        long readFrom = isQueue ? Math.clamp(window.endOffset(), first, target) : searches ? first : target;
+    void apply() {
+        long readFrom = Math.min(window.endOffset(), target);
+        long cut = carried.length > 0 ? carried[0] : readFrom;
+        machine.decisions.removeCopiesOf(lettersThatRunAgain(cut));
+        if (call.includeSkipped()) {
+            state.cancelled.tailSet(cut).clear();
+        }
+        endLeases();
 
-        long cut = Math.min(window.endOffset(), restarted.length > 0 ? restarted[0] : isQueue ? readFrom : first);
         long[] jobs = LongStream.concat(
-                        Arrays.stream(restarted),
+                        Arrays.stream(carried),
                         window.all(JobCategory.ALL, cut)
                                 .mapToLong(job -> job.offset)
-                                .takeWhile(offset -> offset < first))
+                                .takeWhile(offset -> offset < readFrom))
                 .sorted()
                 .distinct()
                 .toArray();
-        machine.decisions.removeCopiesOf(lettersThatRunAgain(cut, actions));
-
         window.cutAt(cut);
-        machine.state().cancelled.tailSet(cut).clear();
         for (long offset : jobs) {
             passUpTo(offset);
             window.extendTo(offset + 1);
         }
         passUpTo(readFrom);
-        machine.state().mayHaveJobsFrom(jobs.length > 0 ? jobs[0] : target);
-        endLeases();
+        state.results.cutAt(readFrom);
+        state.mayHaveJobsFrom(jobs.length > 0 ? jobs[0] : target);
         machine.intake.rewound();
-        machine.changes.make(searches ? new Change.Start(target, call.toMicros(), true) : filterOfUnread(target));
+        machine.changes.make(filterOfUnread());
+        machine.ends.staySkipped(new Change.StaySkipped(
+                partition.log().status().epoch(), OffsetRanges.of(skipped.subRangeSet(Range.atLeast(readFrom)))));
         machine.ends.startOver();
         machine.changes.replaceRecords();
     }
 
     /**
-     * Returns the start filter for the time after the rewind. An SQS queue keeps the older messages that it has not
-     * read yet, so it still needs a filter to pass over the messages from before its own start.
+     * Returns the start filter for the time after the rewind. A group that has not read up to its own start yet must
+     * still pass over the messages that lie before both that start and the target.
      */
-    private Change.Start filterOfUnread(long target) {
-        Change.Start start = machine.state().start();
+    private Change.Start filterOfUnread() {
+        Change.Start start = state.start();
         long offset = Math.min(start.offset(), target);
-        return isQueue && window.endOffset() < offset
-                ? new Change.Start(offset, start.micros(), start.keepsScheduled())
+        return window.endOffset() < offset
+                ? new Change.Start(offset, Math.min(start.micros(), call.toMicros()), start.keepsScheduled())
                 : Change.Start.NONE;
     }
 
@@ -90,7 +193,7 @@ final class GroupRewind {
      * queue, or a move task would run them a second time. A letter whose original is gone is left out, because its copy
      * must stay.
      */
-    private List<Job> lettersThatRunAgain(long cut, GroupActions actions) {
+    private List<Job> lettersThatRunAgain(long cut) {
         List<Job> letters = window.all(JobCategory.MOVED, cut)
                 .filter(job -> isQueue && job.isQueued(machine.options()))
                 .limit(REMOVED_LETTERS_MAX)
@@ -114,49 +217,15 @@ final class GroupRewind {
         return letters.stream().filter(job -> !gone.contains(job.offset)).toList();
     }
 
-    /** Returns the offsets of the messages in the carry log that the rewind makes new jobs, in ascending order. */
-    private long[] restarted(CarryLog carry, long firstInPlace) {
-        if (window.endOffset() < firstInPlace) {
-            carry.requireUndamaged();
-        }
-        var unread = GroupStart.Filter.of(machine, partition);
-        var offsets = LongStream.builder();
-        for (long from = 0; from < firstInPlace && carry.has(from); ) {
-            long to = Math.min(firstInPlace, carry.endOfBatches(from, 1));
-            carry.list(from, to).stream()
-                    .filter(entry -> restarts(entry, unread))
-                    .forEach(entry -> offsets.add(entry.offset()));
-            from = to;
-        }
-        return offsets.build().toArray();
-    }
-
-    private boolean restarts(CarryLog.Entry entry, GroupStart.Filter unread) {
-        boolean repeated = entry.appendMicros() >= call.toMicros();
-        if (window.get(entry.offset()) != null) {
-            return repeated;
-        }
-        if (entry.offset() >= window.endOffset()
-                && unread.takesCarried(entry.offset(), entry.appendMicros(), entry.deliverAtMillis())) {
-            return true;
-        }
-        // A scheduled message does not expire before it is due, so the rewind brings it back as if it were still in the
-        // log. That does not hold for an SQS queue, whose messages can expire earlier.
-        return !isQueue
-                && (repeated || call.keepScheduled())
-                && entry.deliverAtMillis() > machine.now().wallMillis();
-    }
-
     private void passUpTo(long offset) {
         window.finish(window.endOffset(), offset, JobCategory.ALL);
     }
 
     private void endLeases() {
-        machine.state().claims.cutAt(0, machine.now().millis());
+        state.claims.cutAt(0, machine.now().millis());
         ClaimState.transitions(window.all(JobCategory.RUNNING, 0).toList(), job -> DeliveryState.waiting(job)
                         .uncounted())
                 .forEach(machine.changes::make);
-        // A cancelled job from before the target time is not reset, so it must not run again.
-        machine.ends.end(OffsetRanges.of(Longs.toArray(machine.state().cancelled)), JobEnds.Cause.SKIPPED);
+        machine.ends.end(OffsetRanges.of(Longs.toArray(state.cancelled)), JobEnds.Cause.SKIPPED);
     }
 }

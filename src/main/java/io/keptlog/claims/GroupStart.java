@@ -76,21 +76,26 @@ public final class GroupStart {
      * truncated offsets, and they must be jobs of the group.
      */
     public static StartOffset afterCuts(StartOffset start, PartitionLog log) {
+        return start.at(afterCuts(start.epoch(), start.offset(), log));
+    }
+
+    /** Returns the offset, or a lower one if a recovery has truncated the log below it since that epoch. */
+    static long afterCuts(long epoch, long offset, PartitionLog log) {
         try {
-            Slice.Gap cut = start.offset() == 0 ? null : log.cutSince(start.epoch(), start.offset());
-            return cut == null ? start : start.at(cut.fromOffset());
+            Slice.Gap cut = offset == 0 ? null : log.cutSince(epoch, offset);
+            return cut == null ? offset : cut.fromOffset();
         } catch (KeptlogException e) {
             if (e.code() != ErrorCode.PARTITION_DAMAGED) {
                 throw e;
             }
             // Damage hides whether the log was truncated. Start at 0, so that the group misses none of its jobs.
-            return start.at(0);
+            return 0;
         }
     }
 
     /**
      * Returns where the group begins to read. That is earlier than its first job in the log if older messages may be
-     * its jobs too: messages in the carry log, or scheduled messages if the group has {@code keep_scheduled}.
+     * its jobs too: messages in the carry log, or scheduled messages if the group {@link GroupOptions#keepScheduled keeps those}.
      */
     static Beginning of(GroupEntry group, PartitionLog log, GroupActions actions) {
         GroupOptions options = group.options();

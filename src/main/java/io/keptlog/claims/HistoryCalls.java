@@ -76,15 +76,15 @@ final class HistoryCalls {
             return null;
         }
         JobResult result = results.find(step.result().result);
-        // A reset or a stored offset makes the group forget both how its earlier jobs have ended and their results.
-        // Only a group that has never claimed is sure to have had none.
+        // A group that has forgotten how a job has ended may have lost its result too. Only a group that has never
+        // claimed is sure to have had none.
         return result == null && end == JobEnd.FINISHED && step.group().entry().claimed() ? JobResult.GONE : result;
     }
 
     private JobStatus status(ClaimMachine machine, ClaimCall.FindJob call) {
         ClaimState state = machine.state();
         Job job = state.window.get(call.offset());
-        if (job == null && call.offset() < state.window.endOffset()) {
+        if (state.window.isFinished(call.offset())) {
             JobHistory.Outcome outcome = state.history.endingWith(call.offset()).outcome();
             return outcome.end() == JobEnd.FINISHED && call.offset() < state.firstJobOffset()
                     ? JobStatus.NO_JOB
@@ -154,7 +154,9 @@ final class HistoryCalls {
         var found = LongStream.builder();
         int room = call.max();
         int looked = 0;
-        long at = Math.min(call.toOffset(), state.window.endOffset());
+        long aheadEnd =
+                call.end() == JobEnd.SKIPPED ? state.window.ahead.ranges().end() : 0;
+        long at = Math.min(call.toOffset(), Math.max(state.window.endOffset(), aheadEnd));
         long from = Math.max(call.fromOffset(), call.end() == JobEnd.FINISHED ? state.firstJobOffset() : 0);
         while (at > from && room > 0 && looked < LOOKED_AT_MAX) {
             JobHistory.Span span = state.history.endingWith(at - 1);

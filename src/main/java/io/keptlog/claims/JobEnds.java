@@ -39,7 +39,7 @@ final class JobEnds {
     private final Window window;
     private final PendingChanges changes;
     /**
-     * Subtracting this number from the window's end gives the number of jobs that the group was given. It grows with
+     * Subtracting this number from {@link Window#knownOffsets} gives the number of jobs that the group was given. It grows with
      * each offset that was never a job of the group. It shrinks with each job that {@link #countUnlisted} counts, such
      * as a lost job whose offset is unknown.
      */
@@ -54,7 +54,7 @@ final class JobEnds {
     }
 
     private void openBalance() {
-        notGiven = window.endOffset() - accountedFor();
+        notGiven = window.knownOffsets() - accountedFor();
     }
 
     /**
@@ -69,16 +69,17 @@ final class JobEnds {
         end(offsets, Cause.DONE, worker);
     }
 
-    private long end(OffsetRanges offsets, Cause cause, @Nullable Worker worker) {
+    private long end(OffsetRanges named, Cause cause, @Nullable Worker worker) {
+        OffsetRanges offsets = window.ahead.removedFrom(named);
         if (offsets.isEmpty()) {
             return 0;
         }
         if (cause.inHistory != null) {
             history.record(offsets, cause.inHistory, worker);
         }
-        long before = window.endOffset() - window.count(JobCategory.ALL);
+        long before = window.knownOffsets() - window.count(JobCategory.ALL);
         changes.make(new Change.Finished(offsets));
-        long ended = window.endOffset() - window.count(JobCategory.ALL) - before;
+        long ended = window.knownOffsets() - window.count(JobCategory.ALL) - before;
         if (ended > 0) {
             count(ended, cause);
         }
@@ -128,14 +129,18 @@ final class JobEnds {
     }
 
     /**
-     * Clears all counters and results after a reset of the group, so that the balance begins again with only the unfinished jobs. The step must end with a snapshot.
+     * Clears all counters after a reset of the group, so that the balance begins again with only the unfinished jobs. The step must end with a snapshot.
      */
     void startOver() {
         changes.make(new Change.Counts(0, 0, 0));
         changes.make(new Change.Totals(0, 0));
         changes.make(Change.Ends.NONE);
-        history.startOver();
-        state.results.clear();
+        openBalance();
+    }
+
+    /** Replaces the skipped messages beyond the window's end. They are no jobs of the present balance. */
+    void staySkipped(Change.StaySkipped change) {
+        changes.make(change);
         openBalance();
     }
 
@@ -146,7 +151,7 @@ final class JobEnds {
     Balance balance(long unread, long unreadLosses) {
         Change.Ends ends = state.ends();
         return new Balance(
-                window.endOffset() - notGiven + unread + unreadLosses,
+                window.knownOffsets() - notGiven + unread + unreadLosses,
                 state.totals().done(),
                 ends.skipped(),
                 ends.discarded(),
@@ -171,7 +176,7 @@ final class JobEnds {
      * a step is stored, so that no job can vanish without a cause.
      */
     void requireBalance() {
-        if (window.endOffset() - notGiven != accountedFor()) {
+        if (window.knownOffsets() - notGiven != accountedFor()) {
             throw new IllegalStateException("the jobs of a group do not add up: " + balance(0, 0));
         }
     }

@@ -179,6 +179,8 @@ final class JobIntake {
             if (known == null || known.read) {
                 return null;
             }
+        } else if (window.ahead.contains(offset)) {
+            return null;
         }
         long ownMillis = deliverAtMillis;
         if (hasWrongDate(appendMillis)) {

@@ -45,10 +45,15 @@ final class JobSearch {
     static boolean canInclude(JobChoice choice, long fromOffset) {
         List<Long> offsets = choice.offsets();
         return (offsets == null || offsets.getLast() >= fromOffset)
+                && fromOffset < endOf(choice)
                 && (choice.state() == null
                         || choice.state() == JobState.SCHEDULED
                         || choice.state() == JobState.HELD
                         || choice.state() == JobState.READY);
+    }
+
+    private static long endOf(JobChoice choice) {
+        return Objects.requireNonNullElse(choice.beforeOffset(), Long.MAX_VALUE);
     }
 
     /** @param nextOffset the offset at which the next search must continue, or null if the search is complete */
@@ -59,9 +64,10 @@ final class JobSearch {
         long beganNanos = System.nanoTime();
         var found = new ArrayList<Job>();
         int looked = 0;
+        long end = endOf(choice);
         for (Iterator<Job> jobs = candidates(fromOffset); jobs.hasNext(); ) {
             Job job = jobs.next();
-            if (job.offset >= stop) {
+            if (job.offset >= Math.min(stop, end)) {
                 break;
             }
             if (++looked % CLOCK_EVERY == 0 && System.nanoTime() - beganNanos > STEP_NANOS) {
@@ -74,7 +80,7 @@ final class JobSearch {
                 found.add(job);
             }
         }
-        return new Found(found, stop == Long.MAX_VALUE ? null : Long.valueOf(Math.max(fromOffset, stop)));
+        return new Found(found, stop >= end ? null : Long.valueOf(Math.max(fromOffset, stop)));
     }
 
     private Iterator<Job> candidates(long fromOffset) {
@@ -102,6 +108,12 @@ final class JobSearch {
         JobState found = JobStates.of(job, state.window);
         if (choice.state() != null) {
             return found == choice.state();
+        }
+        if (choice.beforeOffset() != null) {
+            return found != null
+                    && found != JobState.RUNNING
+                    && found != JobState.SCHEDULED
+                    && job.phase != Phase.MOVED;
         }
         // If the choice names jobs by their offsets, they match in any state.
         return choice.offsets() != null || (found == JobState.READY ? choice.searchesReady() : found != null);

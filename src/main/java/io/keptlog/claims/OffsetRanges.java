@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import com.google.common.collect.Range;
+import com.google.common.collect.RangeSet;
+import com.google.common.collect.TreeRangeSet;
 import java.util.Arrays;
 import java.util.function.LongPredicate;
 import java.util.stream.LongStream;
@@ -41,6 +44,30 @@ final class OffsetRanges {
         return of(jobs.mapToLong(job -> job.offset).toArray());
     }
 
+    /** @param set has only closed-open ranges */
+    static OffsetRanges of(RangeSet<Long> set) {
+        return new OffsetRanges(set.asRanges().stream()
+                .flatMapToLong(range -> LongStream.of(range.lowerEndpoint(), range.upperEndpoint()))
+                .toArray());
+    }
+
+    RangeSet<Long> toRangeSet() {
+        RangeSet<Long> set = TreeRangeSet.create();
+        for (int range = 0; range < ranges(); range++) {
+            set.add(Range.closedOpen(from(range), to(range)));
+        }
+        return set;
+    }
+
+    /** Returns the number of offsets. */
+    long count() {
+        long count = 0;
+        for (int range = 0; range < ranges(); range++) {
+            count += to(range) - from(range);
+        }
+        return count;
+    }
+
     int ranges() {
         return bounds.length / 2;
     }
@@ -72,11 +99,7 @@ final class OffsetRanges {
      * describes a gap in the log may have billions of offsets.
      */
     long[] toArray() {
-        int count = 0;
-        for (int range = 0; range < ranges(); range++) {
-            count += Math.toIntExact(to(range) - from(range));
-        }
-        var offsets = new long[count];
+        var offsets = new long[Math.toIntExact(count())];
         int at = 0;
         for (int range = 0; range < ranges(); range++) {
             for (long offset = from(range); offset < to(range); offset++) {

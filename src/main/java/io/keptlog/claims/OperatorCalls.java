@@ -13,6 +13,7 @@ import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.claims.QueueCounts;
+import io.keptlog.domain.claims.Repeatable;
 import io.keptlog.domain.claims.Settled;
 import io.keptlog.domain.claims.Unfinished;
 import io.keptlog.storage.PartitionLog.LogStatus;
@@ -121,15 +122,26 @@ final class OperatorCalls {
                         && !machine.intake.restIsDelayed());
     }
 
-    long rewind(ClaimCall.Rewind call, Deadline deadline) {
-        Step<Boolean> step = executor.step(Caller.SERVER, deadline, machine -> {
-            new GroupRewind(partition, machine, call).apply(fetcher.actions());
-            return true;
+    Repeatable checkRewind(ClaimCall.Repeat call, Deadline deadline) {
+        return executor.step(Caller.READ_ONLY, deadline, machine -> new GroupRewind(
+                                partition, machine, call, fetcher.actions())
+                        .repeatable())
+                .result();
+    }
+
+    Repeatable rewind(ClaimCall.Repeat call, Deadline deadline) {
+        Step<Repeatable> step = executor.step(Caller.SERVER, deadline, machine -> {
+            var rewind = new GroupRewind(partition, machine, call, fetcher.actions());
+            Repeatable found = rewind.repeatable();
+            if (found.forgotten() == 0) {
+                rewind.apply();
+            }
+            return found;
         });
         polls.wakeAll();
         executor.await(step, deadline);
         copies.removeIfDue(deadline);
-        return step.written().storedOffset();
+        return step.result();
     }
 
     long purge(Deadline deadline) {
@@ -210,11 +222,15 @@ final class OperatorCalls {
         // A decision that is not a dry run must read ahead as the server. A read-only view of the group would be
         // discarded before the decision, together with all the jobs that it had read.
         Caller caller = call.dryRun() ? Caller.READ_ONLY : Caller.SERVER;
-        boolean more = refresh(
+        // A backlog of any length is decided piece by piece, so that the group never holds all of it.
+        long horizon = choice.beforeOffset() == null
+                ? Long.MAX_VALUE
+                : Math.min(choice.beforeOffset(), call.fromOffset() + COUNTED_BACKLOG_MAX);
+        boolean outOfTime = refresh(
                 caller,
                 deadline,
                 machine -> offsets == null
-                        ? JobSearch.needsTheLog(choice)
+                        ? JobSearch.needsTheLog(choice) && machine.intake.nextOffset() < horizon
                         : machine.intake.nextOffset() <= offsets.getLast());
         if (call.fromOffset() == 0 && (choice.state() == null || choice.state() == JobState.DEAD)) {
             copies.requireInStep(deadline);
@@ -222,9 +238,14 @@ final class OperatorCalls {
         Step<Decided> step = copies.stepAndRemove(caller, deadline, machine -> {
             fetcher.catchUp(machine, machine.keysNeededUpToForAll(), deadline);
             long unread = machine.intake.nextOffset();
+            boolean more = outOfTime || (JobSearch.needsTheLog(choice) && unread >= horizon);
             String limit = !more && JobSearch.canInclude(choice, unread) ? limiter.reason(machine) : null;
             Decided decided = machine.decisions.decide(call, more ? unread : Long.MAX_VALUE);
-            return new Decided(decided.count(), decided.nextOffset(), limit);
+            boolean hasMadeRoom =
+                    limit != null && choice.beforeOffset() != null && !call.dryRun() && decided.count() > 0;
+            return hasMadeRoom
+                    ? new Decided(decided.count(), Objects.requireNonNullElse(decided.nextOffset(), unread), null)
+                    : new Decided(decided.count(), decided.nextOffset(), limit);
         });
         if (!call.dryRun()) {
             polls.wakeAll();

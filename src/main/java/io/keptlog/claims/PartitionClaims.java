@@ -120,7 +120,9 @@ final class PartitionClaims {
                     case ClaimCall.AwaitEnd c -> history.awaitEnd(c, deadline);
                     case ClaimCall.ListEnded c -> history.list(c, deadline);
                     case ClaimCall.ListUnfinished c -> operators.listUnfinished(c, deadline);
-                    case ClaimCall.Rewind c ->
+                    case ClaimCall.Rewind c -> call(new ClaimCall.Repeat(c.toMicros(), true, false), deadline);
+                    case ClaimCall.Repeat c when c.dryRun() -> operators.checkRewind(c, deadline);
+                    case ClaimCall.Repeat c ->
                         environment
                                 .actions()
                                 .get()

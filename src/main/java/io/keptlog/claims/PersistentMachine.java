@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import com.google.common.collect.Range;
+import com.google.common.collect.RangeSet;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.StartOffset;
@@ -141,6 +143,7 @@ final class PersistentMachine {
                 }
             }
             followCut(group.entry().startIn(log.spec()), log);
+            forgetSkipsAfterCut(log);
         }
     }
 
@@ -157,6 +160,20 @@ final class PersistentMachine {
             if (offset < start.offset()) {
                 machine.changes.make(new Change.Start(offset, start.micros(), start.keepsScheduled()));
             }
+        }
+    }
+
+    /**
+     * Forgets the skipped offsets beyond the window's end that a recovery has truncated from the log, because the new
+     * messages at those offsets are jobs.
+     */
+    private void forgetSkipsAfterCut(PartitionLog log) {
+        Change.StaySkipped skipped = machine.state().skippedAhead();
+        long end = skipped.offsets().end();
+        long validEnd = Math.min(log.status().endOffset(), GroupStart.afterCuts(skipped.epoch(), end, log));
+        if (validEnd < end) {
+            RangeSet<Long> valid = skipped.offsets().toRangeSet().subRangeSet(Range.lessThan(validEnd));
+            machine.ends.staySkipped(new Change.StaySkipped(log.status().epoch(), OffsetRanges.of(valid)));
         }
     }
 

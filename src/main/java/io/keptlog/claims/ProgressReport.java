@@ -47,7 +47,7 @@ final class ProgressReport {
         Window window = state.window;
         JobIntake intake = machine.intake;
         long unseenFrom = Math.max(Math.max(log.firstOffset(), state.start().offset()), window.endOffset());
-        long unseen = Math.max(0, log.visibleEnd() - unseenFrom);
+        long unseen = Math.max(0, log.visibleEnd() - unseenFrom - window.ahead.count());
         long delayed = intake.restIsDelayed() ? unseen + window.count(JobCategory.UNREAD) : 0;
         Job oldest = LAG.stream()
                 .map(category -> window.next(category, firstOffset))

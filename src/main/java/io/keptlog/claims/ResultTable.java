@@ -65,17 +65,11 @@ final class ResultTable {
         droppedEnd = Math.max(droppedEnd, change.endOffset());
     }
 
-    /** Call this when a recovery has truncated the partition, because new messages will reuse the offsets from there on. */
+    /** Forgets the results from this offset on, because a reset repeats those jobs, or a recovery has given their offsets to new messages. */
     void cutAt(long logEnd) {
         remove(pending.tailMap(logEnd));
         index = index.cutAt(logEnd);
         droppedEnd = Math.min(droppedEnd, logEnd);
-    }
-
-    /** Forgets all results, because the group was reset and its jobs can run again. */
-    void clear() {
-        cutAt(0);
-        index = ResultIndex.EMPTY;
     }
 
     private void remove(SortedMap<Long, JobResult> some) {
@@ -88,8 +82,7 @@ final class ResultTable {
     }
 
     /**
-     * Returns the changes that rebuild this table from an empty one. There are none for an empty table, so a group without results stores nothing, and the
-     * half-written snapshot of a reset leaves the earlier results alone.
+     * Returns the changes that rebuild this table from an empty one. There are none for an empty table, so a group without results stores nothing.
      */
     List<Change> snapshot() {
         var changes = new ArrayList<Change>();

@@ -46,6 +46,7 @@ final class Window {
     private static final int FEW_KEYS = 256;
 
     final KeyLines lines = new KeyLines(this);
+    final SkippedAhead ahead = new SkippedAhead();
 
     private final JobPages pages = new JobPages(this::hasManyChainsInTurn);
     private final KeyIndex firstOfKey = new KeyIndex();
@@ -59,7 +60,20 @@ final class Window {
 
     // --- queries ---
 
-    /** Returns the exclusive end of the window. The group knows nothing of the messages from this offset on. */
+    /** Returns whether the group is finished with the message at this offset. */
+    boolean isFinished(long offset) {
+        return offset < end ? get(offset) == null : ahead.contains(offset);
+    }
+
+    /** Returns the number of offsets that the group knows to be finished or unfinished. */
+    long knownOffsets() {
+        return end + ahead.count();
+    }
+
+    /**
+     * Returns the exclusive end of the window. Of the messages from this offset on, the group knows only which are
+     * {@link #ahead skipped}.
+     */
     long endOffset() {
         return end;
     }
@@ -319,7 +333,8 @@ final class Window {
     /** Extends the window to this offset. Each message that is added becomes a job that has not been read yet. */
     void extendTo(long offset) {
         while (end < offset) {
-            pages.append(end++);
+            pages.append(end);
+            end = ahead.pass(end + 1);
             pages.trim();
         }
     }
@@ -450,7 +465,13 @@ final class Window {
             pages.remove(job.offset);
             at = job.offset + 1;
         }
-        end = Math.max(end, to);
+        end = ahead.pass(Math.max(end, to));
+    }
+
+    /** Replaces the offsets beyond the window's end that must not become jobs. */
+    void skipAhead(OffsetRanges offsets) {
+        ahead.replace(offsets);
+        end = ahead.pass(end);
     }
 
     /**
@@ -458,6 +479,7 @@ final class Window {
      * truncated the log, because new messages will reuse those offsets.
      */
     void cutAt(long logEnd) {
+        ahead.replace(OffsetRanges.NONE);
         finish(logEnd, end, JobCategory.ALL);
         end = logEnd;
     }
@@ -586,6 +608,6 @@ final class Window {
     }
 
     long heapBytes() {
-        return pages.heapBytes() + firstOfKey.heapBytes() + lines.heapBytes();
+        return pages.heapBytes() + firstOfKey.heapBytes() + lines.heapBytes() + ahead.heapBytes();
     }
 }

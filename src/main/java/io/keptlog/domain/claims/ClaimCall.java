@@ -322,11 +322,24 @@ public sealed interface ClaimCall<R> {
         }
     }
 
-    /** Moves the group to an earlier time, without dropping the jobs that retention has carried. Returns the group's new stored offset. */
-    record Rewind(long toMicros, boolean keepScheduled) implements ClaimCall<Long> {
+    /**
+     * Makes the jobs from this time on run again, and ends the group's claims. Older jobs stay as they are. It changes
+     * nothing if the reply counts forgotten jobs.
+     *
+     * @param includeSkipped whether skipped and cancelled jobs run too
+     */
+    record Repeat(long toMicros, boolean includeSkipped, boolean dryRun) implements ClaimCall<Repeatable> {
         @Override
-        public Class<Long> replyType() {
-            return Long.class;
+        public Class<Repeatable> replyType() {
+            return Repeatable.class;
+        }
+    }
+
+    /** Works like {@link Repeat} with the skipped jobs. */
+    record Rewind(long toMicros, boolean keepScheduled) implements ClaimCall<Repeatable> {
+        @Override
+        public Class<Repeatable> replyType() {
+            return Repeatable.class;
         }
     }
 

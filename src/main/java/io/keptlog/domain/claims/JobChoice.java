@@ -10,16 +10,19 @@ import org.jspecify.annotations.Nullable;
  * @param offsets ascending
  * @param reason a part of the job's reason, in any case
  * @param state without it, ready jobs are left out, unless they are named by {@code offsets} or {@code alsoReady} is true
+ * @param beforeOffset only the jobs before it. Without a state, these are the backlog: all but the running and the
+ *     scheduled jobs, and the moved dead letters. A broker before 0.9.0 would ignore it
  */
 public record JobChoice(
         @Nullable List<Long> offsets,
         @Nullable JobState state,
         byte @Nullable [] key,
         @Nullable String reason,
-        @Nullable Boolean alsoReady) {
+        @Nullable Boolean alsoReady,
+        @Nullable Long beforeOffset) {
     public JobChoice(
             @Nullable List<Long> offsets, @Nullable JobState state, byte @Nullable [] key, @Nullable String reason) {
-        this(offsets, state, key, reason, null);
+        this(offsets, state, key, reason, null, null);
     }
 
     /** Whether this is a search that passes through the backlog. */

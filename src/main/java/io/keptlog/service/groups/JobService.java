@@ -128,7 +128,7 @@ public final class JobService {
     }
 
     private Listing findInSlices(GroupName name, JobChoice among, MessageSearch search, Position from, int limit) {
-        var choice = new JobChoice(null, among.state(), among.key(), among.reason(), true);
+        var choice = new JobChoice(null, among.state(), among.key(), among.reason(), true, null);
         var enough = Deadline.inMillis(LISTING_MAX_MILLIS);
         var found = new ArrayList<Part>();
         int room = search.id() == null ? limit : 1;
