@@ -187,13 +187,30 @@ final class Queues {
         attributes.forEach((name, value) -> {
             switch (name) {
                 case "VisibilityTimeout" -> options.put("lease", value);
-                case "MessageRetentionPeriod" -> queue.topic.options.put("message_expiry", value);
+                case "MessageRetentionPeriod" -> setRetention(queue, value);
                 case Group.DELAY_SECONDS -> options.put(queue.isFifo() ? "delay" : name, value);
                 default -> options.put(name, value);
             }
         });
         queue.change(options);
         queue.protect();
+    }
+
+    /** Only the queue that a topic was made for changes its expiry. */
+    private static void setRetention(Group queue, String seconds) {
+        Topic topic = queue.topic;
+        String micros = topic.model.api.get(topic.path).at("/options/message_expiry/value").asString();
+        boolean topicHasIt = micros.equals(Long.toString(Options.millis(seconds) * 1_000));
+        // The model does not know how an earlier release came by its topics.
+        if (topic.inherited ? topicHasIt : topic.madeForQueue && queue.name.equals(topic.name)) {
+            topic.options.put("message_expiry", seconds);
+        }
+        Rule.OPTIONS_HOLD.require(
+                topicHasIt == (topic.expiryMillis() == Options.millis(seconds)),
+                "%s has the expiry %s after its queue %s got a retention period",
+                topic,
+                micros,
+                queue);
     }
 
     static void delete(Model model, Dice dice) {

@@ -43,6 +43,16 @@ public record Queue(TopicEntry topic, GroupEntry group, QueueEntry entry) {
         return new Queue(found.topic(), found.group(), found.entry());
     }
 
+    /** Whether the topic was made for this queue. Such a queue's group has the topic's name, or is its first one if the topic was renamed. */
+    public boolean ownsTopic() {
+        int ownerId = topic.groups().values().stream()
+                .filter(one -> one.name().equals(topic.name()))
+                .mapToInt(GroupEntry::id)
+                .findAny()
+                .orElse(0);
+        return topic.options().isMadeForQueue() && group.id() == ownerId;
+    }
+
     public GroupName groupName() {
         return new GroupName(
                 new Identifier.Numeric(topic.streamId()),

@@ -206,9 +206,12 @@ public final class QueueAdmin {
     private Map<String, String> withoutReportedPolicy(Account account, Queue queue, Map<String, String> attributes) {
         var rest = new HashMap<>(attributes);
         String reported = value(account, queue, QueueAttribute.REDRIVE_POLICY);
-        if (!reported.equals(RedrivePolicy.asSet(queue, catalog.state()))
+        String written = attributes.get(QueueAttribute.REDRIVE_POLICY.wireName());
+        if (written != null
+                && RedrivePolicy.repeats(written, reported)
+                && !reported.equals(RedrivePolicy.asSet(queue, catalog.state()))
                 && !RedrivePolicy.wouldNameAQueue(queue, catalog.state())) {
-            rest.remove(QueueAttribute.REDRIVE_POLICY.wireName(), reported);
+            rest.remove(QueueAttribute.REDRIVE_POLICY.wireName());
         }
         return rest;
     }
@@ -217,21 +220,26 @@ public final class QueueAdmin {
         Set<String> reset = "".equals(wanted.get(QueueAttribute.REDRIVE_POLICY))
                 ? Set.of(GroupOption.DEAD_LETTER_TOPIC.key(), GroupOption.MAX_DELIVERIES.key())
                 : Set.of();
+        QueueAttribute period = QueueAttribute.MESSAGE_RETENTION_PERIOD;
+        String retention = wanted.get(period);
+        // A topic that keeps its messages forever shows the longest period. A tool that writes back what it has read
+        // must not change that.
+        String newRetention = value(account, queue, period).equals(retention) ? null : retention;
         long now = Micros.now(clock);
         groups.update(
                 queue.groupName(),
                 groupOptions(account, wanted, queue.entry().fifo()),
                 reset,
                 account.userId(),
-                entry -> QueueDelay.of(entry)
-                        .rememberIn(
-                                new QueueEntry(entry.name(), now, with(entry, wanted), entry.tags()),
-                                TimeUnit.MICROSECONDS.toMillis(now)));
-        String retention = wanted.get(QueueAttribute.MESSAGE_RETENTION_PERIOD);
-        // A topic that keeps its messages forever shows the longest period. A tool that writes back what it has read
-        // must not change that.
-        if (retention != null && !retention.equals(value(account, queue, QueueAttribute.MESSAGE_RETENTION_PERIOD))) {
-            lifecycle.setRetention(queue.topic(), Long.parseLong(retention));
+                entry -> {
+                    var changed = new QueueEntry(entry.name(), now, with(entry, wanted), entry.tags());
+                    if (newRetention != null && !queue.ownsTopic()) {
+                        changed = changed.withAttribute(period.wireName(), newRetention);
+                    }
+                    return QueueDelay.of(entry).rememberIn(changed, TimeUnit.MICROSECONDS.toMillis(now));
+                });
+        if (newRetention != null && queue.ownsTopic()) {
+            lifecycle.setRetention(queue.topic(), Long.parseLong(newRetention));
         }
     }
 

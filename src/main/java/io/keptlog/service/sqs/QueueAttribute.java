@@ -213,12 +213,9 @@ public enum QueueAttribute {
     String value(Queue queue, Account account, CatalogState state, Supplier<QueueCounts> counts) {
         boolean fifo = queue.entry().fifo();
         GroupOptions options = queue.group().options();
-        long expiryMicros = queue.topic().options().messageExpiryMicros();
         return switch (this) {
             case VISIBILITY_TIMEOUT -> seconds(options.leaseMillis(), TimeUnit.MILLISECONDS);
-            // SQS has no value for "never".
-            case MESSAGE_RETENTION_PERIOD ->
-                expiryMicros < 0 ? Long.toString(RETENTION_MAX_SECONDS) : seconds(expiryMicros, TimeUnit.MICROSECONDS);
+            case MESSAGE_RETENTION_PERIOD -> retentionPeriod(queue);
             case DELAY_SECONDS -> fifo ? seconds(options.delayMillis(), TimeUnit.MILLISECONDS) : stored(queue);
             case REDRIVE_POLICY -> RedrivePolicy.of(queue, account, state);
             case QUEUE_ARN -> account.arn(queue.entry().name());
@@ -231,6 +228,16 @@ public enum QueueAttribute {
                 Long.toString(counts.get().delayed());
             default -> isOnlyForFifo() && !fifo ? "" : stored(queue);
         };
+    }
+
+    /** A queue on a topic that was not made for it only remembers its period, because tools wait until they read it back. */
+    private String retentionPeriod(Queue queue) {
+        if (!queue.ownsTopic() && !stored(queue).isEmpty()) {
+            return stored(queue);
+        }
+        long expiryMicros = queue.topic().options().messageExpiryMicros();
+        // SQS has no value for "never".
+        return expiryMicros < 0 ? Long.toString(RETENTION_MAX_SECONDS) : seconds(expiryMicros, TimeUnit.MICROSECONDS);
     }
 
     private static String seconds(long amount, TimeUnit unit) {

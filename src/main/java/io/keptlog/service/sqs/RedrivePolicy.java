@@ -55,22 +55,46 @@ record RedrivePolicy(String accountId, String queueName, int maxReceiveCount) {
         return count(other) == maxReceiveCount && target(other).equals(Optional.of(new QueueArn(accountId, queueName)));
     }
 
+    /** Whether a text is the reported policy. A tool may have changed its spaces, its order or the quotes of its count. */
+    static boolean repeats(String text, String reported) {
+        JsonNode before = JsonMapper.shared().readTree(reported);
+        JsonNode after;
+        try {
+            after = JsonMapper.shared().readTree(text);
+        } catch (JacksonException e) {
+            // Parsing it as a new policy reports this.
+            return false;
+        }
+        return after.size() == before.size()
+                && after.has(COUNT)
+                && after.path(TARGET).equals(before.path(TARGET))
+                && count(after) == count(before);
+    }
+
     static SqsException invalid(String why) {
         return SqsException.invalid("The RedrivePolicy is invalid: " + why + ".");
     }
 
-    /** Empty unless the group has a dead letter topic. If it has named no queue there, the ARN has the topic's name. */
+    /**
+     * Empty unless the group has a dead letter topic or limits its deliveries. Frameworks such as Celery delete a failed
+     * message if its queue reports no policy. The ARN has the topic's name if the group has named no queue there, and
+     * a name that no queue can have if there is no topic.
+     */
     static String of(Queue queue, Account account, CatalogState state) {
         GroupOptions options = queue.group().options();
         GroupOptions.DeadLetterTopic target = options.deadLetterTopic();
         String asSet = asSet(queue, state);
-        if (target == null || (!asSet.isEmpty() && account.has(parse(asSet).accountId))) {
+        if (target == null && options.maxDeliveries() == GroupOptions.UNLIMITED_DELIVERIES) {
+            return "";
+        }
+        if (!asSet.isEmpty() && account.has(parse(asSet).accountId)) {
             return asSet;
         }
-        TopicEntry topic = state.findTopic(account.streamId(), target.topicId());
+        TopicEntry topic = target == null ? null : state.findTopic(account.streamId(), target.topicId());
+        String missing = target == null ? "(none)" : "(deleted)";
         return JsonMapper.shared()
                 .createObjectNode()
-                .put(TARGET, account.arn(topic == null ? "(deleted)" : nameIn(topic, queue)))
+                .put(TARGET, account.arn(topic == null ? missing : nameIn(topic, queue)))
                 .put(COUNT, options.maxDeliveries())
                 .toString();
     }
