@@ -4,7 +4,7 @@ import {call, get, path, remove, warningsOf} from './api.js';
 import {h} from './dom.js';
 import {groupsTable} from './groups.js';
 import {go} from './router.js';
-import {button, card, confirmByName, copyButton, dialog, field, form, input, notice, problemBox, select} from './ui.js';
+import {button, card, confirmByName, copyButton, dialog, field, form, input, notice, select} from './ui.js';
 
 /** @typedef {{name: string, url: string, topic_id: number, durability: string, dead_letter_queue: ?string, gets_dead_letters: boolean, group: {id: number}}} Queue */
 
@@ -85,8 +85,6 @@ export function queueCard(streamId, queue, mayDelete) {
   const url = [sqsEndpoint(), ...queue.url.split('/').slice(-2)].join('/');
   return card(
     'SQS queue',
-    queue.durability !== 'persisted' &&
-      problemBox(['This queue’s topic is “replicated”, so a send may be answered before it is on stable storage.']),
     h('p', {class: 'verbatim', data: {name: 'queue-url'}}, url),
     h(
       'p',

@@ -199,7 +199,11 @@ final class Queues {
     /** Only the queue that a topic was made for changes its expiry. */
     private static void setRetention(Group queue, String seconds) {
         Topic topic = queue.topic;
-        String micros = topic.model.api.get(topic.path).at("/options/message_expiry/value").asString();
+        String micros = topic.model
+                .api
+                .get(topic.path)
+                .at("/options/message_expiry/value")
+                .asString();
         boolean topicHasIt = micros.equals(Long.toString(Options.millis(seconds) * 1_000));
         // The model does not know how an earlier release came by its topics.
         if (topic.inherited ? topicHasIt : topic.madeForQueue && queue.name.equals(topic.name)) {

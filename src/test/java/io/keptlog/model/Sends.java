@@ -181,7 +181,7 @@ final class Sends {
                                     "Content-Type",
                                     "text/plain")
                             .once(),
-                    false);
+                    true);
             model.api.http("DELETE", topic.path + "/inboxes/" + name, "").once();
         }
     }
@@ -273,7 +273,7 @@ final class Sends {
         message.topic.add(message);
         message.latestMillis = message.topic.model.latest();
         message.stored = stored;
-        message.synced = stored && (persisted || message.topic.isPersisted("durability"));
+        message.synced = stored && (persisted || message.topic.syncsSends());
         message.jobs().forEach(Job::sent);
     }
 }

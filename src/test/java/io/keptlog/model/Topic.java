@@ -46,6 +46,10 @@ final class Topic {
         return "persisted".equals(options.get(option));
     }
 
+    boolean syncsSends() {
+        return isPersisted("durability") || groups.stream().anyMatch(Group::isQueue);
+    }
+
     /** 0 if messages never expire. */
     long expiryMillis() {
         return Options.millis(options.getOrDefault("message_expiry", "0"));

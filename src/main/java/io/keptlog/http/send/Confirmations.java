@@ -133,8 +133,7 @@ public final class Confirmations {
         }
         response.setStatus(duplicate ? HttpServletResponse.SC_OK : HttpServletResponse.SC_CREATED);
         if (!receipts.isEmpty()) {
-            Durability policy = receipts.getFirst().policy();
-            Durability level = options.wanted() == null ? policy : policy.atLeast(options.wanted());
+            Durability level = receipts.getFirst().level();
             ReplyHeader.DURABILITY.set(response, options.archived() ? WriteHeaders.ARCHIVED : level.wireName());
         }
         response.setContentType(MediaType.APPLICATION_JSON_VALUE);

@@ -104,16 +104,14 @@ public final class EventSendService {
             Instant now = clock.instant();
             DeliveryTime.requireWithinReach(time.millis(now), now, time.field());
         }
+        // The sender of a webhook can neither ask for a sync nor notice a loss.
+        WriteOptions options =
+                request.inbox() == null ? request.options() : request.options().persisted();
         return new EventBatches(
                 topic,
                 request,
                 new PartitionAppends(
-                        produce,
-                        request.stream(),
-                        request.topic(),
-                        request.partitioning(),
-                        request.options(),
-                        beforeAppend),
+                        produce, request.stream(), request.topic(), request.partitioning(), options, beforeAppend),
                 builders,
                 memory,
                 clock,

@@ -82,7 +82,7 @@ public final class ProduceService {
         return await(appendAnywhere(stream, topic, partitioning, batch, wanted, deadline), deadline);
     }
 
-    /** Appends a batch without waiting for it ({@code ack=none}); on a persisted topic this also requests an fsync. */
+    /** Appends a batch without waiting for it ({@code ack=none}); where sends are synced, this also requests an fsync. */
     public Content dispatch(Identifier stream, Identifier topic, Partitioning partitioning, MessageBatch batch) {
         Pending pending = appendAnywhere(stream, topic, partitioning, batch, null, Deadline.in(writeTimeout));
         begin(pending);
@@ -203,18 +203,33 @@ public final class ProduceService {
         if (partitioning instanceof Partitioning.PartitionId chosen) {
             partition = CatalogLookup.meant(catalog, partition, chosen.context());
         }
+        Durability least = leastDurability(entry);
         return new Route(
                 partition,
                 policy,
-                wanted == null ? policy : policy.atLeast(wanted),
+                wanted == null ? least : least.atLeast(wanted),
                 partitioning instanceof Partitioning.MessagesKey,
                 entry.options().storedCompression());
+    }
+
+    /** What every send to this topic waits for. The senders of a queue expect a sync, so a queue raises the topic's own durability. */
+    public static Durability leastDurability(TopicEntry topic) {
+        Durability policy = topic.options().durability();
+        if (policy != Durability.PERSISTED) {
+            for (TopicEntry.GroupEntry group : topic.groups().values()) {
+                if (group.options().queue() != null) {
+                    return Durability.PERSISTED;
+                }
+            }
+        }
+        return policy;
     }
 
     /**
      * What a request would get, without advancing the rotation among the partitions.
      *
      * @param partitionId null if it is the next in turn of several
+     * @param policy see {@link #leastDurability}
      */
     public record Destination(@Nullable Long partitionId, Durability policy) {}
 
@@ -222,9 +237,7 @@ public final class ProduceService {
         TopicEntry entry = CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC);
         boolean open = partitioning instanceof Partitioning.Balanced
                 && entry.partitions().size() > 1;
-        return new Destination(
-                open ? null : Long.valueOf(choose(entry, partitioning)),
-                entry.options().durability());
+        return new Destination(open ? null : Long.valueOf(choose(entry, partitioning)), leastDurability(entry));
     }
 
     /**
@@ -396,7 +409,7 @@ public final class ProduceService {
         return new Receipt(
                 route.partition().ref(),
                 route.partition().incarnation(),
-                route.policy(),
+                route.level(),
                 pending.baseOffset(),
                 pending.appended().endOffset(),
                 evidence,
@@ -410,7 +423,7 @@ public final class ProduceService {
     /**
      * The acknowledgement of a produce request: where its messages are and what they have survived.
      *
-     * @param policy the topic's durability
+     * @param level what the request has waited for
      * @param endOffset exclusive
      * @param epoch number of the server start that wrote the messages
      * @param persistedEndOffset everything in the partition before this offset was on stable storage when the receipt was made
@@ -420,7 +433,7 @@ public final class ProduceService {
     public record Receipt(
             PartitionRef partition,
             long incarnation,
-            Durability policy,
+            Durability level,
             long baseOffset,
             long endOffset,
             Evidence evidence,
@@ -439,7 +452,7 @@ public final class ProduceService {
             return new Receipt(
                     partition,
                     incarnation,
-                    policy,
+                    level,
                     firstOffset,
                     endOffset,
                     evidence,
@@ -454,7 +467,7 @@ public final class ProduceService {
             return new Receipt(
                     partition,
                     incarnation,
-                    policy,
+                    level,
                     baseOffset,
                     endOffset,
                     evidence,

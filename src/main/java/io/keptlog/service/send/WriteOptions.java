@@ -37,6 +37,10 @@ public record WriteOptions(
         return new WriteOptions(waits, wanted, archived, producer, MessageBatch.ONLY_FOLLOWING, userId);
     }
 
+    WriteOptions persisted() {
+        return new WriteOptions(waits, Durability.PERSISTED, archived, producer, expectedOffset, followingUser);
+    }
+
     /** @param messagesBefore messages of the same request in earlier batches */
     public MessageBatch applyTo(MessageBatch batch, long messagesBefore) {
         MessageBatch stamped = producer == null ? batch : batch.by(producer.after(messagesBefore));

@@ -23,6 +23,7 @@ import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.Micros;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.service.send.ProduceService;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
@@ -154,7 +155,11 @@ public final class ExplainService {
                 ? withArchive(
                         clusterFailures(replication.get(), entry, stored, all, found::add), second, unarchived, all)
                 : singleNodeFailures(
-                        durability, unsynced, all, disk.last(), totalLoss("device_loss", second, unarchived, all));
+                        ProduceService.leastDurability(entry),
+                        unsynced,
+                        all,
+                        disk.last(),
+                        totalLoss("device_loss", second, unarchived, all));
         return new Explanation(
                 durability,
                 entry.options().consumerOffsetDurability(),

@@ -59,7 +59,7 @@ class ProduceServiceTest {
         server.aTopic(1, Map.of("durability", "persisted"));
         Receipt receipt = produce(Partitioning.BALANCED, "a", "b");
         assertThat(receipt.evidence()).isEqualTo(Evidence.ON_STABLE_STORAGE);
-        assertThat(receipt.policy()).isEqualTo(Durability.PERSISTED);
+        assertThat(receipt.level()).isEqualTo(Durability.PERSISTED);
         assertThat(receipt.persistedEndOffset()).isEqualTo(2);
         assertThat(persistedEnd()).isEqualTo(2);
     }
@@ -69,7 +69,7 @@ class ProduceServiceTest {
         server.aTopic(1, Map.of());
         Receipt raised = server.produce.produce(id(0), id(0), Partitioning.BALANCED, batch("a"), Durability.PERSISTED);
         assertThat(raised.evidence()).isEqualTo(Evidence.ON_STABLE_STORAGE);
-        assertThat(raised.policy()).isEqualTo(Durability.REPLICATED);
+        assertThat(raised.level()).isEqualTo(Durability.PERSISTED);
         server.catalog.createTopic(id(0), "strict", 1, ServiceFixture.settings(Map.of("durability", "persisted")));
         Refusal.expect(
                 ErrorCode.BAD_REQUEST,
