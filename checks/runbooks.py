@@ -17,7 +17,6 @@ import os
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import threading
 import time
@@ -175,11 +174,6 @@ def ready(broker):
 def owned(names):
     owners = call("/cluster/partitions")
     return owners["without_owner"] == 0 and all(owners["owned"].get(n, 0) > 0 for n in names)
-
-
-def listens(bookie):
-    with socket.create_connection((bookie.ip, 3181), timeout=5):
-        return True
 
 
 def bookie_is_well(machine):
@@ -450,10 +444,7 @@ def follow():
             start_zookeeper(machine)
         for machine in bookies[1:]:
             start_bookie(machine)
-        until("all bookies listen", lambda: all(listens(b) for b in bookies[1:]))
-        start_broker(brokers[0])
-        until("the first broker is ready", lambda: ready(brokers[0]))
-        for machine in brokers[1:]:
+        for machine in brokers:
             start_broker(machine)
         until("all brokers are ready", lambda: all(ready(b) for b in brokers))
         until("every partition has an owner", lambda: owned(["broker-1", "broker-2"]))

@@ -280,6 +280,11 @@ public final class LedgerClient implements AutoCloseable {
                 .execute();
     }
 
+    /** Returns the ID that the next ledger will get, and leaves it unused. */
+    CompletableFuture<Long> nextLedgerId() {
+        return new LedgerIdCounter(zooKeeper, ZKMetadataDriverBase.resolveZkLedgersRootPath(conf)).next();
+    }
+
     /** Takes the ID that the next ledger would have got. */
     CompletableFuture<Long> newLedgerId() {
         var id = new CompletableFuture<Long>();

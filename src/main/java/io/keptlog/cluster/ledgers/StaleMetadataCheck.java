@@ -36,7 +36,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Finds out whether ZooKeeper is older than the bookies, as after its restore from a backup: the bookies then have ledgers whose IDs ZooKeeper has not given out
  * yet. The last frame of each such ledger raises its partition's {@link HighWaterMark}, so the next owner reports the lost messages. Then these IDs are
- * skipped, because a new ledger would inherit the old one's entries. Thread-safe; several brokers may do this at once.
+ * skipped, because a new ledger would inherit the old one's entries. 
+ *
+ * <p>No ID is used up before the marks are stored, so a search that fails, and another broker that searches at the same
+ * time, find the same ledgers. Thread-safe.
  */
 public final class StaleMetadataCheck {
     private static final Logger LOG = LoggerFactory.getLogger(StaleMetadataCheck.class);
@@ -47,6 +50,10 @@ public final class StaleMetadataCheck {
     private static final int UNKNOWN_IDS_PER_PARTITION = 3;
     private static final int IDS_AT_ONCE = 200;
     private static final int RETRY_MILLIS = 2_000;
+
+    /** After a restore, bookies and brokers start together. A late bookie may have the only copies of some ledgers. */
+    private static final int LATE_BOOKIES_MILLIS = 60_000;
+
     private static final long UNUSED_LEDGER_ID = Long.MAX_VALUE - 1;
 
     private final LedgerClient client;
@@ -58,6 +65,9 @@ public final class StaleMetadataCheck {
     private final Set<String> checked = ConcurrentHashMap.newKeySet();
     /** Bookies that were asked, and have not answered yet. */
     private final Set<String> silent = ConcurrentHashMap.newKeySet();
+
+    /** When the wait for late bookies ends; null while this broker knows of no forgotten ledger. */
+    private volatile @Nullable Deadline lateBookies;
 
     private final Semaphore retrying = new Semaphore(1);
     private volatile Deadline nextRetry = Deadline.inMillis(0);
@@ -79,7 +89,8 @@ public final class StaleMetadataCheck {
     /**
      * Asks the bookies that this broker has not asked yet. Call it before a ledger is created. After an exception, call it again.
      *
-     * @throws KeptlogException QUORUM_UNAVAILABLE, also if there are bookies and none has ever answered
+     * @throws KeptlogException QUORUM_UNAVAILABLE, also if there are bookies and none has ever answered, and for up to
+     *     a minute if ZooKeeper is older and some bookies have not answered
      */
     public void checkNewBookies() {
         Set<String> unasked = Sets.difference(client.bookies().live(deadline()), Sets.union(checked, silent));
@@ -126,8 +137,7 @@ public final class StaleMetadataCheck {
 
     /** @param answering the bookies to ask; those that fail are removed */
     private void check(Set<String> answering) {
-        // Find a bookie that answers first. A failed attempt would use up an ID, and the next would miss its ledger.
-        // This single request also keeps the log short, because BookKeeper's client logs each request that fails.
+        // A single request comes first, because BookKeeper's client logs each request that fails.
         readLedgers(answering, UNUSED_LEDGER_ID, UNUSED_LEDGER_ID + 1, new ConcurrentHashMap<>());
         if (answering.isEmpty()) {
             return;
@@ -138,35 +148,55 @@ public final class StaleMetadataCheck {
                 .flatMap(topic -> topic.storedSpecs().stream())
                 .forEach(spec -> partitions.put(spec.incarnation(), spec));
         long window = UNKNOWN_IDS + (long) UNKNOWN_IDS_PER_PARTITION * partitions.size();
-        long first = takeIds(1);
-        NavigableMap<Long, Optional<FrameHeader>> found = search(answering, first, window);
+        NavigableMap<Long, Optional<FrameHeader>> found = search(answering, nextId(), window);
+        // Other brokers may have created ledgers in the meantime.
+        found.headMap(nextId()).clear();
         if (found.isEmpty()) {
+            lateBookies = null;
             return;
         }
-        // Other brokers have created ledgers in the meantime.
-        long next = takeIds(1);
-        found.subMap(first, false, next, false).clear();
-        if (found.isEmpty()) {
-            return;
-        }
+        awaitLateBookies(answering);
         raiseMarks(found.values().stream().flatMap(Optional::stream).toList(), partitions);
         report();
-        for (long last = found.lastKey(); next <= last; ) {
-            next = takeIds((int) Math.min(IDS_AT_ONCE, last + 1 - next));
+        for (long next = nextId(); next <= found.lastKey(); next = nextId()) {
+            skipIds((int) Math.min(IDS_AT_ONCE, found.lastKey() + 1 - next));
+        }
+        lateBookies = null;
+    }
+
+    /** Fails the search while it is worth waiting for a bookie, because skipping the IDs would hide that one's ledgers. */
+    private void awaitLateBookies(Set<String> answering) {
+        Set<String> late = Set.copyOf(Sets.difference(client.bookies().all(deadline()), Sets.union(answering, checked)));
+        if (late.isEmpty()) {
+            return;
+        }
+        Deadline end = lateBookies;
+        if (end == null) {
+            LOG.warn("ZooKeeper is older than the bookies, so this broker waits up to a minute for the others: late={}", late);
+            end = Deadline.inMillis(LATE_BOOKIES_MILLIS);
+            lateBookies = end;
+        }
+        if (!end.passed()) {
+            // Each opening of a partition then searches again, so none creates a ledger meanwhile.
+            checked.clear();
+            silent.clear();
+            throw ClusterErrors.unavailable("ZooKeeper is older than the bookies, and these have not answered: " + late);
         }
     }
 
-    /** Returns the highest. */
-    private long takeIds(int count) {
+    private long nextId() {
+        return ClusterErrors.await(client.nextLedgerId(), deadline(), "ZooKeeper does not tell the next ledger's ID");
+    }
+
+    private void skipIds(int count) {
         var ids = new ArrayList<CompletableFuture<Long>>();
         for (int i = 0; i < count; i++) {
             ids.add(client.newLedgerId());
         }
-        Deadline deadline = deadline();
-        return ids.stream()
-                .mapToLong(id -> ClusterErrors.await(id, deadline, "ZooKeeper gives out no ID for a ledger"))
-                .max()
-                .orElseThrow();
+        ClusterErrors.await(
+                CompletableFuture.allOf(ids.toArray(CompletableFuture[]::new)),
+                deadline(),
+                "ZooKeeper gives out no ID for a ledger");
     }
 
     /** The ledgers from this ID on that a bookie has, each with the header of its last frame if it has messages. A bookie that fails is not asked again. */

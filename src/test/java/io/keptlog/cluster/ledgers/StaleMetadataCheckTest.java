@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ledgers;
 
+import static org.assertj.core.api.Assertions.catchThrowable;
+import java.util.function.Supplier;
+import java.util.List;
 import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -78,6 +81,38 @@ class StaleMetadataCheckTest {
                 assertThat(broker.reports().list().getFirst().detail())
                         .startsWith("ZooKeeper is older than the bookies");
             }
+        }
+    }
+
+    @Test
+    void noIdIsUsedUpBeforeEveryBookieHasShownItsLedgers(@TempDir Path directory) throws Exception {
+        try (var cluster = new LocalCluster(directory, 2);
+                var admin = new LedgerFixture(cluster);
+                BookKeeperStore broker = cluster.startBroker("first", null)) {
+            Supplier<StaleMetadataCheck> ofNewBroker = () -> new StaleMetadataCheck(
+                    admin.client, admin.metadata, broker.catalog(), broker.reports(), InstantSource.system());
+            long next = soon().get(admin.client.newLedgerId()) + 1;
+            ofNewBroker.get().checkNewBookies();
+            assertThat(soon().get(admin.client.nextLedgerId())).isEqualTo(next);
+
+            for (int i = 0; i < 2; i++) {
+                soon().get(new BookieCopies(admin.client)
+                        .write(
+                                cluster.bookies().get(i).id(),
+                                new EntryPosition(next + FORGOTTEN_LEDGER - i, 0),
+                                new BookieCopies.Entry(new byte[1], -1, 1)));
+            }
+            cluster.bookies().getLast().close();
+            StaleMetadataCheck check = ofNewBroker.get();
+            for (StaleMetadataCheck searching : List.of(check, ofNewBroker.get(), check)) {
+                assertThatThrownBy(searching::checkNewBookies).hasMessageContaining("have not answered");
+            }
+            assertThat(soon().get(admin.client.nextLedgerId())).isEqualTo(next);
+
+            cluster.restart(1);
+            Await.until("the search", Duration.ofSeconds(30), () -> catchThrowable(check::checkNewBookies) == null);
+            assertThat(broker.reports().list().getFirst().detail()).startsWith("ZooKeeper is older than the bookies");
+            assertThat(soon().get(admin.client.newLedgerId())).isGreaterThan(next + FORGOTTEN_LEDGER);
         }
     }
 }
