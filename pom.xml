@@ -68,8 +68,8 @@
     <keptlog.sbom>false</keptlog.sbom>
     <keptlog.jvm>--enable-native-access=ALL-UNNAMED --add-opens=java.base/java.util.zip=ALL-UNNAMED</keptlog.jvm>
     <!-- For the JVMs of tests. They are too short-lived for the second compiler to pay off, and load so many classes that verifying
-         them, and collecting each time that their space grows, takes a tenth of their time. -->
-    <keptlog.quick.jvm>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=256m -XX:+UseSerialGC -XX:MetaspaceSize=512m -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -Dzookeeper.preAllocSize=4096</keptlog.quick.jvm>
+         them, and collecting each time that their space grows, takes a tenth of their time. Their temporary files may be on a tmpfs. -->
+    <keptlog.quick.jvm>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=256m -XX:+UseSerialGC -XX:MetaspaceSize=512m -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -Dzookeeper.preAllocSize=4096 -Dkeptlog.allow-volatile-disk=true</keptlog.quick.jvm>
     <!-- The simulated histories run the store's threads themselves. A real hash of a password takes two seconds here. -->
     <keptlog.test.jvm>-Dio.keptlog.test.password-iterations=10 --add-opens java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false</keptlog.test.jvm>
     <!-- System tests leave the processors to their servers, which inherit some of these options. A server then compiles a method when it

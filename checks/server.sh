@@ -20,7 +20,7 @@ start_server() {
     server_data=$(mktemp -d)
     : > "$log"
     KEPTLOG_ROOT_USERNAME=root KEPTLOG_ROOT_PASSWORD=$1 "${program[0]}" -Xmx512m -XX:TieredStopAtLevel=1 -Dio.keptlog.test.password-iterations=10 \
-        "${program[@]:1}" --server.port=0 --keptlog.data-dir="$server_data/data" --keptlog.write-timeout=30s \
+        "${program[@]:1}" --server.port=0 --keptlog.data-dir="$server_data/data" --keptlog.allow-volatile-disk=true --keptlog.write-timeout=30s \
         --logging.level.org.springframework.boot.tomcat.TomcatWebServer=info > "$log" 2>&1 &
     server_pid=$!
     trap 'kill "$server_pid" 2> /dev/null || true; wait "$server_pid" 2> /dev/null || true; rm -rf "$server_data"' EXIT

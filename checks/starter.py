@@ -89,7 +89,7 @@ class Program(contextlib.AbstractContextManager["Program"]):
 
 def keptlog(log: Path, *arguments: str, more_variables: dict[str, str] | None = None) -> Program:
     """Starts from the cache that the system tests have trained, if it is up to date."""
-    variables = {"KEPTLOG_ROOT_USERNAME": USER, "KEPTLOG_ROOT_PASSWORD": PASSWORD} | (more_variables or {})
+    variables = {"KEPTLOG_ROOT_USERNAME": USER, "KEPTLOG_ROOT_PASSWORD": PASSWORD, "KEPTLOG_ALLOW_VOLATILE_DISK": "true"} | (more_variables or {})
     home = TOP / "target/system-tests/package-1"
     done = home.with_suffix(".done")
     if done.exists() and done.stat().st_mtime > JAR.stat().st_mtime:

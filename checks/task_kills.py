@@ -95,7 +95,7 @@ def check(options: argparse.Namespace, draw: random.Random, home: Path, programs
     ports, names = reserved[:options.nodes], [f"127.0.0.1:{port}" for port in reserved[options.nodes::PORTS_PER_NODE]]
     servers = []
     for port, name in zip(ports, names, strict=True):
-        settings = ["--server.address=127.0.0.1", f"--server.port={port}", f"--keptlog.data-dir={home}/{port}"]
+        settings = ["--server.address=127.0.0.1", f"--server.port={port}", f"--keptlog.data-dir={home}/{port}", "--keptlog.allow-volatile-disk=true"]
         if options.nodes > 1:
             settings += [f"--keptlog.cluster.nodes={','.join(names)}", f"--keptlog.cluster.node={name}",
                          "--keptlog.cluster.secret=the-secret-of-a-cluster-under-test"]

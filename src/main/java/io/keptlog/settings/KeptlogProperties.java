@@ -32,6 +32,8 @@ import org.springframework.util.unit.DataSize;
  * message of one line. The comment of a component is its entry in docs/reference/settings.md, and ends with "Default:" if that is computed.
  *
  * @param dataDir The directory for all data. It is created if it does not exist, and only one process at a time can use it.
+ * @param allowVolatileDisk Whether the server may start with its data on a file system in memory, such as a tmpfs. Receipts then promise
+ *     more than the disk keeps, so set it only for tests.
  * @param writeTimeout How long a write waits for its durability before the reply is "outcome unknown" (504), from 100 ms to 1 min. Keep
  *     it shorter than your clients' timeouts. If the disk stalls, a few requests may wait longer.
  * @param flushAge The longest time between writing a message and its fsync, from 10 ms to 1 h. That is what a power failure can take
@@ -72,6 +74,7 @@ import org.springframework.util.unit.DataSize;
 @ConfigurationProperties("keptlog")
 public record KeptlogProperties(
         @DefaultValue("./data") Path dataDir,
+        @DefaultValue("false") boolean allowVolatileDisk,
         @DefaultValue("5s") Duration writeTimeout,
         @DefaultValue("1s") Duration flushAge,
         @DefaultValue("1m") Duration retentionInterval,

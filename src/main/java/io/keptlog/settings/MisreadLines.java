@@ -1,26 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.settings;
 
-import java.util.ArrayList;
-import java.util.List;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
 import java.util.regex.Pattern;
 import org.springframework.boot.origin.TextResourceOrigin;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.PropertySource;
 
 /**
- * Finds lines of settings files that are valid, but set nothing. Without a plain space after its colon, {@code port:3001} is a text that
+ * Refuses lines of settings files that are valid, but set nothing. Without a plain space after its colon, {@code port:3001} is a text that
  * becomes the value of the section above it. A no-break space in the indentation becomes part of a name.
  */
-public final class MisreadLines {
+final class MisreadLines {
+    /** Spring calls a file that is one single text {@code document}. */
     private static final Pattern SECTION =
-            Pattern.compile("keptlog|server(\\.(ssl|tomcat|servlet))?|spring|management|logging(\\.level)?");
+            Pattern.compile("document|keptlog|server(\\.(ssl|tomcat|servlet))?|spring|management|logging(\\.level)?");
 
     private MisreadLines() {}
 
-    /** Each as {@code file=PATH line=N}, without its text, which may be a password. */
-    public static List<String> find(ConfigurableEnvironment environment) {
-        List<String> places = new ArrayList<>();
+    /** @throws KeptlogException INVALID_CONFIGURATION, without the line's text, which may be a password */
+    static void refuse(ConfigurableEnvironment environment) {
         for (PropertySource<?> source : environment.getPropertySources()) {
             if (source instanceof SettingsFile file) {
                 for (String name : file.getPropertyNames()) {
@@ -28,12 +28,14 @@ public final class MisreadLines {
                             && file.getProperty(name) instanceof String text
                             && !text.isEmpty();
                     if (sectionIsText || name.contains("\u00a0")) {
-                        places.add("file=" + file.path() + line(file, name));
+                        throw new KeptlogException(
+                                ErrorCode.INVALID_CONFIGURATION,
+                                "A line sets nothing: file=" + file.path() + line(file, name)
+                                        + ". Put a space after each colon, and replace no-break spaces by plain ones.");
                     }
                 }
             }
         }
-        return places;
     }
 
     private static String line(SettingsFile file, String name) {

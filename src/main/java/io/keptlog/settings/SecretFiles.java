@@ -11,10 +11,9 @@ import org.springframework.boot.env.ConfigTreePropertySource;
 import org.springframework.boot.origin.Origin;
 import org.springframework.boot.origin.OriginLookup;
 import org.springframework.core.env.EnumerablePropertySource;
-import org.springframework.core.env.PropertySource;
 
 /** A directory with one file for each setting ({@code configtree:}), as Docker and Kubernetes mount secrets. */
-final class SecretFiles extends EnumerablePropertySource<Path> implements OriginLookup<String>, Reread {
+final class SecretFiles extends EnumerablePropertySource<Path> implements OriginLookup<String> {
     private final ConfigTreePropertySource files;
 
     SecretFiles(ConfigTreePropertySource files) {
@@ -43,10 +42,5 @@ final class SecretFiles extends EnumerablePropertySource<Path> implements Origin
     @Override
     public @Nullable Origin getOrigin(String name) {
         return files.getOrigin(name);
-    }
-
-    @Override
-    public PropertySource<?> literal() {
-        return files;
     }
 }

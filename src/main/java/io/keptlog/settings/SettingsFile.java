@@ -8,26 +8,18 @@ import org.springframework.boot.origin.Origin;
 import org.springframework.boot.origin.OriginLookup;
 import org.springframework.boot.origin.OriginTrackedValue;
 import org.springframework.core.env.MapPropertySource;
-import org.springframework.core.env.PropertySource;
 
 /** The settings of one document in a file. Each value knows its line. */
-final class SettingsFile extends MapPropertySource implements OriginLookup<String>, PropertySourceInfo, Reread {
+final class SettingsFile extends MapPropertySource implements OriginLookup<String>, PropertySourceInfo {
     private final String path;
-    private final PropertySource<?> literal;
 
-    SettingsFile(String name, String path, Map<String, Object> values, PropertySource<?> literal) {
+    SettingsFile(String name, String path, Map<String, Object> values) {
         super(name, values);
         this.path = path;
-        this.literal = literal;
     }
 
     String path() {
         return path;
-    }
-
-    @Override
-    public PropertySource<?> literal() {
-        return literal;
     }
 
     @Override

@@ -15,12 +15,14 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.UnaryOperator;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.apache.commons.lang3.StringUtils;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.env.PropertiesPropertySourceLoader;
 import org.springframework.boot.env.PropertySourceLoader;
 import org.springframework.boot.env.YamlPropertySourceLoader;
+import org.springframework.boot.origin.Origin;
+import org.springframework.boot.origin.OriginTrackedValue;
 import org.springframework.core.Ordered;
 import org.springframework.core.annotation.Order;
 import org.springframework.core.env.MapPropertySource;
@@ -34,10 +36,13 @@ import org.yaml.snakeyaml.error.YAMLException;
 final class SettingsFileLoader implements PropertySourceLoader {
     private static final int FILE_MAX_BYTES = 1024 * 1024;
 
-    private static final Pattern TRAILING_BLANKS = Pattern.compile("(?m)(?<![\\\\ \\t])[ \\t]++$");
-    private static final Pattern PASSWORD_LINE = Pattern.compile("(?im)^[ \\t]*+[\\w.-]*password[ \\t=:].*");
-    /** An escape that means something in a properties file, or else the backslash alone. */
-    private static final Pattern BACKSLASH = Pattern.compile("\\\\(?:u\\p{XDigit}{4}|[tnrf\\\\ :=#!]|$)|(\\\\)");
+    /**
+     * Matches where the format of properties would read something else than people mean: a backslash in a password that
+     * starts no escape, which the format drops, and a backslash before blanks at the end of a line.
+     */
+    private static final Pattern AMBIGUOUS_BACKSLASH = Pattern.compile(
+            "(?i:^[ \\t]*+[\\w.-]*password[ \\t=:])(?:[^\\\\]|\\\\(?:u\\p{XDigit}{4}|[tnrf\\\\ :=#!]))*+\\\\."
+                    + "|^[ \\t]*+[^#!].*\\\\[ \\t]++$");
 
     private final PropertySourceLoader properties = new PropertiesPropertySourceLoader();
     private final PropertySourceLoader yaml = new YamlPropertySourceLoader();
@@ -65,22 +70,20 @@ final class SettingsFileLoader implements PropertySourceLoader {
                 : resource.getDescription();
         try {
             if (path.endsWith(".xml")) {
-                List<PropertySource<?>> parsed = loader.load(name, resource, encoding);
-                return documents(name, path, parsed, UnaryOperator.identity(), parsed);
+                return documents(name, path, loader.load(name, resource, encoding), UnaryOperator.identity());
             }
             byte[] bytes = read(resource, path);
             if (isYaml) {
                 String text = SavedText.decode(bytes)
                         .orElseThrow(() -> refused(path, "is not in UTF-8 or UTF-16. Save it as UTF-8."));
                 var scalars = new YamlScalars(text);
-                List<PropertySource<?>> parsed = loader.load(name, inUtf8(text, resource));
-                return documents(name, path, parsed, scalars::asTyped, parsed);
+                return documents(name, path, loader.load(name, inUtf8(text, resource)), scalars::asTyped);
             }
             String text = encoding != null
                     ? SavedText.value(new String(bytes, encoding))
                     : SavedText.decode(bytes).orElseGet(() -> new String(bytes, ISO_8859_1));
-            List<PropertySource<?>> parsed = loader.load(name, inUtf8(asMeant(text), resource), UTF_8);
-            return documents(name, path, parsed, UnaryOperator.identity(), literal(name, resource, encoding));
+            refuseAmbiguousBackslashes(path, text);
+            return documents(name, path, loader.load(name, inUtf8(text, resource), UTF_8), SettingsFileLoader::trimmed);
         } catch (YAMLException e) {
             throw refused(path, "is not valid YAML" + YamlScalars.describe(e));
         } catch (IllegalStateException e) {
@@ -104,40 +107,34 @@ final class SettingsFileLoader implements PropertySourceLoader {
         }
     }
 
-    /** The format keeps blanks at the end of a line, which nobody sees, and drops a backslash that escapes nothing. */
-    private static String asMeant(String properties) {
-        return PASSWORD_LINE
-                .matcher(TRAILING_BLANKS.matcher(properties).replaceAll(""))
-                .replaceAll(line -> Matcher.quoteReplacement(
-                        BACKSLASH.matcher(line.group()).replaceAll(found -> found.group(1) == null ? "$0" : "$0$0")));
+    private static void refuseAmbiguousBackslashes(String path, String properties) {
+        List<String> lines = properties.lines().toList();
+        for (int i = 0; i < lines.size(); i++) {
+            if (AMBIGUOUS_BACKSLASH.matcher(lines.get(i)).find()) {
+                throw refused(
+                        path,
+                        "has an ambiguous backslash in line " + (i + 1) + ". Double a backslash that belongs to the"
+                                + " value, and remove blanks at the end of the line.");
+            }
+        }
     }
 
-    private List<PropertySource<?>> literal(String name, Resource resource, @Nullable Charset encoding)
-            throws IOException {
-        try {
-            return properties.load(name, resource, encoding);
-        } catch (IllegalStateException unreadable) {
-            // No earlier release has started with this file.
-            return List.of();
-        }
+    /** The format keeps blanks at the end of a line, which nobody sees. */
+    private static Map<String, Object> trimmed(Map<String, Object> values) {
+        values.replaceAll((name, value) ->
+                OriginTrackedValue.of(StringUtils.stripEnd(value.toString(), " \t"), Origin.from(value)));
+        return values;
     }
 
     /** An empty file gets one document, so that the log can name it. */
     private static List<PropertySource<?>> documents(
-            String name,
-            String path,
-            List<PropertySource<?>> parsed,
-            UnaryOperator<Map<String, Object>> correct,
-            List<PropertySource<?>> literal) {
+            String name, String path, List<PropertySource<?>> parsed, UnaryOperator<Map<String, Object>> correct) {
         var nothing = new MapPropertySource(name, Map.of());
         List<PropertySource<?>> documents = new ArrayList<>();
         for (int i = 0; i < Math.max(1, parsed.size()); i++) {
             var document = i < parsed.size() ? (MapPropertySource) parsed.get(i) : nothing;
             documents.add(new SettingsFile(
-                    document.getName(),
-                    path,
-                    correct.apply(new LinkedHashMap<>(document.getSource())),
-                    i < literal.size() ? literal.get(i) : nothing));
+                    document.getName(), path, correct.apply(new LinkedHashMap<>(document.getSource()))));
         }
         return documents;
     }

@@ -27,7 +27,7 @@ public final class SettingsSources {
     /** The system property that names the jar if an unpacked copy of it runs; empty = read no files beside the jar. */
     static final String JAR = "io.keptlog.jar";
     /** The name of the source that {@link #DEFAULT_DATA_DIR} becomes. */
-    static final String OF_PACKAGE = "defaults of the package";
+    private static final String OF_PACKAGE = "defaults of the package";
 
     private static final String LOCATIONS = "locations of settings files";
 
@@ -44,13 +44,6 @@ public final class SettingsSources {
                 })
                 .distinct()
                 .toList();
-    }
-
-    /** Whether the file is read only because it lies beside the jar. */
-    static boolean isBesideJar(PropertySource<?> source, ConfigurableEnvironment environment) {
-        return besideJar(environment)
-                .filter(location -> source.getName().contains("via location '" + location + "'"))
-                .isPresent();
     }
 
     static Optional<Path> jarDirectory(ConfigurableEnvironment environment) {
@@ -101,7 +94,7 @@ public final class SettingsSources {
             }
             String dataDir = environment.getProperty(DEFAULT_DATA_DIR);
             if (dataDir != null) {
-                sources.addLast(new MapPropertySource(OF_PACKAGE, Map.of(FormerDataDirectory.SETTING, dataDir)));
+                sources.addLast(new MapPropertySource(OF_PACKAGE, Map.of(DataDirectoryCheck.DATA_DIR, dataDir)));
             }
         }
     }

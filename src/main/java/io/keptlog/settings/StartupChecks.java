@@ -2,14 +2,10 @@
 package io.keptlog.settings;
 
 import io.keptlog.domain.ErrorCode;
-import io.keptlog.domain.FileNames;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Quantities;
-import java.io.File;
 import java.lang.reflect.Parameter;
 import java.lang.reflect.RecordComponent;
-import java.nio.file.InvalidPathException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -103,22 +99,12 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
     @Override
     public void onApplicationEvent(ApplicationEnvironmentPreparedEvent event) {
         LOG.info("Settings: files={}", SettingsSources.files(event.getEnvironment()));
-        for (Path file : UnreadFiles.find(event.getEnvironment())) {
-            LOG.warn(
-                    "A file looks like settings, but is not read: file={}. Name it application.yaml or"
-                            + " application.properties, in lower case.",
-                    file);
-        }
-        for (String place : MisreadLines.find(event.getEnvironment())) {
-            LOG.warn(
-                    "A line sets nothing: {}. Put a space after each colon, and replace no-break spaces by plain ones.",
-                    place);
-        }
+        UnreadFiles.refuse(event.getEnvironment());
+        MisreadLines.refuse(event.getEnvironment());
         check(event.getEnvironment());
         checkDurations(event.getEnvironment());
+        DataDirectoryCheck.check(event.getEnvironment());
         warnOfEmptyValues(event.getEnvironment());
-        checkDataDirectory(event.getEnvironment());
-        FormerDataDirectory.check(event.getEnvironment(), KeptlogProperties.Cluster.METADATA_URI);
         verifyTlsKeys(event.getEnvironment());
     }
 
@@ -135,7 +121,7 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
         }
     }
 
-    /** An unset variable in a script gives an empty value. Servers may depend on the default that they get then, so they still start. */
+    /** An unset variable in a script gives an empty value, for which the server takes the default. */
     private void warnOfEmptyValues(ConfigurableEnvironment environment) {
         Binder settings = Binder.get(environment);
         defaultIfEmpty.forEach((name, fallback) -> {
@@ -143,30 +129,6 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
                 LOG.warn("A setting is empty, so its default applies: setting={} default={}", name, fallback);
             }
         });
-    }
-
-    /** Only a shell removes quotes and expands ~ and $NAME. A directory that has such a name already stays in use. */
-    private static void checkDataDirectory(ConfigurableEnvironment environment) {
-        String directory =
-                Binder.get(environment).bind(PREFIX + "data-dir", String.class).orElse("");
-        if (directory.matches("([\"']|~/).*") && !new File(directory).exists()) {
-            throw new KeptlogException(
-                    ErrorCode.INVALID_CONFIGURATION,
-                    "keptlog.data-dir is " + directory + ". Write the path without quotes and without ~.");
-        }
-        try {
-            var unused = Path.of(directory);
-        } catch (InvalidPathException e) {
-            throw new KeptlogException(
-                    ErrorCode.INVALID_CONFIGURATION,
-                    "keptlog.data-dir " + FileNames.whyInvalid(directory, e.getReason()));
-        }
-        if (directory.matches("\\$\\w.*|.*\\$\\{.*")) {
-            LOG.warn(
-                    "keptlog.data-dir names a variable that was not replaced, so the directory has this very name: data_dir={}."
-                            + " Write a variable as ${NAME}, and set it.",
-                    directory);
-        }
     }
 
     /** Makes Spring check by default that each key belongs to its certificate. Otherwise the server starts and every handshake fails. */

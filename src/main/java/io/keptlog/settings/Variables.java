@@ -10,15 +10,13 @@ import org.springframework.boot.env.PropertySourceInfo;
 import org.springframework.boot.origin.Origin;
 import org.springframework.boot.origin.OriginLookup;
 import org.springframework.boot.origin.SystemEnvironmentOrigin;
-import org.springframework.core.env.PropertySource;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
 
 /**
  * The environment variables without the links that Kubernetes adds for each Service, and without the line ends and byte order marks that
  * values bring along from files.
  */
-final class Variables extends SystemEnvironmentPropertySource
-        implements OriginLookup<String>, PropertySourceInfo, Reread {
+final class Variables extends SystemEnvironmentPropertySource implements OriginLookup<String>, PropertySourceInfo {
     /** Links of other Services look like no setting, and stay for placeholders. */
     private static final Pattern LIKE_A_SETTING =
             Pattern.compile("(KEPTLOG|SERVER|SPRING|SPRINGDOC|MANAGEMENT|LOGGING)_.*");
@@ -28,11 +26,8 @@ final class Variables extends SystemEnvironmentPropertySource
     /** Only its value tells the link NAME_PORT from a setting such as SERVER_PORT. */
     private static final Pattern LINK_ADDRESS = Pattern.compile("(tcp|udp|sctp)://.*");
 
-    private final SystemEnvironmentPropertySource given;
-
     Variables(SystemEnvironmentPropertySource given) {
         super(given.getName(), cleaned(given.getSource()));
-        this.given = given;
     }
 
     private static Map<String, Object> cleaned(Map<String, Object> given) {
@@ -50,11 +45,6 @@ final class Variables extends SystemEnvironmentPropertySource
                 && (LINK.matcher(name).matches()
                         || (name.endsWith("_PORT")
                                 && LINK_ADDRESS.matcher(value).matches()));
-    }
-
-    @Override
-    public PropertySource<?> literal() {
-        return given;
     }
 
     @Override

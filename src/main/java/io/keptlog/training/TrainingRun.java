@@ -156,6 +156,7 @@ final class TrainingRun {
                 "--server.port=0",
                 "--keptlog.write-timeout=30s",
                 "--keptlog.data-dir=" + directory.resolve(name),
+                "--keptlog.allow-volatile-disk=true",
                 "--keptlog.root-username=root",
                 "--keptlog.root-password=" + PASSWORD));
         return all.toArray(String[]::new);

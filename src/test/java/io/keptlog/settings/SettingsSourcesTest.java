@@ -4,9 +4,11 @@ package io.keptlog.settings;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
@@ -37,8 +39,9 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyS
 import org.springframework.boot.support.EnvironmentPostProcessorApplicationListener;
 import org.springframework.core.env.StandardEnvironment;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
+import org.springframework.mock.env.MockEnvironment;
 
-/** Settings mean what people typed, wherever they put them and however they saved them, and never leave data behind. */
+/** Settings mean what people typed, wherever they put them and however they saved them, or they stop the start. */
 class SettingsSourcesTest {
     private static final String ROOT_IN_YAML = "keptlog:\n  root-username: root\n  root-password: ";
     private static final String ROOT_IN_PROPERTIES = "keptlog.root-username=root\nkeptlog.root-password=";
@@ -131,32 +134,53 @@ class SettingsSourcesTest {
 
     @Test
     void anEmptyValueLeavesTheDefaultButNotInSilence() throws IOException {
-        variables.put("KEPTLOG_DATA_DIR", "");
         variables.put("KEPTLOG_ALLOWED_ORIGINS", "");
         named("s.yaml", "keptlog:\n  flush-age:\n");
 
-        assertThat(settings().dataDir()).hasFileName("data");
-        assertThat(warningsOfAStart())
-                .satisfiesExactly(
-                        line -> assertThat(line).contains("empty", "keptlog.data-dir", "./data"),
-                        line -> assertThat(line).contains("empty", "keptlog.flush-age", "1s"));
+        assertThat(warningsOfAStart()).singleElement().asString().contains("empty", "keptlog.flush-age", "1s");
+    }
+
+    @Test
+    void anEmptyDataDirectoryIsRefused() {
+        assumeFalse(Files.exists(Path.of("data")));
+        variables.put("KEPTLOG_DATA_DIR", "");
+        assertThatThrownBy(this::start).hasMessageContaining("keptlog.data-dir is empty");
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"${NO_SUCH_VARIABLE}/data", "$HOME/data"})
-    void aVariableThatNobodyReplacedIsNamed(String path) throws IOException {
-        named("s.properties", "keptlog.data-dir=" + path);
-        assertThat(warningsOfAStart()).singleElement().asString().contains("variable", path);
+    @ValueSource(strings = {"${NO_SUCH_VARIABLE}", "$HOME", "$(VOLUME)", "%APPDATA%"})
+    void aVariableThatNobodyReplacedIsRefusedUnlessItsDirectoryHasData(String name) throws IOException {
+        named("s.properties", "keptlog.data-dir=" + directory.resolve(name));
+        assertThatThrownBy(this::start).hasMessageContainingAll("variable", name);
+
+        Path inUse = withData(name);
+        assertThat(settings().dataDir()).isEqualTo(inUse);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"keptlog.data-dir", "keptlog.cluster.journal-dir"})
+    void aDirectoryInMemoryIsRefusedUnlessItIsAllowed(String setting) throws IOException {
+        Path memory = Path.of("/dev/shm");
+        assumeTrue(
+                Files.isDirectory(memory) && Files.getFileStore(memory).type().equals("tmpfs"));
+        var environment = new MockEnvironment().withProperty(setting, memory + "/not/created/yet");
+
+        assertThatThrownBy(() -> DataDirectoryCheck.check(environment))
+                .hasMessageContainingAll(setting, "tmpfs", "keptlog.allow-volatile-disk=true");
+        assertThatNoException()
+                .isThrownBy(() ->
+                        DataDirectoryCheck.check(environment.withProperty("keptlog.allow-volatile-disk", "true")));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"application.YAML", "Application.yml", "application.properties.txt", "keptlog.yaml"})
-    void aFileThatOnlyLooksLikeSettingsIsNamed(String name) throws IOException {
-        Path file = Files.writeString(home.resolve(name), "keptlog.flush-age: 2s");
+    void aMisnamedFileIsRefusedIfItHasSettings(String name) throws IOException {
+        Path file = Files.writeString(home.resolve(name), "streams:\n  keptlog: {}\n");
         assumeFalse(Files.exists(home.resolve("application.yaml")) || Files.exists(home.resolve("application.yml")));
+        assertThat(warningsOfAStart()).isEmpty();
 
-        assertThat(settings().flushAge()).isEqualTo(Duration.ofSeconds(1));
-        assertThat(warningsOfAStart()).singleElement().asString().contains(file.toString(), "application.yaml");
+        Files.writeString(file, "# Backups\nkeptlog:\n  archive.url: s3://backups", UTF_16);
+        assertThatThrownBy(this::start).hasMessageContainingAll(file.toString(), "application.yaml");
     }
 
     /** Web pages and chats turn spaces into no-break spaces. */
@@ -165,15 +189,14 @@ class SettingsSourcesTest {
             strings = {
                 "keptlog:\n  data-dir:/srv/secret",
                 "server:\n  address:\u00a0secret",
+                "# Backups\nkeptlog.archive.url:s3://secret",
                 "server:\n\u00a0\u00a0address: secret"
             })
-    void aLineThatYamlTakesForSomethingElseIsNamedWithoutItsValue(String yaml) throws IOException {
+    void aLineThatYamlTakesForSomethingElseIsRefusedWithoutItsValue(String yaml) throws IOException {
         Path file = named("s.yaml", yaml);
-        assertThat(warningsOfAStart())
-                .singleElement()
-                .asString()
-                .contains("file=" + file + " line=2", "space")
-                .doesNotContain("secret");
+        assertThatThrownBy(this::start)
+                .hasMessageContainingAll("file=" + file + " line=2", "space")
+                .hasMessageNotContaining("secret");
     }
 
     @Test
@@ -212,8 +235,10 @@ class SettingsSourcesTest {
 
     @Test
     void numbersInYamlAreDecimal() throws IOException {
-        named("s.yaml", "keptlog: {flush-age: 0500, max-request-body: 1_000_000, cluster.enforce-min-racks: yes}");
-        assertThat(settings().flushAge()).isEqualTo(Duration.ofMillis(500));
+        named(
+                "s.yaml",
+                "keptlog: {max-groups-per-topic: 0500, max-request-body: 1_000_000, cluster.enforce-min-racks: yes}");
+        assertThat(settings().maxGroupsPerTopic()).isEqualTo(500);
         assertThat(settings().maxRequestBody().toBytes()).isEqualTo(1_000_000);
         assertThat(settings().cluster().enforceMinRacks()).isTrue();
     }
@@ -230,8 +255,17 @@ class SettingsSourcesTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"'word \t',word", "'word\\ ','word '", "pa\\ss\\user$1,pa\\ss\\user$1", "a\\\\b\\u00e4\\=,a\\bä="})
-    void propertiesLoseInvisibleBlanksAndPasswordsKeepTheirBackslashes(String typed, String meant) throws IOException {
+    @ValueSource(strings = {"hidden\\ ", "hidden\\secret$1", "hidden\\\\\\user"})
+    void anAmbiguousBackslashInPropertiesIsRefusedWithoutShowingIt(String typed) throws IOException {
+        named("s.properties", ROOT_IN_PROPERTIES + typed + "\n");
+        assertThatThrownBy(this::start)
+                .hasMessageContaining("backslash in line 2")
+                .hasMessageNotContaining("hidden");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"'word \t',word", "a\\\\b\\u00e4\\=,a\\bä="})
+    void propertiesLoseInvisibleBlanksAndKeepTheirEscapes(String typed, String meant) throws IOException {
         named("s.properties", ROOT_IN_PROPERTIES + typed + "\n");
         assertThat(settings().rootPassword()).isEqualTo(meant);
     }
@@ -289,38 +323,11 @@ class SettingsSourcesTest {
     }
 
     @Test
-    void theSettingsFileWinsOverThePackageButNotWhileThatLeavesTheDataBehind() throws IOException {
-        Path old = withData("old");
-        Path moved = directory.resolve("moved");
-        variables.put("KEPTLOG_DEFAULT_DATA_DIR", old.toString());
-        assertThat(settings().dataDir()).isEqualTo(old);
+    void theSettingsFileWinsOverThePackage() throws IOException {
+        variables.put("KEPTLOG_DEFAULT_DATA_DIR", directory.resolve("default").toString());
+        assertThat(settings().dataDir()).hasFileName("default");
 
-        named("keptlog.properties", "keptlog.data-dir=" + moved);
-        assertThatThrownBy(this::start).hasMessageContainingAll("The data is in " + old, moved + ", which has no data");
-        assertThat(moved).doesNotExist();
-
-        Files.move(old, moved);
-        assertThat(settings().dataDir()).isEqualTo(moved);
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"keptlog.data-dir=empty", "keptlog.cluster.metadata-uri=zk:127.0.0.1:2181"})
-    void aFileBesideTheJarDoesNotLeaveTheDataBehind(String setting) throws IOException {
-        Path old = withData("old");
-        variables.put("KEPTLOG_DEFAULT_DATA_DIR", old.toString());
-        Files.writeString(home.resolve("application.properties"), setting);
-        assertThatThrownBy(this::start).hasMessageContaining("The data is in " + old);
-    }
-
-    @Test
-    void aNameThatWasMisreadDoesNotLeaveTheDataBehind() throws IOException {
-        Path withCr = withData("data\r");
-        variables.put("KEPTLOG_DATA_DIR", withCr.toString());
-        assertThatThrownBy(this::start).hasMessageContaining("The data is in " + directory + "/data\\r,");
-
-        variables.remove("KEPTLOG_DATA_DIR");
-        Path withBlank = withData("data ");
-        named("s.properties", "keptlog.data-dir=" + withBlank);
-        assertThatThrownBy(this::start).hasMessageContaining("The data is in " + withBlank);
+        named("keptlog.properties", "keptlog.data-dir=" + directory.resolve("chosen"));
+        assertThat(settings().dataDir()).hasFileName("chosen");
     }
 }

@@ -310,6 +310,7 @@ public final class DrillCommand implements Callable<Integer> {
                         "--server.port=0",
                         "--server.address=127.0.0.1",
                         "--logging.level.org.springframework.boot.tomcat.TomcatWebServer=info",
+                        "--keptlog.allow-volatile-disk=true",
                         "--keptlog.data-dir=" + directory.resolve("data")),
                 environment -> {
                     environment

@@ -47,12 +47,14 @@ final class LedgerIdCounter {
 
     private CompletableFuture<Long> childrenCreated(String parent) {
         var found = new CompletableFuture<Stat>();
-        zooKeeper.exists(parent, false, (code, path, context, stat) -> answer(found, code, path, stat, new Stat()), null);
+        zooKeeper.exists(
+                parent, false, (code, path, context, stat) -> answer(found, code, path, stat, new Stat()), null);
         // ZooKeeper's cversion counts the creations and the deletions of children.
         return found.thenApply(stat -> Integer.toUnsignedLong(stat.getCversion() + stat.getNumChildren()) / 2);
     }
 
-    private static <T> void answer(CompletableFuture<T> result, int number, String path, @Nullable T value, T ifMissing) {
+    private static <T> void answer(
+            CompletableFuture<T> result, int number, String path, @Nullable T value, T ifMissing) {
         KeeperException.Code code = KeeperException.Code.get(number);
         switch (code) {
             case OK -> result.complete(value);

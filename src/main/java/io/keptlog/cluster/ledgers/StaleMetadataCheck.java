@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Finds out whether ZooKeeper is older than the bookies, as after its restore from a backup: the bookies then have ledgers whose IDs ZooKeeper has not given out
  * yet. The last frame of each such ledger raises its partition's {@link HighWaterMark}, so the next owner reports the lost messages. Then these IDs are
- * skipped, because a new ledger would inherit the old one's entries. 
+ * skipped, because a new ledger would inherit the old one's entries.
  *
  * <p>No ID is used up before the marks are stored, so a search that fails, and another broker that searches at the same
  * time, find the same ledgers. Thread-safe.
@@ -166,13 +166,16 @@ public final class StaleMetadataCheck {
 
     /** Fails the search while it is worth waiting for a bookie, because skipping the IDs would hide that one's ledgers. */
     private void awaitLateBookies(Set<String> answering) {
-        Set<String> late = Set.copyOf(Sets.difference(client.bookies().all(deadline()), Sets.union(answering, checked)));
+        Set<String> late =
+                Set.copyOf(Sets.difference(client.bookies().all(deadline()), Sets.union(answering, checked)));
         if (late.isEmpty()) {
             return;
         }
         Deadline end = lateBookies;
         if (end == null) {
-            LOG.warn("ZooKeeper is older than the bookies, so this broker waits up to a minute for the others: late={}", late);
+            LOG.warn(
+                    "ZooKeeper is older than the bookies, so this broker waits up to a minute for the others: late={}",
+                    late);
             end = Deadline.inMillis(LATE_BOOKIES_MILLIS);
             lateBookies = end;
         }
@@ -180,7 +183,8 @@ public final class StaleMetadataCheck {
             // Each opening of a partition then searches again, so none creates a ledger meanwhile.
             checked.clear();
             silent.clear();
-            throw ClusterErrors.unavailable("ZooKeeper is older than the bookies, and these have not answered: " + late);
+            throw ClusterErrors.unavailable(
+                    "ZooKeeper is older than the bookies, and these have not answered: " + late);
         }
     }
 

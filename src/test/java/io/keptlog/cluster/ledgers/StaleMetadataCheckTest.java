@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ledgers;
 
-import static org.assertj.core.api.Assertions.catchThrowable;
-import java.util.function.Supplier;
-import java.util.List;
 import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.cluster.LocalCluster;
@@ -15,7 +13,9 @@ import io.keptlog.system.harness.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.springframework.util.FileSystemUtils;
 
 /**
@@ -23,8 +24,9 @@ public final class Tarball {
 
     /** Options that are built into the runtime also reach the training, and every command that the launcher starts. */
     private static final String RUNTIME_OPTIONS = UnpackedJar.quickOptions().stream()
-            .filter(option ->
-                    option.startsWith(UnpackedJar.FIRST_COMPILER_ONLY) || option.startsWith(UnpackedJar.QUICK_HASHES))
+            .filter(option -> Stream.of(
+                            UnpackedJar.FIRST_COMPILER_ONLY, UnpackedJar.QUICK_HASHES, UnpackedJar.VOLATILE_DISK)
+                    .anyMatch(option::startsWith))
             .collect(Collectors.joining(" "));
 
     private Tarball() {}

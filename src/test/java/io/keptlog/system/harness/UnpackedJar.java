@@ -23,6 +23,7 @@ public final class UnpackedJar {
 
     static final String FIRST_COMPILER_ONLY = "-XX:TieredStopAtLevel=";
     static final String QUICK_HASHES = "-D" + Pbkdf2Passwords.ITERATIONS_PROPERTY + "=";
+    static final String VOLATILE_DISK = "-Dkeptlog.allow-volatile-disk=";
 
     private static final List<String> INHERITED_OPTIONS = List.of(
             FIRST_COMPILER_ONLY,
@@ -30,7 +31,8 @@ public final class UnpackedJar {
             "-XX:MetaspaceSize=",
             "-XX:+UnlockDiagnosticVMOptions",
             "-XX:-AOTReplayTraining",
-            QUICK_HASHES);
+            QUICK_HASHES,
+            VOLATILE_DISK);
 
     private UnpackedJar() {}
 

@@ -110,7 +110,8 @@ final class ServerProcess implements AutoCloseable {
     }
 
     private static List<String> arguments(List<String> properties) {
-        Map<String, String> settings = new LinkedHashMap<>(Map.of("server.port", "0"));
+        Map<String, String> settings =
+                new LinkedHashMap<>(Map.of("server.port", "0", "keptlog.allow-volatile-disk", "true"));
         for (String property : properties) {
             String[] parts = property.split("=", 2);
             Assert.isTrue(
