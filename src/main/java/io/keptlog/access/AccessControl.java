@@ -195,8 +195,8 @@ public class AccessControl {
     }
 
     /**
-     * Requires the permission to read this topic, its durability and its consumer groups. As in Iggy, the same
-     * permission allows creating and deleting groups.
+     * Requires the permission to read this topic's durability and its consumers. As in Iggy, the same permission allows
+     * creating and deleting groups, as long as they have no jobs to lose.
      */
     public void readTopic(int streamId, int topicId) {
         topic(streamId, topicId, "read_topic", TopicPermissions::readTopic);
@@ -207,7 +207,32 @@ public class AccessControl {
         topic(streamId, topicId, "manage_topic", TopicPermissions::manageTopic);
     }
 
-    /** Requires the permission to poll this topic and to use its consumer offsets. */
+    /** Requires the permission to read this topic's messages and events, and to use its consumer offsets. */
+    public void readMessages(int streamId, int topicId) {
+        topic(streamId, topicId, "poll_messages or read_topic", TopicPermissions::mayReadMessages);
+    }
+
+    /** Requires the permission to see this topic, and its groups with their counts. */
+    public void readGroups(int streamId, int topicId) {
+        topic(streamId, topicId, "read_topic or manage_jobs", TopicPermissions::mayReadGroups);
+    }
+
+    /** Requires the permission to see this topic's jobs, workers and schedules. */
+    public void readJobs(int streamId, int topicId) {
+        topic(streamId, topicId, "poll_messages, read_topic or manage_jobs", TopicPermissions::mayReadJobs);
+    }
+
+    /** Requires the permission to retry and skip this topic's jobs, and to pause its groups. */
+    public void manageJobs(int streamId, int topicId) {
+        topic(streamId, topicId, "manage_jobs", TopicPermissions::manageJobs);
+    }
+
+    /** Requires the permission to cancel this topic's jobs. Reading does not include it. */
+    public void cancelJobs(int streamId, int topicId) {
+        topic(streamId, topicId, "poll_messages or manage_jobs", held -> held.pollMessages() || held.manageJobs());
+    }
+
+    /** Requires the permission to claim or receive this topic's jobs, and to finish them. Reading does not include it. */
     public void pollMessages(int streamId, int topicId) {
         topic(streamId, topicId, "poll_messages", TopicPermissions::pollMessages);
     }
@@ -245,21 +270,21 @@ public class AccessControl {
         }
     }
 
-    public boolean mayPoll(int streamId, int topicId) {
-        return user(caller()).effectivePermissions().on(streamId, topicId).pollMessages();
+    public boolean mayReadJobs(int streamId, int topicId) {
+        return user(caller()).effectivePermissions().on(streamId, topicId).mayReadJobs();
     }
 
     public boolean mayManageTopic(int streamId, int topicId) {
         return user(caller()).effectivePermissions().on(streamId, topicId).manageTopic();
     }
 
-    public boolean mayReadTopic(int streamId, int topicId) {
-        return user(caller()).effectivePermissions().on(streamId, topicId).readTopic();
+    public boolean mayReadGroups(int streamId, int topicId) {
+        return user(caller()).effectivePermissions().on(streamId, topicId).mayReadGroups();
     }
 
     /**
-     * Requires the permission to send to this topic or to poll it. Either one allows reading the URL, the attributes
-     * and the tags of a queue.
+     * Requires any permission on this topic, the least of which are those to send and to poll. Each one allows reading
+     * the URL, the attributes and the tags of a queue.
      */
     public void sendOrPoll(int streamId, int topicId) {
         require("send_messages or poll_messages", maySendOrPoll(streamId, topicId));
@@ -267,7 +292,7 @@ public class AccessControl {
 
     public boolean maySendOrPoll(int streamId, int topicId) {
         TopicPermissions held = user(caller()).effectivePermissions().on(streamId, topicId);
-        return held.sendMessages() || held.pollMessages();
+        return held.sendMessages() || held.mayReadJobs();
     }
 
     private void global(String permission, Predicate<GlobalPermissions> allows) {

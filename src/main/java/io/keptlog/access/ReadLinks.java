@@ -203,10 +203,10 @@ public final class ReadLinks {
         if (!sameCredential) {
             throw ended("This read link has ended, because the token or password that made it is no longer valid.");
         }
-        if (!user.effectivePermissions().on(link.streamId(), link.topicId()).pollMessages()) {
+        if (!user.effectivePermissions().on(link.streamId(), link.topicId()).mayReadMessages()) {
             throw new KeptlogException(
                     ErrorCode.UNAUTHORIZED,
-                    "The user who made this read link no longer has the permission poll_messages.");
+                    "The user who made this read link no longer has the permission poll_messages or read_topic.");
         }
         return user;
     }

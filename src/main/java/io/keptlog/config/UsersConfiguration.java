@@ -42,6 +42,11 @@ class UsersConfiguration {
         return () -> StartRetry.run(() -> RootUser.ensure(users, given, uri));
     }
 
+    @Bean
+    SmartInitializingSingleton upgradedReaders(UserService users) {
+        return users::logUpgradedReaders;
+    }
+
     private static RootUser.@Nullable Credentials rootCredentials(
             KeptlogProperties properties, Environment environment) {
         if (properties.rootUsername() != null && properties.rootPassword() != null) {

@@ -169,6 +169,7 @@ public final class CatalogJson {
                 .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                 .addMixIn(CatalogChange.class, CatalogTypes.class)
                 .addMixIn(CatalogChange.DefinitionsApplied.class, StoredDefinitions.Converted.class)
+                .addMixIn(CatalogChange.PermissionsChanged.class, StoredPermissions.ConvertedChange.class)
                 .addMixIn(StreamEntry.class, StoredStream.Converted.class)
                 .addMixIn(TopicEntry.class, StoredTopic.Converted.class)
                 .addMixIn(TopicEntry.PartitionEntry.class, StoredPartition.Converted.class)

@@ -5,13 +5,13 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonPropertyOrder;
 import io.keptlog.domain.catalog.AccessKeyEntry;
 import io.keptlog.domain.catalog.Identity;
-import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.catalog.UserEntry.TokenEntry;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.annotation.JsonDeserialize;
 import tools.jackson.databind.annotation.JsonSerialize;
 import tools.jackson.databind.util.StdConverter;
@@ -36,7 +36,7 @@ final class StoredUser {
     private @Nullable Boolean active;
     private @Nullable Integer generation;
     private @Nullable String keptSession;
-    private @Nullable Permissions permissions;
+    private @Nullable JsonNode permissions;
     private @Nullable SortedMap<String, TokenEntry> tokens;
 
     @JsonInclude(JsonInclude.Include.NON_NULL)
@@ -60,7 +60,7 @@ final class StoredUser {
             stored.active = user.active();
             stored.generation = user.generation();
             stored.keptSession = user.keptSession();
-            stored.permissions = user.permissions();
+            stored.permissions = new StoredPermissions(user.permissions(), user.permissionsBeforeUpgrade()).encode();
             stored.tokens = user.tokens();
             stored.accessKeys = user.accessKeys().isEmpty() ? null : user.accessKeys();
             stored.identities = user.identities().isEmpty() ? null : user.identities();
@@ -71,6 +71,7 @@ final class StoredUser {
     static final class FromStored extends StdConverter<StoredUser, UserEntry> {
         @Override
         public UserEntry convert(StoredUser stored) {
+            StoredPermissions granted = StoredPermissions.decode(stored.permissions);
             return new UserEntry(
                     required(stored.id, "id"),
                     required(stored.createdAtMicros, "createdAtMicros"),
@@ -79,10 +80,11 @@ final class StoredUser {
                     required(stored.active, "active"),
                     required(stored.generation, "generation"),
                     stored.keptSession,
-                    stored.permissions,
+                    granted.permissions(),
                     required(stored.tokens, "tokens"),
                     stored.accessKeys == null ? new TreeMap<>() : stored.accessKeys,
-                    stored.identities == null ? List.of() : stored.identities);
+                    stored.identities == null ? List.of() : stored.identities,
+                    granted.beforeUpgrade());
         }
 
         private static <T> T required(@Nullable T value, String member) {

@@ -306,6 +306,23 @@ class IggySdkTest {
     // --- what clients rely on ---
 
     @Test
+    void aUserWithManageJobsIsReadAndAnUpdateKeepsIt() throws IOException {
+        Client http = new Client("http://127.0.0.1:" + port).login(Client.USERNAME, Client.PASSWORD);
+        String name = http.newUser("{'global': {'manage_jobs': true}, 'streams': {'1': {'manage_jobs': true},"
+                + " '2': {'topics': {'3': {'manage_jobs': true}}}}}");
+        try (IggyHttpClient client = root()) {
+            UserId user = UserId.of(name);
+            client.users()
+                    .updatePermissions(
+                            user, client.users().getUser(user).orElseThrow().permissions());
+        }
+        http.get("/users/" + name)
+                .has("/permissions/global/manage_jobs", true)
+                .has("/permissions/streams/1/manage_jobs", true)
+                .has("/permissions/streams/2/topics/3/manage_jobs", true);
+    }
+
+    @Test
     void messagesAreSentAndPolledInEveryWay() throws IOException {
         try (IggyHttpClient client = root()) {
             newTopic(client, "sdk-messages");

@@ -265,6 +265,7 @@ class UserControllerTest {
                 "manage_servers|{'global': {'manage_servers': true}}",
                 "manage_streams|{'global': {'manage_streams': true}}",
                 "send_messages|{'global': {'send_messages': true}}",
+                "poll_messages|{'global': {'poll_messages': true}}",
                 "manage_stream on stream 3|{'global': {}, 'streams': {'3': {'manage_stream': true}}}",
                 "send_messages on stream 4|{'global': {}, 'streams': {'4': {'send_messages': true}}}",
                 "manage_topic on topic 1 of stream 99999|{'global': {}, 'streams': {'99999': {'topics': {'1':"
@@ -282,7 +283,7 @@ class UserControllerTest {
         root.get("/users/granted").refused(404, 404, "not_found");
         // What a permission includes is held as well.
         String included =
-                "{'global': {'read_users': true, 'poll_messages': true}, 'streams': {'3': {'send_messages': true, "
+                "{'global': {'read_users': true, 'read_topics': true}, 'streams': {'3': {'poll_messages': true, "
                         + "'topics': {'5': {'manage_topic': true}}}, '4': {'topics': {'1': {'send_messages': true}}}}}";
         permit(manager, weak, included).expect(204);
         create(manager, name + "-made", included).expect(200);

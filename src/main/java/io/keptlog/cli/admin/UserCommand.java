@@ -133,6 +133,11 @@ public final class UserCommand {
                     requireKnown(topic, Permissions.TopicPermissions.class);
                 }
             }
+            if (permissions.path("global") instanceof ObjectNode global && !global.has("manage_jobs")) {
+                // Otherwise the server could take the file for an update from a client of Iggy, which keeps
+                // manage_jobs.
+                global.put("manage_jobs", false);
+            }
             return permissions;
         } catch (JacksonException e) {
             throw new IOException(file + " is not valid JSON: " + e.getOriginalMessage(), e);

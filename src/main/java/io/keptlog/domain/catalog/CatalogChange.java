@@ -95,7 +95,13 @@ public sealed interface CatalogChange {
         }
     }
 
-    record PermissionsChanged(int userId, @Nullable Permissions permissions) implements CatalogChange {}
+    /** @param beforeUpgrade see {@link UserEntry#permissionsBeforeUpgrade}. Only a change that an earlier release has stored has it */
+    record PermissionsChanged(int userId, @Nullable Permissions permissions, @Nullable Permissions beforeUpgrade)
+            implements CatalogChange {
+        public PermissionsChanged(int userId, @Nullable Permissions permissions) {
+            this(userId, permissions, null);
+        }
+    }
 
     record IdentitiesChanged(int userId, List<Identity> identities) implements CatalogChange {}
 

@@ -251,7 +251,7 @@ public final class CatalogState {
             case CatalogChange.UserUpdated c -> put(user(c.userId()).with(c.username(), c.active()));
             case CatalogChange.PasswordChanged c ->
                 put(user(c.userId()).withPassword(c.passwordHash(), c.keptSession()));
-            case CatalogChange.PermissionsChanged c -> put(user(c.userId()).with(c.permissions()));
+            case CatalogChange.PermissionsChanged c -> put(user(c.userId()).with(c.permissions(), c.beforeUpgrade()));
             case CatalogChange.IdentitiesChanged c -> put(user(c.userId()).withIdentities(c.identities()));
             case CatalogChange.IssuerKeysFetched c -> {
                 var keys = new TreeMap<>(issuerKeys);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.catalog;
 
+import com.google.common.collect.Maps;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import java.util.Collections;
@@ -9,10 +10,14 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a user may do, with the same permissions as in Iggy: on the whole server, on single streams and on single topics. A wider permission
- * includes narrower ones: manage_servers includes read_servers; manage_users includes read_users; manage_streams includes read_streams and
- * manage_topics; manage_topics includes read_topics and send_messages; read_streams includes read_topics, which includes poll_messages. A
- * permission on the server applies to every stream, and a permission on a stream to all of its topics.
+ * What a user may do on the whole server, on single streams and on single topics. These are the permissions of Iggy, and
+ * manage_jobs. A wider permission includes narrower ones: manage_servers includes read_servers; manage_users includes
+ * read_users; manage_streams includes read_streams and manage_topics; read_streams includes read_topics; manage_topics
+ * includes read_topics, poll_messages, send_messages and manage_jobs. A permission on the server applies to every stream,
+ * and a permission on a stream to all of its topics.
+ *
+ * <p>Unlike in Iggy, reading does not include poll_messages, because that also allows taking and cancelling jobs. Reading
+ * does allow every call that Iggy allows with poll_messages; see {@link TopicPermissions#mayReadMessages}.
  *
  * <p>Requests, replies and the catalog's journal contain this record as JSON: the names of the components must not change.
  *
@@ -49,15 +54,57 @@ public record Permissions(GlobalPermissions global, @Nullable Map<Integer, Strea
             boolean manageTopics,
             boolean readTopics,
             boolean pollMessages,
-            boolean sendMessages) {
+            boolean sendMessages,
+            boolean manageJobs) {
         public static final GlobalPermissions NONE =
                 new GlobalPermissions(false, false, false, false, false, false, false, false, false, false);
         public static final GlobalPermissions ALL =
                 new GlobalPermissions(true, true, true, true, true, true, true, true, true, true);
 
+        /** Takes the permissions that Iggy has. */
+        public GlobalPermissions(
+                boolean manageServers,
+                boolean readServers,
+                boolean manageUsers,
+                boolean readUsers,
+                boolean manageStreams,
+                boolean readStreams,
+                boolean manageTopics,
+                boolean readTopics,
+                boolean pollMessages,
+                boolean sendMessages) {
+            this(
+                    manageServers,
+                    readServers,
+                    manageUsers,
+                    readUsers,
+                    manageStreams,
+                    readStreams,
+                    manageTopics,
+                    readTopics,
+                    pollMessages,
+                    sendMessages,
+                    false);
+        }
+
+        private GlobalPermissions with(boolean poll, boolean jobs) {
+            return new GlobalPermissions(
+                    manageServers,
+                    readServers,
+                    manageUsers,
+                    readUsers,
+                    manageStreams,
+                    readStreams,
+                    manageTopics,
+                    readTopics,
+                    poll,
+                    sendMessages,
+                    jobs);
+        }
+
         private StreamPermissions onEachStream() {
             return new StreamPermissions(
-                    manageStreams, readStreams, manageTopics, readTopics, pollMessages, sendMessages, null);
+                    manageStreams, readStreams, manageTopics, readTopics, pollMessages, sendMessages, manageJobs, null);
         }
     }
 
@@ -68,9 +115,22 @@ public record Permissions(GlobalPermissions global, @Nullable Map<Integer, Strea
             boolean readTopics,
             boolean pollMessages,
             boolean sendMessages,
+            boolean manageJobs,
             @Nullable Map<Integer, TopicPermissions> topics) {
         public StreamPermissions {
             topics = byId(topics);
+        }
+
+        /** Takes the permissions that Iggy has. */
+        public StreamPermissions(
+                boolean manageStream,
+                boolean readStream,
+                boolean manageTopics,
+                boolean readTopics,
+                boolean pollMessages,
+                boolean sendMessages,
+                @Nullable Map<Integer, TopicPermissions> topics) {
+            this(manageStream, readStream, manageTopics, readTopics, pollMessages, sendMessages, false, topics);
         }
 
         private static final StreamPermissions NONE =
@@ -82,23 +142,77 @@ public record Permissions(GlobalPermissions global, @Nullable Map<Integer, Strea
             }
             var granting = new TreeMap<>(topics);
             granting.values().removeIf(TopicPermissions.NONE::equals);
+            return with(pollMessages, manageJobs, granting.isEmpty() ? null : granting);
+        }
+
+        private StreamPermissions with(boolean poll, boolean jobs, @Nullable Map<Integer, TopicPermissions> newTopics) {
             return new StreamPermissions(
-                    manageStream,
-                    readStream,
-                    manageTopics,
-                    readTopics,
-                    pollMessages,
-                    sendMessages,
-                    granting.isEmpty() ? null : granting);
+                    manageStream, readStream, manageTopics, readTopics, poll, sendMessages, jobs, newTopics);
+        }
+
+        private StreamPermissions withPollForReaders(boolean pollsEverywhere) {
+            if (pollsEverywhere || including(this, NONE).pollMessages) {
+                return this;
+            }
+            if (readStream || readTopics) {
+                return with(true, manageJobs, topics);
+            }
+            return topics == null
+                    ? this
+                    : with(false, manageJobs, Maps.transformValues(topics, TopicPermissions::withPollForReaders));
+        }
+
+        private StreamPermissions withManageJobsOf(StreamPermissions other) {
+            var all = new TreeMap<>(orEmpty(topics));
+            orEmpty(other.topics).forEach((id, topic) -> {
+                if (topic.manageJobs) {
+                    TopicPermissions own = all.getOrDefault(id, TopicPermissions.NONE);
+                    all.put(id, own.with(own.pollMessages, true));
+                }
+            });
+            return with(pollMessages, manageJobs || other.manageJobs, all.isEmpty() ? topics : all);
+        }
+
+        private boolean namesManageJobs() {
+            return manageJobs || orEmpty(topics).values().stream().anyMatch(TopicPermissions::manageJobs);
         }
 
         private TopicPermissions onEachTopic() {
-            return new TopicPermissions(manageTopics, readTopics, pollMessages, sendMessages);
+            return new TopicPermissions(manageTopics, readTopics, pollMessages, sendMessages, manageJobs);
         }
     }
 
-    public record TopicPermissions(boolean manageTopic, boolean readTopic, boolean pollMessages, boolean sendMessages) {
+    public record TopicPermissions(
+            boolean manageTopic, boolean readTopic, boolean pollMessages, boolean sendMessages, boolean manageJobs) {
         private static final TopicPermissions NONE = new TopicPermissions(false, false, false, false);
+
+        /** Takes the permissions that Iggy has. */
+        public TopicPermissions(boolean manageTopic, boolean readTopic, boolean pollMessages, boolean sendMessages) {
+            this(manageTopic, readTopic, pollMessages, sendMessages, false);
+        }
+
+        /** Whether they allow reading messages and events, and storing the offsets of consumers. */
+        public boolean mayReadMessages() {
+            return readTopic || pollMessages;
+        }
+
+        /** Whether they allow seeing the topic, and its groups with their counts. */
+        public boolean mayReadGroups() {
+            return readTopic || manageJobs;
+        }
+
+        /** Whether they allow seeing jobs, workers and schedules. */
+        public boolean mayReadJobs() {
+            return mayReadMessages() || manageJobs;
+        }
+
+        private TopicPermissions with(boolean poll, boolean jobs) {
+            return new TopicPermissions(manageTopic, readTopic, poll, sendMessages, jobs);
+        }
+
+        private TopicPermissions withPollForReaders() {
+            return with(pollMessages || (readTopic && !manageTopic), manageJobs);
+        }
     }
 
     public static final Permissions NONE = new Permissions(GlobalPermissions.NONE, null);
@@ -119,6 +233,41 @@ public record Permissions(GlobalPermissions global, @Nullable Map<Integer, Strea
         return new Permissions(global, granting);
     }
 
+    /** Adds poll_messages wherever these permissions allow reading without it. */
+    public Permissions withPollForReaders() {
+        GlobalPermissions held = everywhere();
+        boolean pollsEverywhere = held.pollMessages || held.readTopics;
+        return new Permissions(
+                pollsEverywhere && !held.pollMessages ? global.with(true, global.manageJobs) : global,
+                streams == null
+                        ? null
+                        : Maps.transformValues(streams, stream -> stream.withPollForReaders(pollsEverywhere)));
+    }
+
+    /** Whether a release that lacks manage_jobs, and in which reading includes poll_messages, gives them the same meaning. */
+    public boolean fitEarlierFormats() {
+        return !global.manageJobs
+                && orEmpty(streams).values().stream().noneMatch(StreamPermissions::namesManageJobs)
+                && equals(withPollForReaders());
+    }
+
+    /** Adds manage_jobs wherever the other permissions name it. */
+    public Permissions withManageJobsOf(Permissions other) {
+        var all = new TreeMap<>(orEmpty(streams));
+        orEmpty(other.streams).forEach((id, stream) -> {
+            if (stream.namesManageJobs()) {
+                all.put(id, stream(id).withManageJobsOf(stream));
+            }
+        });
+        return new Permissions(
+                global.with(global.pollMessages, global.manageJobs || other.global.manageJobs),
+                all.isEmpty() ? streams : all);
+    }
+
+    private static <T> Map<Integer, T> orEmpty(@Nullable Map<Integer, T> byId) {
+        return byId == null ? Map.of() : byId;
+    }
+
     /** The permissions on the whole server, including the narrower ones. */
     public GlobalPermissions everywhere() {
         StreamPermissions streams = including(global.onEachStream(), StreamPermissions.NONE);
@@ -132,7 +281,8 @@ public record Permissions(GlobalPermissions global, @Nullable Map<Integer, Strea
                 streams.manageTopics,
                 streams.readTopics,
                 streams.pollMessages,
-                streams.sendMessages);
+                streams.sendMessages,
+                streams.manageJobs);
     }
 
     /** The permissions on a stream, including the narrower ones, but not those on single topics. */
@@ -151,8 +301,9 @@ public record Permissions(GlobalPermissions global, @Nullable Map<Integer, Strea
         return new TopicPermissions(
                 manage,
                 read,
-                read || wide.pollMessages || own.pollMessages,
-                manage || wide.sendMessages || own.sendMessages);
+                manage || wide.pollMessages || own.pollMessages,
+                manage || wide.sendMessages || own.sendMessages,
+                manage || wide.manageJobs || own.manageJobs);
     }
 
     /** Whether they include any permission on the stream, or on one of its topics. */
@@ -174,8 +325,9 @@ public record Permissions(GlobalPermissions global, @Nullable Map<Integer, Strea
                 readStream,
                 manageTopics,
                 readTopics,
-                readTopics || wide.pollMessages || own.pollMessages,
+                manageTopics || wide.pollMessages || own.pollMessages,
                 manageTopics || wide.sendMessages || own.sendMessages,
+                manageTopics || wide.manageJobs || own.manageJobs,
                 null);
     }
 
@@ -253,6 +405,9 @@ public record Permissions(GlobalPermissions global, @Nullable Map<Integer, Strea
         }
         if (wanted.pollMessages && !held.pollMessages) {
             return "poll_messages";
+        }
+        if (wanted.manageJobs && !held.manageJobs) {
+            return "manage_jobs";
         }
         return wanted.sendMessages && !held.sendMessages ? "send_messages" : null;
     }

@@ -15,6 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param generation starts at random and increases with each change of password or status, which ends the sessions of older generations
  * @param keptSession JWT id of the session that made the last such change and therefore stays valid, or null
  * @param permissions null if none were granted
+ * @param permissionsBeforeUpgrade what an earlier release has stored, if the upgrade has added poll_messages to it. Otherwise it is null, and so it is
+ *     once the permissions have been set again
  */
 public record UserEntry(
         int id,
@@ -27,7 +29,8 @@ public record UserEntry(
         @Nullable Permissions permissions,
         SortedMap<String, TokenEntry> tokens,
         SortedMap<String, AccessKeyEntry> accessKeys,
-        List<Identity> identities) {
+        List<Identity> identities,
+        @Nullable Permissions permissionsBeforeUpgrade) {
     public static final int ROOT_ID = 0;
 
     public UserEntry {
@@ -58,7 +61,8 @@ public record UserEntry(
                 permissions,
                 tokens,
                 new TreeMap<>(),
-                List.of());
+                List.of(),
+                null);
     }
 
     public boolean isRoot() {
@@ -107,7 +111,8 @@ public record UserEntry(
                 permissions,
                 tokens,
                 accessKeys,
-                identities);
+                identities,
+                permissionsBeforeUpgrade);
     }
 
     public UserEntry withPassword(String newHash, @Nullable String newKeptSession) {
@@ -122,10 +127,15 @@ public record UserEntry(
                 permissions,
                 tokens,
                 accessKeys,
-                identities);
+                identities,
+                permissionsBeforeUpgrade);
     }
 
     public UserEntry with(@Nullable Permissions newPermissions) {
+        return with(newPermissions, null);
+    }
+
+    UserEntry with(@Nullable Permissions newPermissions, @Nullable Permissions beforeUpgrade) {
         return new UserEntry(
                 id,
                 createdAtMicros,
@@ -137,7 +147,8 @@ public record UserEntry(
                 newPermissions,
                 tokens,
                 accessKeys,
-                identities);
+                identities,
+                beforeUpgrade);
     }
 
     public UserEntry with(TokenEntry token) {
@@ -154,7 +165,8 @@ public record UserEntry(
                 permissions,
                 next,
                 accessKeys,
-                identities);
+                identities,
+                permissionsBeforeUpgrade);
     }
 
     public UserEntry withoutToken(String name) {
@@ -173,7 +185,8 @@ public record UserEntry(
                 permissions,
                 next,
                 accessKeys,
-                identities);
+                identities,
+                permissionsBeforeUpgrade);
     }
 
     /** Also forgets the keys of streams that no longer exist. */
@@ -204,7 +217,8 @@ public record UserEntry(
                 permissions,
                 tokens,
                 keys,
-                identities);
+                identities,
+                permissionsBeforeUpgrade);
     }
 
     public UserEntry withIdentities(List<Identity> newIdentities) {
@@ -219,7 +233,8 @@ public record UserEntry(
                 permissions,
                 tokens,
                 accessKeys,
-                newIdentities);
+                newIdentities,
+                permissionsBeforeUpgrade);
     }
 
     @Override

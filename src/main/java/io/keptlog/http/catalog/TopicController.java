@@ -147,10 +147,10 @@ public class TopicController {
         return !sent.isMissingNode() && !sent.isNull() && sent.asInt(-1) != effective;
     }
 
-    @Operation(summary = "Get a topic by id or name", description = "Needs read_topic.")
+    @Operation(summary = "Get a topic by id or name", description = "Needs read_topic or manage_jobs.")
     @GetMapping("/{topic_id}")
     TopicDetailsReply getTopic(HttpServletRequest http) {
-        Topic at = resources.topic(http, AccessControl::readTopic);
+        Topic at = resources.topic(http, AccessControl::readGroups);
         return TopicDetailsReply.of(catalog.topic(at.stream(), at.topic()), clock);
     }
 

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.edge;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.keptlog.access.Authenticator;
 import io.keptlog.domain.ComputePlaces;
 import io.keptlog.domain.DevelopmentMode;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CatalogLease;
+import io.keptlog.domain.catalog.Permissions;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServletRequest;
@@ -224,6 +226,19 @@ public class EdgeConfiguration implements WebMvcConfigurer {
                         LogicalType.Textual, c -> c.setCoercion(CoercionInputShape.Integer, CoercionAction.Fail)
                                 .setCoercion(CoercionInputShape.Float, CoercionAction.Fail)
                                 .setCoercion(CoercionInputShape.Boolean, CoercionAction.Fail));
+    }
+
+    /** Replies name manage_jobs only where it is granted, so that they are Iggy's for every other user. */
+    @Bean
+    JsonMapperBuilderCustomizer permissionsJson() {
+        return json -> json.addMixIn(Permissions.GlobalPermissions.class, OnlyIfGranted.class)
+                .addMixIn(Permissions.StreamPermissions.class, OnlyIfGranted.class)
+                .addMixIn(Permissions.TopicPermissions.class, OnlyIfGranted.class);
+    }
+
+    interface OnlyIfGranted {
+        @JsonInclude(JsonInclude.Include.NON_DEFAULT)
+        boolean manageJobs();
     }
 
     /** An id as a member name. Only the shortest form is accepted, so that two names never mean the same resource. */

@@ -198,7 +198,7 @@ class ClaimController {
     }
 
     private void unblock(boolean skip, HttpServletRequest request, HttpServletResponse response) throws IOException {
-        GroupName group = group(request, AccessControl::manageTopic);
+        GroupName group = group(request, AccessControl::manageJobs);
         StrictBody.object(request, mapper, List.of(), List::of);
         Extras.refuseAll(request, JobAddresses.ONLY_ID);
         JobAddress job =

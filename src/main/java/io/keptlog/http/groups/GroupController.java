@@ -104,7 +104,7 @@ public class GroupController {
 
     @Operation(
             summary = "List the groups of all topics",
-            description = "Lists the groups of the topics for which the caller has read_topic.")
+            description = "Lists the groups of the topics for which the caller has read_topic or manage_jobs.")
     @GetMapping("/consumer-groups")
     @ChecksExtras
     AllGroupsReply listAllConsumerGroups(HttpServletRequest http) {
@@ -117,10 +117,10 @@ public class GroupController {
                 queueViews.deadLetterQueues());
     }
 
-    @Operation(summary = "List a topic's consumer groups", description = "Needs read_topic.")
+    @Operation(summary = "List a topic's consumer groups", description = "Needs read_topic or manage_jobs.")
     @GetMapping(GROUPS)
     List<GroupReply> listConsumerGroups(HttpServletRequest http) {
-        Topic at = resources.topic(http, AccessControl::readTopic);
+        Topic at = resources.topic(http, AccessControl::readGroups);
         GroupAttention.Check check = attention.check();
         return lags.of(groups.list(at.stream(), at.topic())).stream()
                 .map(one -> GroupReply.of(one, check))
@@ -182,10 +182,10 @@ public class GroupController {
 
     @Operation(
             summary = "Get a consumer group by id or name",
-            description = "Needs read_topic. Shows its options, its lag, and what holds it up.")
+            description = "Needs read_topic or manage_jobs. Shows its options, its lag, and what holds it up.")
     @GetMapping(GROUP)
     GroupDetailsReply getConsumerGroup(HttpServletRequest http, @PathVariable("group_id") String group) {
-        GroupName name = name(http, group, AccessControl::readTopic);
+        GroupName name = name(http, group, AccessControl::readGroups);
         return GroupDetailsReply.of(
                 lags.details(groups.get(name.stream(), name.topic(), name.group())), attention.check());
     }
@@ -193,7 +193,7 @@ public class GroupController {
     @Operation(
             summary = "Change a group's options, pause it or resume it",
             description =
-                    "Needs manage_topic. Absent options stay unchanged. order cannot be changed after the first claim.",
+                    "Needs manage_topic; for paused alone, manage_jobs is enough. Absent options stay unchanged. order cannot be changed after the first claim.",
             requestBody =
                     @io.swagger.v3.oas.annotations.parameters.RequestBody(
                             required = true,
@@ -207,7 +207,7 @@ public class GroupController {
     void updateConsumerGroup(
             HttpServletRequest http, HttpServletResponse response, @PathVariable("group_id") String group)
             throws IOException {
-        GroupName name = name(http, group, AccessControl::manageTopic);
+        GroupName name = name(http, group, AccessControl::manageJobs);
         UpdateGroup request = StrictBody.read(
                 http, mapper, UpdateGroup.class, List.of("options", "reset"), () -> misplaced(Map.of()));
         Extras.refuseAll(http, NO_PARAMETERS);
@@ -225,6 +225,11 @@ public class GroupController {
         if (options.isEmpty() && reset.isEmpty()) {
             throw new KeptlogException(
                     ErrorCode.INVALID_COMMAND, "The body names nothing to change; send 'options' or 'reset'.");
+        }
+        if (!Sets.union(options.keySet(), reset).equals(Set.of(GroupOption.PAUSED.key()))) {
+            resources.needs(
+                    resources.topic(new Topic(name.stream(), name.topic()), AccessControl::manageTopic),
+                    AccessControl::manageTopic);
         }
         GroupView before = groups.get(name.stream(), name.topic(), name.group());
         groups.update(name, options, reset, access.caller().userId());
@@ -246,7 +251,7 @@ public class GroupController {
     @Operation(
             summary = "Move a group to the first message, to now or to a time",
             description =
-                    "Needs poll_messages; if the group has options, manage_topic. Sets its offset in every partition, and ends its open claims."
+                    "Needs read_topic or poll_messages; if the group has options or has claimed, manage_topic. Sets its offset in every partition, and ends its open claims."
                             + " After an error, repeat it: some partitions may have moved. A warning counts the events that are scheduled for later and that it passes.",
             requestBody =
                     @io.swagger.v3.oas.annotations.parameters.RequestBody(
@@ -261,7 +266,7 @@ public class GroupController {
     void resetConsumerGroup(
             HttpServletRequest http, HttpServletResponse response, @PathVariable("group_id") String group)
             throws IOException {
-        GroupName name = name(http, group, AccessControl::pollMessages);
+        GroupName name = name(http, group, AccessControl::readMessages);
         ResetGroup request =
                 StrictBody.read(http, mapper, ResetGroup.class, List.of("to", "keep_scheduled", "dry_run"), List::of);
         Extras.refuseAll(http, NO_PARAMETERS);
@@ -282,7 +287,7 @@ public class GroupController {
 
     @Operation(
             summary = "Delete a consumer group and its offsets",
-            description = "Needs read_topic; if the group has options, manage_topic.")
+            description = "Needs read_topic; if the group has options or has claimed, manage_topic.")
     @DeleteMapping(GROUP)
     @ResponseStatus(HttpStatus.NO_CONTENT)
     void deleteConsumerGroup(HttpServletRequest http, @PathVariable("group_id") String group) {

@@ -93,7 +93,7 @@ public class JobController {
     DecisionReply retryJobs(
             HttpServletRequest request, HttpServletResponse response, @PathVariable("group_id") String group)
             throws IOException {
-        GroupName name = name(request, group, AccessControl::manageTopic);
+        GroupName name = name(request, group, AccessControl::manageJobs);
         Decision body = body(request);
         Selection selection = selection(body);
         Outcome outcome = jobs.decide(name, Action.RETRY, selection, body.onlyCounts());
@@ -113,13 +113,13 @@ public class JobController {
         GroupName name;
         KeptlogException mayOnlyCancel = null;
         try {
-            name = name(request, group, AccessControl::manageTopic);
+            name = name(request, group, AccessControl::manageJobs);
         } catch (KeptlogException e) {
             if (e.code() != ErrorCode.UNAUTHORIZED) {
                 throw e;
             }
             mayOnlyCancel = e;
-            name = name(request, group, AccessControl::pollMessages);
+            name = name(request, group, AccessControl::cancelJobs);
         }
         Decision body = body(request);
         Selection selection = selection(body);
@@ -141,7 +141,7 @@ public class JobController {
             @PathVariable("partition_id") String partitionId,
             @PathVariable("offset") String offset)
             throws IOException {
-        GroupName name = name(request, group, AccessControl::pollMessages);
+        GroupName name = name(request, group, AccessControl::cancelJobs);
         StrictBody.object(request, mapper, List.of(), List::of);
         Extras.refuseAll(request, JobAddresses.ONLY_ID);
         FoundJob job = cancellation.cancel(JobAddresses.of(request, name, partitionId, offset));

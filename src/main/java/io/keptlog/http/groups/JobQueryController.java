@@ -185,11 +185,11 @@ class JobQueryController {
         if (!scan && key != null) {
             throw invalid(SCAN, "scan=false cannot be combined with 'key', because only a scan finds a key.");
         }
-        Predicate<TopicEntry> mayPoll = topic -> access.mayPoll(topic.streamId(), topic.id());
+        Predicate<TopicEntry> mayRead = topic -> access.mayReadJobs(topic.streamId(), topic.id());
         replies.found(
                 scan
-                        ? search.find(stream, wanted, mayPoll, cursor == null ? null : SearchCursor.parse(cursor))
-                        : search.findWithoutScan(stream, wanted, mayPoll),
+                        ? search.find(stream, wanted, mayRead, cursor == null ? null : SearchCursor.parse(cursor))
+                        : search.findWithoutScan(stream, wanted, mayRead),
                 exactBytes,
                 response);
     }
@@ -206,7 +206,7 @@ class JobQueryController {
     }
 
     private GroupName name(HttpServletRequest request, String group) {
-        Topic at = resources.topic(request, AccessControl::pollMessages);
+        Topic at = resources.topic(request, AccessControl::readJobs);
         return new GroupName(at.stream(), at.topic(), Identifier.parse(group, "group_id"));
     }
 

@@ -58,7 +58,7 @@ class MoveTaskController {
 
     @Operation(
             summary = "Send a dead letter queue's messages back",
-            description = "Needs manage_topic, and send_messages on the sources. Starts a move task, which returns each"
+            description = "Needs manage_jobs, and send_messages on the sources. Starts a move task, which returns each"
                     + " message that the queue has now to its source. A queue runs one task at a time."
                     + " In the example, replace the name by that of a dead letter queue.",
             requestBody =
@@ -74,7 +74,7 @@ class MoveTaskController {
             @Parameter(example = "mails") @PathVariable(NAME) String name,
             HttpServletRequest http)
             throws IOException {
-        Queue queue = queues.queue(stream, name, AccessControl::manageTopic);
+        Queue queue = queues.queue(stream, name, AccessControl::manageJobs);
         JsonNode body = StrictBody.object(http, mapper, List.of(RATE), List::of);
         Extras.refuseAll(http, NO_PARAMETERS);
         return MoveTaskReply.of(
@@ -98,18 +98,18 @@ class MoveTaskController {
     @Operation(
             summary = "List a queue's move tasks",
             description =
-                    "Needs read_topic. Lists the last ten, including those of SQS clients, with the newest first.")
+                    "Needs read_topic or manage_jobs. Lists the last ten, including those of SQS clients, with the newest first.")
     @GetMapping
     MoveTaskList listMoveTasks(
             @PathVariable(STREAM) String stream, @Parameter(example = "mails") @PathVariable(NAME) String name) {
-        return new MoveTaskList(tasks.list(queues.queue(stream, name, AccessControl::readTopic)).stream()
+        return new MoveTaskList(tasks.list(queues.queue(stream, name, AccessControl::readGroups)).stream()
                 .map(MoveTaskReply::of)
                 .toList());
     }
 
     @Operation(
             summary = "Cancel a move task",
-            description = "Needs manage_topic. The task ends after the batch that is under way. What it has not moved"
+            description = "Needs manage_jobs. The task ends after the batch that is under way. What it has not moved"
                     + " stays in the queue. In the example, replace the id by that of a running task.")
     @PostMapping("/{task_id}/cancel")
     @ResponseStatus(HttpStatus.NO_CONTENT)
@@ -118,7 +118,7 @@ class MoveTaskController {
             @Parameter(example = "mails") @PathVariable(NAME) String name,
             @Parameter(example = "0b0f6c1e-7c55-4d0b-9d52-3a1f0c9e8d47") @PathVariable("task_id") String id) {
         tasks.cancel(
-                queues.queue(stream, name, AccessControl::manageTopic),
+                queues.queue(stream, name, AccessControl::manageJobs),
                 id,
                 access.caller().userId());
     }

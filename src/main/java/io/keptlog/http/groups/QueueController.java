@@ -82,7 +82,7 @@ public class QueueController {
 
     @Operation(
             summary = "List a stream's queues",
-            description = "Lists the queues for whose topics the caller has read_topic, sorted by name.")
+            description = "Lists the queues for whose topics the caller has read_topic or manage_jobs, sorted by name.")
     @GetMapping
     QueueList listQueues(
             @PathVariable(STREAM) String stream,
@@ -95,7 +95,7 @@ public class QueueController {
         List<QueueView> found = views.list(
                 streamId,
                 queue -> (after == null || queue.entry().name().compareTo(after) > 0)
-                        && access.mayReadTopic(streamId, queue.topic().id()),
+                        && access.mayReadGroups(streamId, queue.topic().id()),
                 LISTED_MAX + 1);
         GroupAttention.Check check = attention.check();
         return new QueueList(
@@ -141,7 +141,7 @@ public class QueueController {
     @Operation(
             summary = "Get a queue by name",
             description =
-                    "Needs read_topic, send_messages or poll_messages. Without read_topic, the reply has only name, url,"
+                    "Needs any permission on its topic. Without read_topic or manage_jobs, the reply has only name, url,"
                             + " topic_id, topic_name, durability, dead_letter_queue, and the group's id, name, partitions_count, options and paused.",
             responses =
                     @ApiResponse(
@@ -157,7 +157,7 @@ public class QueueController {
             @Parameter(example = "mails") @PathVariable("name") String name,
             HttpServletRequest http) {
         Queue queue = named.queue(stream, name, AccessControl::sendOrPoll);
-        return access.mayReadTopic(queue.topic().streamId(), queue.topic().id())
+        return access.mayReadGroups(queue.topic().streamId(), queue.topic().id())
                 ? QueueReply.of(views.of(queue), attention.check(), access, http)
                 : QueueSettingsReply.of(views.settings(queue), http);
     }
@@ -244,7 +244,7 @@ public class QueueController {
                     String deadLetterQueue,
             @Schema(description = "Whether another queue has this one as its dead letter queue.")
                     boolean getsDeadLetters,
-            @Schema(description = "Those other queues, if the caller has read_topic for them.")
+            @Schema(description = "Those other queues, if the caller has read_topic or manage_jobs for them.")
                     List<SourceQueue> deadLetterSources,
             GroupReply group) {
         static QueueReply of(
@@ -261,7 +261,7 @@ public class QueueController {
                     dead == null ? null : dead.entry().name(),
                     !view.deadLetterSources().isEmpty(),
                     view.deadLetterSources().stream()
-                            .filter(source -> access.mayReadTopic(
+                            .filter(source -> access.mayReadGroups(
                                     topic.streamId(), source.topic().id()))
                             .map(source -> new SourceQueue(
                                     source.entry().name(),

@@ -40,18 +40,21 @@ class RateController {
         this.resources = resources;
     }
 
-    @Operation(summary = "Count a group's done and failed jobs of the last hour", description = "Needs read_topic.")
+    @Operation(
+            summary = "Count a group's done and failed jobs of the last hour",
+            description = "Needs read_topic or manage_jobs.")
     @GetMapping(ApiPaths.GROUP + "/rates")
     RatesReply getGroupRates(HttpServletRequest http, @PathVariable("group_id") String group) {
         Identifier groupId = Identifier.parse(group, "group_id");
-        ResourceAccess.Topic at = resources.topic(http, AccessControl::readTopic);
+        ResourceAccess.Topic at = resources.topic(http, AccessControl::readGroups);
         Extras.refuseAll(http, NO_PARAMETERS);
         return RatesReply.of(rates.of(List.of(groups.get(at.stream(), at.topic(), groupId))), true);
     }
 
     @Operation(
             summary = "Count all groups' done and failed jobs of the last hour",
-            description = "Adds up the first 1,000 groups of the topics for which the caller has read_topic.")
+            description =
+                    "Adds up the first 1,000 groups of the topics for which the caller has read_topic or manage_jobs.")
     @GetMapping("/consumer-groups/rates")
     RatesReply getAllGroupRates(HttpServletRequest http) {
         Extras.refuseAll(http, NO_PARAMETERS);

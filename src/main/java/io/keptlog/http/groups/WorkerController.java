@@ -78,7 +78,7 @@ class WorkerController {
     @Operation(
             summary = "List a group's workers",
             description =
-                    "Needs poll_messages. Lists those that hold jobs, wait for some, or have claimed in the last 90 seconds.")
+                    "Needs read_topic, poll_messages or manage_jobs. Lists those that hold jobs, wait for some, or have claimed in the last 90 seconds.")
     @GetMapping(ApiPaths.GROUP + "/workers")
     WorkersReply listWorkers(HttpServletRequest http, @PathVariable("group_id") String group) {
         WorkerService.Listing found = workers.list(name(http, group, NO_PARAMETERS));
@@ -120,7 +120,7 @@ class WorkerController {
     @Operation(
             summary = "Show the details of a job's failures",
             description =
-                    "Needs poll_messages. Lists the releases that had a detail, as far as the server still has them.")
+                    "Needs read_topic, poll_messages or manage_jobs. Lists the releases that had a detail, as far as the server still has them.")
     @GetMapping(ApiPaths.GROUP + "/jobs/{partition_id}/{offset}/failures")
     FailuresReply listJobFailures(
             HttpServletRequest http,
@@ -147,7 +147,7 @@ class WorkerController {
     }
 
     private GroupName name(HttpServletRequest http, String group, Extras.Known parameters) {
-        Topic at = resources.topic(http, AccessControl::pollMessages);
+        Topic at = resources.topic(http, AccessControl::readJobs);
         Extras.refuseAll(http, parameters);
         return new GroupName(at.stream(), at.topic(), Identifier.parse(group, "group_id"));
     }

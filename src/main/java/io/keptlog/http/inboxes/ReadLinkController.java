@@ -42,13 +42,13 @@ public class ReadLinkController {
     @Operation(
             summary = "Make a read link",
             description =
-                    "Needs poll_messages. A GET of the link reads this topic's events, with the same parameters and"
+                    "Needs read_topic or poll_messages. A GET of the link reads this topic's events, with the same parameters and"
                             + " formats, without credentials and from any origin. Nothing is stored. The link ends when it"
                             + " expires, when you lose the permission, or with the token or password that made it.")
     @CatalogUse.Declared(CatalogUse.READ)
     @PostMapping(ApiPaths.TOPIC + "/read-links")
     ReadLink createReadLink(HttpServletRequest http, @RequestBody(required = false) @Nullable CreateReadLink request) {
-        Topic at = resources.topic(http, AccessControl::pollMessages);
+        Topic at = resources.topic(http, AccessControl::readMessages);
         OptionText expiry = request == null ? null : request.expiry();
         long expiryMicros = Quantities.micros(expiry == null ? DEFAULT_EXPIRY : expiry.text())
                 .orElseThrow(ReadLinks::invalidExpiry);

@@ -58,6 +58,6 @@ class ReadLinkRoute implements SecretRoute {
         admission.admit(
                 creator,
                 FastRoute.Body.SMALL,
-                (admitted, reply) -> reader.serve(resources.needs(at, AccessControl::pollMessages), admitted, reply));
+                (admitted, reply) -> reader.serve(resources.needs(at, AccessControl::readMessages), admitted, reply));
     }
 }

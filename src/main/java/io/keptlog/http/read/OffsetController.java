@@ -91,7 +91,7 @@ public class OffsetController {
     @Operation(
             summary = "Store an offset",
             description =
-                    "Needs poll_messages. 204 means that the offset is stored as the topic's"
+                    "Needs read_topic or poll_messages. 204 means that the offset is stored as the topic's"
                             + " consumer_offset_durability promises. A lower offset rewinds the consumer."
                             + " For a group, it ends the open claims of the partition, and needs manage_topic if the group has options.")
     @CatalogUse.Declared(CatalogUse.READ)
@@ -120,7 +120,8 @@ public class OffsetController {
 
     @Operation(
             summary = "Get a stored offset",
-            description = "Needs poll_messages. 404 when this consumer has not stored an offset for this partition.")
+            description =
+                    "Needs read_topic or poll_messages. 404 when this consumer has not stored an offset for this partition.")
     @GetMapping("/consumer-offsets")
     @ChecksExtras
     OffsetReply getConsumerOffset(
@@ -146,7 +147,7 @@ public class OffsetController {
     @Operation(
             summary = "Delete a stored offset",
             description =
-                    "Needs poll_messages. 204 means that the deletion is as durable as the topic's"
+                    "Needs read_topic or poll_messages. 204 means that the deletion is as durable as the topic's"
                             + " consumer_offset_durability promises."
                             + " For a group, it ends the open claims of the partition, and needs manage_topic if the group has options.")
     @CatalogUse.Declared(CatalogUse.READ)
@@ -193,7 +194,7 @@ public class OffsetController {
             Identifier consumer,
             long partition,
             @Nullable PartitionContext context) {
-        Topic at = resources.topic(http, AccessControl::pollMessages);
+        Topic at = resources.topic(http, AccessControl::readMessages);
         ConsumerKey.Kind kind = kind(consumerKind);
         boolean changes = http.getMethod().equals("PUT") || http.getMethod().equals("DELETE");
         if (changes && kind == ConsumerKey.Kind.CONSUMER_GROUP) {

@@ -39,7 +39,7 @@ class ReadController {
     @GetMapping("/messages")
     void poll(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
-        Topic at = resources.topic(request, AccessControl::pollMessages);
+        Topic at = resources.topic(request, AccessControl::readMessages);
         poll.serve(at, request, response);
     }
 
@@ -47,14 +47,14 @@ class ReadController {
     @FastRoute
     @GetMapping(ApiPaths.DEFERRED_POLL)
     void pollDeferred(HttpServletRequest request, HttpServletResponse response) throws IOException {
-        poll.serveDeferred(resources.topic(request, AccessControl::pollMessages), false, request, response);
+        poll.serveDeferred(resources.topic(request, AccessControl::readMessages), false, request, response);
     }
 
     @Operation(hidden = true)
     @FastRoute
     @PostMapping(ApiPaths.DEFERRED_POLL)
     void pollDeferredAndCommit(HttpServletRequest request, HttpServletResponse response) throws IOException {
-        poll.serveDeferred(resources.topic(request, AccessControl::pollMessages), true, request, response);
+        poll.serveDeferred(resources.topic(request, AccessControl::readMessages), true, request, response);
     }
 
     @Operation(hidden = true)
@@ -62,7 +62,7 @@ class ReadController {
     @GetMapping("/events")
     void read(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
-        reader.serve(resources.topic(request, AccessControl::pollMessages), request, response);
+        reader.serve(resources.topic(request, AccessControl::readMessages), request, response);
     }
 
     @Operation(hidden = true)
@@ -73,7 +73,7 @@ class ReadController {
             HttpServletRequest request,
             HttpServletResponse response)
             throws IOException {
-        Topic at = resources.topic(request, AccessControl::pollMessages);
+        Topic at = resources.topic(request, AccessControl::readMessages);
         reader.servePayload(
                 at, WireValues.u32(partition, "partition_id"), WireValues.u64(offset, "offset"), request, response);
     }

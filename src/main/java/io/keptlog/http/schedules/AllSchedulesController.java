@@ -25,10 +25,11 @@ class AllSchedulesController {
 
     @Operation(
             summary = "List the schedules of all topics",
-            description = "Lists the schedules of the topics for which the caller has read_topic or poll_messages.")
+            description =
+                    "Lists the schedules of the topics for which the caller has read_topic, poll_messages or manage_jobs.")
     @GetMapping("/schedules")
     AllSchedules listAllSchedules() {
-        ScheduleService.Listing listing = schedules.listAll(topic -> access.mayPoll(topic.streamId(), topic.id()));
+        ScheduleService.Listing listing = schedules.listAll(topic -> access.mayReadJobs(topic.streamId(), topic.id()));
         return new AllSchedules(
                 listing.topics().stream().map(TopicSchedules::of).toList(), listing.more());
     }

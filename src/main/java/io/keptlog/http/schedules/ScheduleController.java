@@ -56,26 +56,28 @@ class ScheduleController {
         this.json = json;
     }
 
-    @Operation(summary = "List the schedules of a topic", description = "Needs read_topic or poll_messages.")
+    @Operation(
+            summary = "List the schedules of a topic",
+            description = "Needs read_topic, poll_messages or manage_jobs.")
     @GetMapping
     List<ScheduleInfo> listSchedules(HttpServletRequest http) {
-        Topic at = resources.topic(http, AccessControl::pollMessages);
+        Topic at = resources.topic(http, AccessControl::readJobs);
         return schedules.list(at.stream(), at.topic()).stream()
                 .map(ScheduleInfo::of)
                 .toList();
     }
 
-    @Operation(summary = "Get a schedule", description = "Needs read_topic or poll_messages.")
+    @Operation(summary = "Get a schedule", description = "Needs read_topic, poll_messages or manage_jobs.")
     @GetMapping("/{name}")
     ScheduleInfo getSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name) {
-        Topic at = resources.topic(http, AccessControl::pollMessages);
+        Topic at = resources.topic(http, AccessControl::readJobs);
         return ScheduleInfo.of(schedules.get(at.stream(), at.topic(), name));
     }
 
     @Operation(
             summary = "Set a schedule",
             description =
-                    "Needs manage_topic and send_messages. Creates the schedule or replaces all its settings. It then sends"
+                    "Needs manage_jobs and send_messages. Creates the schedule or replaces all its settings. It then sends"
                             + " with your permissions, and makes no job for the past. The same settings again are no change.",
             requestBody =
                     @RequestBody(
@@ -104,7 +106,7 @@ class ScheduleController {
 
     @Operation(
             summary = "Pause a schedule",
-            description = "Needs manage_topic and send_messages. Sets paused to true, and changes no other setting.")
+            description = "Needs manage_jobs and send_messages. Sets paused to true, and changes no other setting.")
     @PostMapping("/{name}/pause")
     ScheduleInfo pauseSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
             throws IOException {
@@ -113,7 +115,7 @@ class ScheduleController {
 
     @Operation(
             summary = "Resume a schedule",
-            description = "Needs manage_topic and send_messages. Sets paused to false, and changes no other setting.")
+            description = "Needs manage_jobs and send_messages. Sets paused to false, and changes no other setting.")
     @PostMapping("/{name}/resume")
     ScheduleInfo resumeSchedule(
             HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
@@ -131,7 +133,7 @@ class ScheduleController {
     @Operation(
             summary = "Run a schedule now",
             description =
-                    "Needs manage_topic and send_messages. Stores one extra job, even if the schedule is paused. The"
+                    "Needs manage_jobs and send_messages. Stores one extra job, even if the schedule is paused. The"
                             + " schedule's next, last_job and missed stay as they are.")
     @PostMapping("/{name}/run")
     ScheduleJob runSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
@@ -141,16 +143,18 @@ class ScheduleController {
         return ScheduleJob.of(schedules.runNow(at.stream(), at.topic(), name));
     }
 
-    @Operation(summary = "Delete a schedule", description = "Needs manage_topic. The jobs that it has made stay.")
+    @Operation(
+            summary = "Delete a schedule",
+            description = "Needs manage_jobs and send_messages. The jobs that it has made stay.")
     @DeleteMapping("/{name}")
     @ResponseStatus(HttpStatus.NO_CONTENT)
     void deleteSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name) {
-        Topic at = resources.topic(http, AccessControl::manageTopic);
+        Topic at = resources.topic(http, ScheduleController::manageAndSend);
         schedules.delete(at.stream(), at.topic(), name);
     }
 
     private static void manageAndSend(AccessControl access, int streamId, int topicId) {
-        access.manageTopic(streamId, topicId);
+        access.manageJobs(streamId, topicId);
         access.sendMessages(streamId, topicId);
     }
 

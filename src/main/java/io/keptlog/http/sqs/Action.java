@@ -29,8 +29,8 @@ enum Action {
     UNTAG_QUEUE(Kind.MANAGE),
     ADD_PERMISSION(Kind.UNSUPPORTED),
     REMOVE_PERMISSION(Kind.UNSUPPORTED),
-    START_MESSAGE_MOVE_TASK(Kind.MANAGE),
-    CANCEL_MESSAGE_MOVE_TASK(Kind.MANAGE),
+    START_MESSAGE_MOVE_TASK(Kind.RETRY),
+    CANCEL_MESSAGE_MOVE_TASK(Kind.RETRY),
     LIST_MESSAGE_MOVE_TASKS(Kind.DESCRIBE);
 
     private static final Map<String, Action> BY_NAME =
@@ -41,6 +41,7 @@ enum Action {
         SEND,
         POLL,
         DESCRIBE,
+        RETRY,
         MANAGE,
         UNSUPPORTED
     }
@@ -59,6 +60,11 @@ enum Action {
 
     Kind kind() {
         return kind;
+    }
+
+    /** Whether the action is audited, and may change the catalog. */
+    boolean manages() {
+        return kind == Kind.MANAGE || kind == Kind.RETRY;
     }
 
     String target() {

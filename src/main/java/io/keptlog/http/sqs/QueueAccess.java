@@ -81,6 +81,7 @@ class QueueAccess {
             case SEND -> access.sendMessages(streamId, topicId);
             case POLL -> access.pollMessages(streamId, topicId);
             case DESCRIBE -> access.sendOrPoll(streamId, topicId);
+            case RETRY -> access.manageJobs(streamId, topicId);
             case MANAGE, UNSUPPORTED -> access.manageTopic(streamId, topicId);
         }
     }

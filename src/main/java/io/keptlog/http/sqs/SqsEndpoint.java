@@ -72,7 +72,7 @@ class SqsEndpoint implements AwsService {
     @Override
     public boolean mayChangeCatalog(String name) {
         Action action = Action.named(name);
-        return action != null && action.kind() == Action.Kind.MANAGE;
+        return action != null && action.manages();
     }
 
     @Override
@@ -89,7 +89,7 @@ class SqsEndpoint implements AwsService {
             FormNames.renameAsInJson(action, aws.parameters().json());
         }
         var call = new SqsCall(action, aws);
-        if (action.kind() == Action.Kind.MANAGE) {
+        if (action.manages()) {
             changes.run(aws, subject(call), () -> act(call));
         } else {
             act(call);

@@ -51,6 +51,17 @@ import tools.jackson.databind.JsonNode;
 @RequestMapping("/users")
 public class UserController {
     private static final String FIELD = UserLookup.FIELD;
+    private static final List<String> IGGY_PERMISSIONS = List.of(
+            "manage_servers",
+            "read_servers",
+            "manage_users",
+            "read_users",
+            "manage_streams",
+            "read_streams",
+            "manage_topics",
+            "read_topics",
+            "poll_messages",
+            "send_messages");
 
     private final UserService users;
     private final UserLookup lookup;
@@ -185,7 +196,8 @@ public class UserController {
     @Operation(
             summary = "Replace a user's permissions",
             description = "Needs manage_users and every permission that the user has or gets. Root's permissions"
-                    + " cannot be changed.")
+                    + " cannot be changed. A body that names all ten global permissions of Iggy, and manage_jobs nowhere, is"
+                    + " taken to come from a client of Iggy, and keeps manage_jobs wherever the user has it.")
     @PutMapping("/{user_id}/permissions")
     @ResponseStatus(HttpStatus.NO_CONTENT)
     void changePermissions(
@@ -205,7 +217,17 @@ public class UserController {
         int id = require(text).id();
         Permissions permissions = request.permissions();
         UserService allowed = users.provided(access.changing(id).andThen(access.granting(permissions)));
-        Warning.addEach(response, allowed.changePermissions(id, permissions));
+        Warning.addEach(
+                response,
+                permissions != null && isFromIggy(body.path("permissions"))
+                        ? allowed.changePermissionsOfIggy(id, permissions)
+                        : allowed.changePermissions(id, permissions));
+    }
+
+    /** Iggy's clients name every global permission that they know, and they don't know manage_jobs. */
+    private static boolean isFromIggy(JsonNode permissions) {
+        return IGGY_PERMISSIONS.stream().allMatch(permissions.path("global")::has)
+                && permissions.findValue("manage_jobs") == null;
     }
 
     @Operation(

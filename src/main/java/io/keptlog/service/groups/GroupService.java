@@ -127,7 +127,7 @@ public final class GroupService {
         Permissions permissions = permissions(state, userId);
         return state.streams().values().stream()
                 .flatMap(stream -> stream.topics().values().stream())
-                .filter(topic -> permissions.on(topic.streamId(), topic.id()).readTopic())
+                .filter(topic -> permissions.on(topic.streamId(), topic.id()).mayReadGroups())
                 .flatMap(topic -> views(state, topic))
                 .limit(max)
                 .toList();
@@ -353,7 +353,7 @@ public final class GroupService {
     }
 
     /**
-     * Checks who resets or deletes a group, or stores or deletes its offset: if it has options, that needs manage_topic. Passes if there is no such group.
+     * Checks who resets or deletes a group, or stores or deletes its offset: if it has options or has claimed, that needs manage_topic. Passes if there is no such group.
      *
      * @throws KeptlogException UNAUTHORIZED
      */
@@ -364,10 +364,12 @@ public final class GroupService {
         GroupEntry group = topic == null ? null : CatalogLookup.findGroup(topic, name.group());
         if (topic != null
                 && group != null
-                && !group.options().explicit().isEmpty()
+                && (group.claimed() || !group.options().explicit().isEmpty())
                 && !permissions(state, userId).on(topic.streamId(), topic.id()).manageTopic()) {
             throw new KeptlogException(
-                    ErrorCode.UNAUTHORIZED, "You need the permission manage_topic, because this group has options.");
+                    ErrorCode.UNAUTHORIZED,
+                    "You need the permission manage_topic, because this group "
+                            + (group.options().explicit().isEmpty() ? "has claimed jobs." : "has options."));
         }
     }
 

@@ -121,7 +121,7 @@ final class Redelivery {
             throw new SqsException(SqsError.QUEUE_DOES_NOT_EXIST, "The destination was deleted.");
         }
         Permissions rights = rightsOf(state, task.owner());
-        require(rights.on(streamId, queue.topic().id()).manageTopic());
+        require(rights.on(streamId, queue.topic().id()).manageJobs());
         Set<Integer> deadLetterTopics = deadLetterTopics(state, streamId);
         var plan = new Plan();
         read(log, offsets, (index, message, attributes) -> {

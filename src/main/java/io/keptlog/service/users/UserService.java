@@ -11,9 +11,11 @@ import io.keptlog.domain.catalog.Identity;
 import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.ChangeWarnings.Notice;
+import io.keptlog.service.FormatGate;
 import io.keptlog.service.Micros;
 import io.keptlog.service.Senders;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import java.nio.charset.StandardCharsets;
 import java.time.InstantSource;
 import java.util.List;
@@ -27,12 +29,15 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Users with their passwords, permissions and ended sessions. A call that returned is durable; one that threw changed nothing, unless the code
  * is SYNC_FAILED. The caller checks permissions. Thread-safe.
  */
 public final class UserService {
+    private static final Logger LOG = LoggerFactory.getLogger(UserService.class);
     private static final int USERNAME_MIN_BYTES = 3;
     private static final int PASSWORD_MIN_BYTES = 3;
     /** Streams in the permissions of one user, and topics in each stream. */
@@ -256,13 +261,36 @@ public final class UserService {
     }
 
     public List<Notice> changePermissions(int userId, @Nullable Permissions permissions) {
+        return changePermissions(userId, user -> permissions);
+    }
+
+    /** Replaces the permissions that Iggy has, and keeps manage_jobs wherever the user has it. */
+    public List<Notice> changePermissionsOfIggy(int userId, Permissions permissions) {
+        return changePermissions(userId, user -> permissions.withManageJobsOf(user.effectivePermissions()));
+    }
+
+    private List<Notice> changePermissions(int userId, Function<UserEntry, @Nullable Permissions> wanted) {
         if (userId == UserEntry.ROOT_ID) {
             throw new KeptlogException(
                     ErrorCode.CANNOT_CHANGE_PERMISSIONS, "The permissions of root cannot be changed.");
         }
-        Permissions granted = granting(permissions);
-        return restrict(state ->
-                new CatalogChange.PermissionsChanged(require(state, userId).id(), granted));
+        return restrict(
+                state -> new CatalogChange.PermissionsChanged(userId, granting(wanted.apply(require(state, userId)))));
+    }
+
+    /** Lists the users to whom the upgrade has given poll_messages, and whose permissions nobody has set since. */
+    public void logUpgradedReaders() {
+        List<String> names = list().stream()
+                .filter(user -> user.permissionsBeforeUpgrade() != null)
+                .map(UserEntry::username)
+                .toList();
+        if (!names.isEmpty()) {
+            LOG.warn(
+                    "The upgrade has given poll_messages to the users who could read, because reading alone does not allow"
+                            + " taking or cancelling jobs. Set their permissions again, with poll_messages for those who work on"
+                            + " jobs, also in definitions files: users={}",
+                    names);
+        }
     }
 
     /** @param identities have been checked */
@@ -348,6 +376,12 @@ public final class UserService {
             return null;
         }
         Permissions granting = wanted.withoutEmptyGrants();
+        if (!granting.fitEarlierFormats()) {
+            new FormatGate(catalog)
+                    .require(
+                            Format.MANAGE_JOBS,
+                            "Permissions that have manage_jobs, or that allow reading without poll_messages,");
+        }
         if (granting.streams() != null) {
             requireFew(granting.streams(), "streams", "permissions.streams");
             granting.streams().forEach((id, stream) -> {
