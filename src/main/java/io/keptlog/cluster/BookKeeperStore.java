@@ -68,7 +68,6 @@ import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.storage.AllBrokers;
 import io.keptlog.storage.ArchivedCluster;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.PartitionLogs;
 import io.keptlog.storage.PartitionOwners;
@@ -181,7 +180,7 @@ public final class BookKeeperStore implements AutoCloseable {
         upgrade = new FormatUpgrade(catalog, brokers, client.bookies(), settings.nodes());
         catalogLease = new ClusterCatalogLease(metadata, catalog, keys, brokers, machineClock, this::tellOfCatalog);
         queries = new BrokerQueries(peers, this::otherBrokers, executor);
-        brokerClocks = new BrokerClocks(peers, self.peerAddress(), machineClock, this::brokersWithClocks);
+        brokerClocks = new BrokerClocks(peers, self.peerAddress(), machineClock, this::peerAddresses);
         fitness = NodeLogin.current()
                 .filter(login -> !settings.nodes().isEmpty())
                 .map(login -> new FitnessCheck(
@@ -202,7 +201,6 @@ public final class BookKeeperStore implements AutoCloseable {
                     .away()
                     .useNodes(
                             nodes.stream().map(NodeAddress::bookieId).toList(),
-                            () -> catalog.uses(Format.BALANCES),
                             settings.pendingBytesMax() / LAGGING_BOOKIE_PART);
         }
         storage = new PartitionStorage(
@@ -228,7 +226,7 @@ public final class BookKeeperStore implements AutoCloseable {
                 balancer::wake);
         catalog.afterDeletion(logs::stopOtherOwners);
         offsets = new ClusterOffsets(ownership, router, peers, settings.writeTimeout());
-        claims = new ClusterClaims(catalog, ownership, router, peers);
+        claims = new ClusterClaims(ownership, router, peers);
 
         var settled = Duration.ofSeconds(settings.addTimeoutSeconds());
         IntSupplier brokerCount = () -> brokers.live().size();
@@ -332,11 +330,12 @@ public final class BookKeeperStore implements AutoCloseable {
         // From now on, others see which formats this broker knows. One that they have started to use before is refused
         // here.
         catalog.refresh();
-        catalog.prepare();
+        catalog.deleteUnusedValues();
         pauses.exchange();
     }
 
     private void start() {
+        StartRetry.run(() -> upgrade.raiseAfterFullStop(FormatUpgrade.OLD_SESSIONS_MAX), ErrorCode.SYNC_FAILED);
         // Nodes answer already, but separate brokers are known only after the registration.
         fitness.confirmClock();
         StartRetry.run(this::register, ErrorCode.SYNC_FAILED);
@@ -350,7 +349,7 @@ public final class BookKeeperStore implements AutoCloseable {
                 BrokerClocks.service(machineClock, clock::witnessedTime));
         fitness.start();
         metadata.onChange(this::changed);
-        // Before the first request, so that a new cluster or the last upgraded broker refuses none.
+        // Before the first request, so that the last upgraded broker refuses none.
         StartRetry.run(upgrade::raiseIfAllAreReady, ErrorCode.SYNC_FAILED);
         upgrade.start();
         balancer.start();
@@ -390,13 +389,8 @@ public final class BookKeeperStore implements AutoCloseable {
         return brokerClocks.askWitnessed();
     }
 
-    /** One of an older release may not know the call. */
-    private List<String> brokersWithClocks() {
-        return brokers.live().stream()
-                .filter(broker -> broker.catalogFormat() >= Format.BALANCES.catalogVersion())
-                .map(Broker::peerAddress)
-                .distinct()
-                .toList();
+    private List<String> peerAddresses() {
+        return brokers.live().stream().map(Broker::peerAddress).distinct().toList();
     }
 
     private long partitionsMax() {

@@ -99,9 +99,6 @@ public final class BookKeeperWriter implements ClusterWriter {
     private synchronized Connected bookies() {
         Connected known = connected;
         if (known == null) {
-            // Brokers before 0.5.0 don't expect a member to be left out.
-            boolean membersMayBeAway =
-                    !settings.nodes.isEmpty() && DefaultQuorums.read(metadata).awayMax() > 0;
             LedgerClient client;
             try {
                 client = new LedgerClient(
@@ -109,14 +106,13 @@ public final class BookKeeperWriter implements ClusterWriter {
             } catch (Exception e) {
                 throw ClusterErrors.cannotConnect("Cannot connect to BookKeeper at " + settings.bookKeeperUri, e);
             }
-            if (membersMayBeAway) {
+            if (!settings.nodes.isEmpty()) {
                 client.bookies()
                         .away()
                         .useNodes(
                                 settings.nodes.stream()
                                         .map(NodeAddress::bookieId)
                                         .toList(),
-                                () -> true,
                                 LAG_MAX_BYTES);
             }
             var monitor = new BookieMonitor(client.bookies(), Thread::startVirtualThread);

@@ -4,7 +4,6 @@ package io.keptlog.cluster.bookies;
 import io.keptlog.domain.QuorumPolicy;
 import java.util.List;
 import java.util.Set;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.apache.bookkeeper.net.BookieId;
 
@@ -13,19 +12,18 @@ import org.apache.bookkeeper.net.BookieId;
  * takes no writes now, because such a node always comes back. For separate bookies, this allows nothing. Thread-safe; asks nobody.
  */
 public final class AwayMembers {
-    private volatile Nodes nodes = new Nodes(List.of(), () -> false, Long.MAX_VALUE);
+    private volatile Nodes nodes = new Nodes(List.of(), Long.MAX_VALUE);
     private volatile Set<BookieId> writable = Set.of();
     private volatile Set<BookieId> readOnly = Set.of();
 
-    private record Nodes(List<String> listed, BooleanSupplier allowed, long lagMaxBytes) {}
+    private record Nodes(List<String> listed, long lagMaxBytes) {}
 
     /**
      * @param listed the bookies of the nodes that run ZooKeeper
-     * @param allowed whether all brokers know such ledgers
      * @param lagMaxBytes a member that has left this much more unanswered than the others gets no further entries for now
      */
-    public void useNodes(List<String> listed, BooleanSupplier allowed, long lagMaxBytes) {
-        nodes = new Nodes(List.copyOf(listed), allowed, lagMaxBytes);
+    public void useNodes(List<String> listed, long lagMaxBytes) {
+        nodes = new Nodes(List.copyOf(listed), lagMaxBytes);
     }
 
     /** From the watch of BookKeeper's client. */
@@ -54,7 +52,7 @@ public final class AwayMembers {
     }
 
     boolean areAllowed() {
-        return nodes.allowed().getAsBoolean();
+        return !nodes.listed().isEmpty();
     }
 
     long lagMaxBytes() {
@@ -63,9 +61,7 @@ public final class AwayMembers {
 
     /** How many places of a new ensemble can go to members that are not among these bookies. */
     int places(QuorumPolicy policy, Set<String> usable) {
-        return policy.awayMax() > 0 && areAllowed()
-                ? (int) others(usable).limit(policy.awayMax()).count()
-                : 0;
+        return (int) others(usable).limit(policy.awayMax()).count();
     }
 
     /** These bookies, filled up with listed ones. Call it only if there are enough {@link #places}. */

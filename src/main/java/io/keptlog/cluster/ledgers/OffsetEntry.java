@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * A consumer's name is in records before the one that stores its offset: see {@link ConsumerNameWords}. A record of claims is alone in its entry, and
  * followed by its {@link ClaimRecord}; a store or a delete ends the claims of its group. There is no checksum, because BookKeeper has its own for every entry.
  *
- * <p>From catalog 6 on, an entry that begins with the byte 5 holds several such entries, each after its length as a u32.
+ * <p>An entry that begins with the byte 5 holds several such entries, each after its length as a u32.
  */
 final class OffsetEntry {
     private static final int LENGTH_BYTES = 14;

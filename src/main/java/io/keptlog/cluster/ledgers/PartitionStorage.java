@@ -340,7 +340,7 @@ public final class PartitionStorage {
                             metadata.limits().valueMaxBytes()),
                     reader,
                     producers,
-                    () -> OffsetLedger.exists(metadata, name(spec)),
+                    () -> OffsetRoller.exists(metadata, name(spec)),
                     trimmed.firstOffset(),
                     trimmed.reason());
         } catch (RuntimeException e) {
@@ -452,17 +452,8 @@ public final class PartitionStorage {
         }
     }
 
-    /** Opens the consumer offsets without sharing entries, so that every release can read what they write. */
+    /** Fences the former owner's ledger of consumer offsets, and reads it. */
     public OffsetLedger openOffsets(PartitionSpec spec, QuorumPolicy policy) {
-        return openOffsets(spec, policy, /* sharesEntries= */ false);
-    }
-
-    /**
-     * Fences the former owner's ledger of consumer offsets, and reads it.
-     *
-     * @param sharesEntries see {@link OffsetLedger#shareEntries}
-     */
-    public OffsetLedger openOffsets(PartitionSpec spec, QuorumPolicy policy, boolean sharesEntries) {
         PartitionRecord record = records.find(spec);
         OffsetReplay replay = Objects.requireNonNullElseGet(
                 unfinishedReplays.asMap().remove(name(spec)), () -> new OffsetReplay(client));
@@ -476,7 +467,6 @@ public final class PartitionStorage {
                     consumerLimit,
                     offsetWrites,
                     record == null ? EntryPosition.NONE : record.mark().offsets(),
-                    sharesEntries,
                     replay,
                     losses(spec)::consumerOffsets);
         } catch (KeptlogException e) {
@@ -546,7 +536,7 @@ public final class PartitionStorage {
         fenceOwner(name, deadline);
         client.managedLedgers().delete(name, deadline);
         Stream.concat(
-                        Stream.ofNullable(OffsetLedger.remove(metadata, name)),
+                        Stream.ofNullable(OffsetRoller.remove(metadata, name)),
                         ProducerSnapshots.remove(metadata, name).stream())
                 .forEach(id ->
                         ClusterErrors.await(client.deleteLedger(id), deadline, "Ledger " + id + " cannot be deleted"));

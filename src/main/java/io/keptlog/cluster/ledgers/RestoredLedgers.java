@@ -129,7 +129,7 @@ public final class RestoredLedgers {
             HighWaterMark mark) {
         requireLock();
         var deadline = Deadline.inMillis(Limits.LEDGER_OPEN_MAX_MILLIS);
-        Long earlier = OffsetLedger.remove(metadata, PartitionStorage.name(spec));
+        Long earlier = OffsetRoller.remove(metadata, PartitionStorage.name(spec));
         if (earlier != null) {
             ClusterErrors.await(client.deleteLedger(earlier), deadline, "Ledger " + earlier + " cannot be deleted");
         }

@@ -20,10 +20,12 @@ import java.util.zip.GZIPOutputStream;
  * ({@link CatalogJson}).
  */
 public final class CatalogValues {
-    /** The newest format that this build can read and write. {@link io.keptlog.storage.Format} says what each one adds. */
+    /** The newest format that this build can read and write, and that of a new cluster. docs/formats.md lists the formats. */
     public static final int FORMAT = 11;
-    /** The format of a new cluster, until its brokers have agreed on a newer one. */
-    static final int FIRST_FORMAT = 2;
+    /** The format of the previous release, which is the oldest one that a running broker works with. */
+    public static final int PREVIOUS_FORMAT = 10;
+    /** The format that the list of revoked sessions names. Its layout has not changed since, so every broker can read it. */
+    static final int FORMAT_OF_SESSIONS = 2;
     /** The first format, which stored the whole catalog in one value. */
     static final int FORMAT_OF_ONE_VALUE = 1;
 

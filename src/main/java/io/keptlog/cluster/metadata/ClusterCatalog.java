@@ -111,7 +111,7 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         this.clock = clock;
         this.defaultPolicy = defaultPolicy;
         this.newestFormat = newestFormat;
-        metadata.create(HEAD, SharedValue.MISSING.encode());
+        metadata.create(HEAD, SharedValue.empty(newestFormat).encode());
         refresh();
     }
 
@@ -470,29 +470,8 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         }
     }
 
-    /**
-     * Runs when a broker starts. It converts a catalog of the first format, which requires that all brokers of that
-     * release have stopped. It also deletes the streams' values that crashed brokers wrote but never committed, or
-     * replaced but never deleted.
-     */
-    public void prepare() {
-        underLock(() -> {
-            while (current.head().format() == CatalogValues.FORMAT_OF_ONE_VALUE) {
-                Snapshot old = current;
-                // Copy the revoked sessions out of the old head before replacing it, so that a crash in between loses
-                // none.
-                if (replaceSessions(old, old.state().revokedSessions())
-                        && replaceHead(old, old.state(), CatalogValues.FIRST_FORMAT)) {
-                    LOG.info(
-                            "The catalog of an earlier version has got a new format. Earlier versions can no longer use it.");
-                }
-            }
-            deleteUnused();
-            return current;
-        });
-    }
-
-    private void deleteUnused() {
+    /** Deletes the streams' values that crashed brokers wrote but never committed, or replaced but never deleted. */
+    public void deleteUnusedValues() {
         SharedValue head = current.head();
         var unused = new ArrayList<String>();
         for (String name : metadata.manyChildren(STREAMS)) {
@@ -511,11 +490,6 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         return format() >= format.catalogVersion();
     }
 
-    /** Whether nothing has changed the catalog yet, not even the choice of its format. */
-    public boolean isNew() {
-        return revision() == 0;
-    }
-
     /** Returns the format that the cluster uses. A broker must store nothing that only a newer format has. */
     public int format() {
         return current.head().format();
@@ -531,7 +505,11 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
         underLock(() -> {
             while (format > current.head().format()) {
                 Snapshot base = current;
-                if (replaceHead(base, base.state(), format)) {
+                // The first format has the revoked sessions in its head. Copy them out before replacing it, so that a
+                // crash in between loses none.
+                boolean sessionsAreSafe = base.head().format() != CatalogValues.FORMAT_OF_ONE_VALUE
+                        || replaceSessions(base, base.state().revokedSessions());
+                if (sessionsAreSafe && replaceHead(base, base.state(), format)) {
                     LOG.info("All brokers know format {} of the catalog, so it is used from now on.", format);
                 }
             }

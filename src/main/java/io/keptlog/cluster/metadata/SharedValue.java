@@ -38,8 +38,12 @@ record SharedValue(
     private static final String RESTORING = "restoring";
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
-    static final SharedValue MISSING = new SharedValue(
-            -1, CatalogValues.FIRST_FORMAT, 0, List.of(), Collections.emptySortedMap(), CatalogState.EMPTY);
+    static final SharedValue MISSING = empty(CatalogValues.FORMAT_OF_SESSIONS);
+
+    /** Returns a value that is not stored yet. */
+    static SharedValue empty(int format) {
+        return new SharedValue(-1, format, 0, List.of(), Collections.emptySortedMap(), CatalogState.EMPTY);
+    }
 
     /**
      * Returns the marker that stands in place of the catalog's head while a restore is unfinished. It names the newest

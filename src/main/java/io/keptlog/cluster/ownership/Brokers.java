@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ownership;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.keptlog.cluster.metadata.ChangeWatch;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.domain.Deadline;
@@ -470,13 +471,12 @@ public final class Brokers {
      * @param httpAddress {@code host:port} for clients
      * @param peerAddress {@code host:port} for other brokers
      * @param catalogFormat the newest format of the catalog that the broker knows
-     * @param awaitsBrokers whether the broker answers a change only after {@link ClusterCatalogLease#awaitBrokers}.
-     *     Releases before 0.7.0 do not
      */
-    public record Broker(
-            String id, String name, String httpAddress, String peerAddress, int catalogFormat, boolean awaitsBrokers) {
-        public Broker(String id, String name, String httpAddress, String peerAddress, int catalogFormat) {
-            this(id, name, httpAddress, peerAddress, catalogFormat, true);
+    public record Broker(String id, String name, String httpAddress, String peerAddress, int catalogFormat) {
+        /** A broker of 0.8.0 trusts its copy of the catalog only if all other registrations have this member. */
+        @JsonProperty
+        boolean awaitsBrokers() {
+            return true;
         }
     }
 }

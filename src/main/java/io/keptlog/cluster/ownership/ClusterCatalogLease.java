@@ -149,7 +149,7 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
      * Refreshes the copies for a broker that has changed them. The refresh alone proves nothing, because a ZooKeeper
      * server that is cut off may have answered it.
      *
-     * @param wanted the versions that the other broker has; empty if it does not tell them
+     * @param wanted the versions that the other broker has
      * @throws KeptlogException QUORUM_UNAVAILABLE: this broker lacks one of the versions
      */
     void confirm(List<Long> wanted, Deadline deadline) {
@@ -243,9 +243,8 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
         catalog.refreshIfChanged();
         keys.refreshIfChanged();
         Change unused = noteChange();
-        // Changes wait only for registered brokers, and those of an earlier release do not wait at all.
-        boolean isAwaited = registered && others.stream().allMatch(Broker::awaitsBrokers);
-        int lastsMillis = isAwaited ? Math.min(TRUSTED_MILLIS, sessionMillis / 2) : 0;
+        // Changes wait only for registered brokers.
+        int lastsMillis = registered ? Math.min(TRUSTED_MILLIS, sessionMillis / 2) : 0;
         if (writes) {
             trust = new Trust(beganNanos, beganMillis, lastsMillis);
             isExtensionDue = false;

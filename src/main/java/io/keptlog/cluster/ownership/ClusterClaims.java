@@ -14,8 +14,6 @@ import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.Settled;
-import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,14 +21,12 @@ import org.jspecify.annotations.Nullable;
  * the partition's consumer offsets. Thread-safe.
  */
 public final class ClusterClaims implements ClaimRouter {
-    private final Catalog catalog;
     private final PartitionOwnership ownership;
     private final PartitionRouter router;
     private final PeerClient peers;
     private volatile @Nullable ClaimCoordinator coordinator;
 
-    public ClusterClaims(Catalog catalog, PartitionOwnership ownership, PartitionRouter router, PeerClient peers) {
-        this.catalog = catalog;
+    public ClusterClaims(PartitionOwnership ownership, PartitionRouter router, PeerClient peers) {
         this.ownership = ownership;
         this.router = router;
         this.peers = peers;
@@ -69,10 +65,6 @@ public final class ClusterClaims implements ClaimRouter {
         OffsetLedger offsets = owned.offsets();
         // Opening the offsets can take seconds, in which the caller may have lost access.
         CallerCheck.current().beforeOwnerCall(deadline);
-        if (catalog.uses(Format.MOVE_TASKS)) {
-            // The offsets may have been opened before the format was raised.
-            offsets.shareEntries();
-        }
         // The coordinator also works for the whole group on this thread, such as counting leases or moving results. If
         // this caller were refused there, the coordinator would remember a failure, and hold up the other workers.
         R reply = CallerCheck.without(() -> here.call(owned.log(), offsets.claims(groupId), groupId, call, deadline));

@@ -3,6 +3,7 @@ package io.keptlog.cluster.ownership;
 
 import io.keptlog.cluster.ledgers.LedgerLog;
 import io.keptlog.cluster.ledgers.OffsetLedger;
+import io.keptlog.cluster.ledgers.OffsetRewriter;
 import io.keptlog.cluster.ledgers.OwnedLog;
 import io.keptlog.cluster.ledgers.PartitionStorage;
 import io.keptlog.cluster.ledgers.ReplayCost;
@@ -85,10 +86,10 @@ public final class OwnedPartition {
 
     /**
      * Moves the consumer offsets to a new ledger if the present one uses a doubtful bookie or is a former owner's; see
-     * {@link OffsetLedger#rewriteIfOn}. Offsets that are not open yet are opened first.
+     * {@link OffsetRewriter#rewriteIfOn}. Offsets that are not open yet are opened first.
      */
     public void rewriteOffsetsIfOn(Predicate<String> doubtful) {
-        offsets().rewriteIfOn(doubtful);
+        offsets().rewriter().rewriteIfOn(doubtful);
     }
 
     /** Returns the consumer offsets if they are open, and otherwise null. It never waits. */
@@ -131,7 +132,7 @@ public final class OwnedPartition {
             writable.shortenReplay();
             OffsetLedger open = offsets;
             if (open != null) {
-                open.shortenReplay();
+                open.rewriter().shortenReplay();
             }
         }
     }

@@ -204,8 +204,8 @@ public final class OwnershipBalancer implements AutoCloseable {
         if (log == null ? canCreateLedger(policy) : log.isFenced()) {
             ownership.drop(partition);
         } else if (log != null && offsets != null) {
-            offsets.follow(policy, log::canCreateLedger);
-            offsets.shortenWhenDue(log::canCreateLedger);
+            offsets.rewriter().follow(policy, log::canCreateLedger);
+            offsets.rewriter().shortenWhenDue(log::canCreateLedger);
         }
     }
 

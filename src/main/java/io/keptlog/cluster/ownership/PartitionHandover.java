@@ -127,7 +127,7 @@ public final class PartitionHandover {
         LedgerLog log = partition.writableLog();
         try {
             if (offsets != null && log != null && shortens) {
-                offsets.shorten(log::canCreateLedger);
+                offsets.rewriter().shorten(log::canCreateLedger);
                 steps.ended("shorten");
             }
             ownership.release(partition, Deadline.inMillis(DRAIN_MILLIS), shortens);

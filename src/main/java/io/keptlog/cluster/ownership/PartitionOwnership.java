@@ -19,7 +19,6 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.Slice;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog.Appended;
 import java.util.List;
 import java.util.Map;
@@ -369,10 +368,7 @@ public final class PartitionOwnership {
         OffsetLedger opened;
         try {
             // Claims wait for these round trips as sends do for those of a move. Each of them has its own deadline.
-            opened = CompletableFuture.supplyAsync(
-                            () -> storage.openOffsets(
-                                    spec, catalog.policy(spec.ref()), catalog.uses(Format.MOVE_TASKS)),
-                            moves)
+            opened = CompletableFuture.supplyAsync(() -> storage.openOffsets(spec, catalog.policy(spec.ref())), moves)
                     .join();
         } catch (CompletionException e) {
             Throwables.throwIfUnchecked(Objects.requireNonNull(e.getCause()));

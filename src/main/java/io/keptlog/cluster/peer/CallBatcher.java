@@ -37,8 +37,6 @@ final class CallBatcher<A> {
 
     private static final int CALL_MAX_BYTES = 1 << 20;
     static final int CALL_MAX_PARTS = 256;
-    /** After this time an older broker may have been upgraded. */
-    private static final Duration FALLBACK_TIME = Duration.ofMinutes(1);
 
     private final Caller caller;
     private final Parser<A> replies;
@@ -46,7 +44,6 @@ final class CallBatcher<A> {
     private final Duration linger;
     private final AtomicInteger inFlight = new AtomicInteger();
     private @Nullable SharedCall gathering;
-    private volatile Deadline fallback = Deadline.inNanos(0);
 
     /** Starts a call without waiting for it. */
     interface Caller {
@@ -67,15 +64,15 @@ final class CallBatcher<A> {
     A call(MessageLite request, Deadline deadline, Supplier<A> alone) {
         boolean busy = inFlight.getAndIncrement() > 0;
         try {
-            return busy && request.getSerializedSize() <= SMALL_BYTES && fallback.passed()
-                    ? share(new Part(request.toByteString(), deadline, new CompletableFuture<>()), alone)
+            return busy && request.getSerializedSize() <= SMALL_BYTES
+                    ? share(new Part(request.toByteString(), deadline, new CompletableFuture<>()))
                     : alone.get();
         } finally {
             inFlight.decrementAndGet();
         }
     }
 
-    private A share(Part part, Supplier<A> alone) {
+    private A share(Part part) {
         SharedCall shared;
         boolean first;
         synchronized (this) {
@@ -99,13 +96,7 @@ final class CallBatcher<A> {
             StatusRuntimeException late = Status.DEADLINE_EXCEEDED.withCause(e).asRuntimeException();
             throw write ? PeerCall.mayBeStored(late) : PeerCall.unreachable(late);
         } catch (ExecutionException e) {
-            StatusRuntimeException failure =
-                    Status.fromThrowable(e).asRuntimeException(Status.trailersFromThrowable(e));
-            if (failure.getStatus().getCode() != Status.Code.UNIMPLEMENTED) {
-                throw shared.explain(failure);
-            }
-            fallback = Deadline.in(FALLBACK_TIME);
-            return alone.get();
+            throw shared.explain(Status.fromThrowable(e).asRuntimeException(Status.trailersFromThrowable(e)));
         }
     }
 

@@ -209,20 +209,13 @@ public final class PeerClient implements AutoCloseable {
     public record Stored(
             long baseOffset, long endOffset, long epoch, boolean duplicate, Evidence evidence, long persistedEnd) {}
 
-    private static MethodDescriptor<AppendRequest, AppendReply> methodFor(AppendRequest request) {
-        if (request.hasOnce()) {
-            return PeerGrpc.getAppendOnceMethod();
-        }
-        return request.hasExpectedOffset() ? PeerGrpc.getAppendAtMethod() : PeerGrpc.getAppendMethod();
-    }
-
     /** @param lookupRevision an owner with a newer catalog refuses; see {@link PeerService#isNewerCatalog} */
     public Stored append(
             String address, PartitionSpec spec, MessageBatch batch, long lookupRevision, Deadline deadline) {
         AppendRequest request = PeerCodec.append(partition(spec), batch, lookupRevision);
         AppendReply reply = batchers.get(address)
                 .appends()
-                .call(request, deadline, () -> write(address, methodFor(request), request, deadline));
+                .call(request, deadline, () -> write(address, PeerGrpc.getAppendMethod(), request, deadline));
         return new Stored(
                 reply.getBaseOffset(),
                 reply.getEndOffset(),

@@ -96,7 +96,7 @@ public final class RedundancyService {
             nodes = hasNodes() ? nodes(zooKeepers, bookies, brokers) : List.of();
             reasons.addAll(0, ofNodes(nodes, replies.replies()));
             if (!replies.complete()) {
-                reasons.add("A broker does not answer, or runs a release before 0.4.0.");
+                reasons.add("A broker does not answer.");
             } else if (brokers.size() < 2) {
                 reasons.add("There is no second broker.");
             }

@@ -27,7 +27,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongPredicate;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -52,7 +51,6 @@ class AwayMemberTest {
     private static final QuorumPolicy POLICY = new QuorumPolicy(3, 3, 2);
     private static final ConsumerKey CONSUMER = new ConsumerKey(ConsumerKey.Kind.CONSUMER, 1);
     private static final int PENDING_BYTES = 2 << 20;
-    private static final AtomicBoolean UPGRADED = new AtomicBoolean(true);
 
     @TempDir
     static Path directory;
@@ -82,7 +80,7 @@ class AwayMemberTest {
         fixture.client
                 .bookies()
                 .away()
-                .useNodes(cluster.bookies().stream().map(LocalBookie::id).toList(), UPGRADED::get, lagMaxBytes);
+                .useNodes(cluster.bookies().stream().map(LocalBookie::id).toList(), lagMaxBytes);
         return fixture;
     }
 
@@ -198,10 +196,6 @@ class AwayMemberTest {
             }
             assertThat(next.client.bookies().shortage(new QuorumPolicy(3, 3, 3), soon()))
                     .contains("needs 3 bookies");
-            UPGRADED.set(false);
-            next.assertReadOnly(spec, POLICY, "needs 3 bookies", numbers(52));
-        } finally {
-            UPGRADED.set(true);
         }
     }
 

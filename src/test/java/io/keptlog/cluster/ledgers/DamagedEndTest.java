@@ -140,7 +140,7 @@ class DamagedEndTest {
                         .bookies()
                         .away()
                         .useNodes(
-                                cluster.bookies().stream().map(LocalBookie::id).toList(), () -> true, 1 << 20);
+                                cluster.bookies().stream().map(LocalBookie::id).toList(), 1 << 20);
                 next.awaitWritableBookies(2);
                 assertHasAll(next, "one");
                 assertHasAll(next, "header");
@@ -177,7 +177,7 @@ class DamagedEndTest {
             broker.client
                     .bookies()
                     .away()
-                    .useNodes(cluster.bookies().stream().map(LocalBookie::id).toList(), () -> true, 1 << 20);
+                    .useNodes(cluster.bookies().stream().map(LocalBookie::id).toList(), 1 << 20);
             var copies = new BookieCopies(broker.client);
             var intact = new HashMap<EntryPosition, BookieCopies.Entry>();
             String holder = cluster.bookies().getLast().id();

@@ -105,14 +105,14 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
     @Test
     void aFailedChangeOfThePolicyWarnsOnceAndWritesGoOn() {
         var consumer = new ConsumerKey(ConsumerKey.Kind.CONSUMER, 1);
-        var logger = (Logger) LoggerFactory.getLogger(OffsetLedger.class);
+        var logger = (Logger) LoggerFactory.getLogger(OffsetRewriter.class);
         var lines = new ListAppender<ILoggingEvent>();
         lines.start();
         logger.addAppender(lines);
         try (OffsetLedger ledger = open("changed", new AtomicLong())) {
             ledger.awaitReplicated(ledger.store(consumer, 1, soon()), soon());
             for (int round = 0; round < 2; round++) {
-                ledger.follow(new QuorumPolicy(3, 3, 2), () -> true);
+                ledger.rewriter().follow(new QuorumPolicy(3, 3, 2), () -> true);
             }
             ledger.awaitReplicated(ledger.store(consumer, 2, soon()), soon());
         } finally {
@@ -127,7 +127,6 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
         var consumer = new ConsumerKey(ConsumerKey.Kind.CONSUMER, 1);
         var deadline = Deadline.inMillis(60_000);
         try (OffsetLedger ledger = open("shared", new AtomicLong())) {
-            ledger.shareEntries();
             ClaimLog claims = ledger.claims(0);
             long last = 0;
             for (int i = 1; i <= records; i++) {
@@ -136,7 +135,7 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
                         .isPresent();
                 last = ledger.store(consumer, i, deadline);
                 if (i == 50) {
-                    ledger.rewriteIfOn(bookie -> true);
+                    ledger.rewriter().rewriteIfOn(bookie -> true);
                 }
             }
             assertThat(ledger.awaitReplicated(last, deadline).entryId()).isLessThan(2L * records - 100);
@@ -155,19 +154,17 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
         var deadline = Deadline.inMillis(120_000);
         try (OffsetLedger ledger = open("shortened", new AtomicLong())) {
             ClaimLog claims = ledger.claims(0);
-            long last = 0;
             for (int i = 1; i <= 1_100; i++) {
-                last = claims.append(
+                long number = claims.append(
                                 claims.position(), List.of(new ClaimRecord(i, 1, i, i + 1L, new byte[400])), deadline)
                         .orElseThrow();
+                ledger.awaitReplicated(number, deadline);
             }
-            ledger.awaitReplicated(last, deadline);
-            ledger.shareEntries();
 
-            ledger.shortenWhenDue(() -> false);
+            ledger.rewriter().shortenWhenDue(() -> false);
             assertThat(ledger.lastConfirmed().entryId()).isEqualTo(1_100);
             Await.until("a new ledger has begun in time", Duration.ofMinutes(1), () -> {
-                ledger.shorten(() -> true);
+                ledger.rewriter().shorten(() -> true);
                 return ledger.lastConfirmed().entryId() < 5;
             });
         }
@@ -187,7 +184,7 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
                     broker.client.newLedgerId().join();
                 }
                 long number = ledger.store(consumer, offset, deadline);
-                ledger.rewriteIfOn(bookie -> true);
+                ledger.rewriter().rewriteIfOn(bookie -> true);
                 ledger.awaitReplicated(number, deadline);
             }
         }
@@ -342,7 +339,7 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
                 if (gone != null) {
                     gone.close();
                 }
-                OffsetLedger.remove(broker.metadata, name(partition));
+                OffsetRoller.remove(broker.metadata, name(partition));
             }
         }
 
@@ -378,8 +375,6 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
                     new ConsumerLimit(consumers),
                     new AtomicLong(),
                     ledgerId -> fail("lost"))) {
-                // Otherwise thousands of entries are in flight, and the next owner recovers them one by one.
-                ledger.shareEntries();
                 for (int id = 0; owner == 0 && id < consumers; id++) {
                     ledger.store(new ConsumerKey(ConsumerKey.Kind.CONSUMER, id, "x".repeat(255)), id, soon());
                 }

@@ -123,7 +123,9 @@ class TimeOutsTest {
 
     private void storeOffsetsUpTo(int last) {
         try (OffsetLedger offsets = broker.storage.openOffsets(spec, POLICY)) {
-            IntStream.rangeClosed(1, last).forEach(offset -> offsets.store(CONSUMER, offset, soon()));
+            // Waiting gives each offset an entry of its own.
+            IntStream.rangeClosed(1, last)
+                    .forEach(offset -> offsets.awaitReplicated(offsets.store(CONSUMER, offset, soon()), soon()));
             assertThat(offsets.get(CONSUMER, soon())).hasValue(last);
         }
     }

@@ -198,7 +198,7 @@ class ClusterCatalogTest {
                         try {
                             if (catalog == null) {
                                 catalog = catalog(new Client(random.nextLong(), 0.03).metadata, CatalogValues.FORMAT);
-                                catalog.prepare();
+                                catalog.deleteUnusedValues();
                             }
                             act(catalog, random, name, made, uncertain, revoked);
                         } catch (KeptlogException e) {
@@ -230,7 +230,7 @@ class ClusterCatalogTest {
 
         // A value for the next revision must stay until that is taken, because its broker may still commit it.
         catalog().change(s -> new CatalogChange.PasswordChanged(0, "last", null));
-        catalog().prepare();
+        catalog().deleteUnusedValues();
         assertThat(store.getChildrenFromStore("/keptlog/streams").get(10, TimeUnit.SECONDS))
                 .as("values of streams, seed %d", seed)
                 .hasSameSizeAs(SharedValue.decode(new ClusterMetadata(store).get(HEAD), CatalogValues.FORMAT)
@@ -330,8 +330,8 @@ class ClusterCatalogTest {
         assertThatThrownBy(() -> catalog.change(s -> stream(s, "too early")))
                 .isInstanceOfSatisfying(
                         KeptlogException.class, e -> assertThat(e.code()).isEqualTo(ErrorCode.CATALOG_FENCED));
-        catalog.prepare();
-        assertThat(catalog.format()).isEqualTo(CatalogValues.FIRST_FORMAT);
+        catalog.raiseFormat(CatalogValues.PREVIOUS_FORMAT);
+        assertThat(catalog.format()).isEqualTo(CatalogValues.PREVIOUS_FORMAT);
         assertThat(CatalogJson.encode(catalog().state())).isEqualTo(CatalogJson.encode(old));
         catalog.change(s -> stream(s, "next"));
         assertThat(catalog().state().revokedSessions()).containsOnlyKeys("0.ended");
@@ -341,7 +341,7 @@ class ClusterCatalogTest {
     void aChangeWritesOnlyItsStreamAndARefreshReadsOnlyThat() throws IOException {
         storeInOneValue(streams(200, 500));
         ClusterCatalog catalog = catalog();
-        catalog.prepare();
+        catalog.raiseFormat(CatalogValues.FORMAT);
         var client = new Client(0, 0);
         ClusterCatalog other = catalog(client.metadata, CatalogValues.FORMAT);
         assertThat(client.reads).hasSize(202);
@@ -415,17 +415,21 @@ class ClusterCatalogTest {
     }
 
     @Test
-    void whatTheClusterHadStaysAvailableWhileItsBrokersAreUpgraded() {
+    void aBrokerOfThePreviousReleaseCanReadWhatIsStoredBeforeTheFormatIsRaised() {
         var metadata = new ClusterMetadata(store);
-        catalog(metadata, 3).raiseFormat(3);
+        ClusterCatalog previous = catalog(metadata, CatalogValues.PREVIOUS_FORMAT);
         ClusterCatalog upgraded = catalog(metadata, CatalogValues.FORMAT);
-        upgraded.raiseFormat(3);
-        assertThat(upgraded.uses(Format.EVENTS)).isTrue();
-        assertThat(upgraded.uses(Format.JOBS)).isFalse();
+        upgraded.change(s -> new CatalogChange.SessionRevoked("0.ended", NEVER_EXPIRES));
+        new Brokers(metadata, new Broker("1", "new", "a:1", "a:2", CatalogValues.FORMAT), 10_000, address -> {})
+                .keepAlive();
+
+        assertThat(Format.values()).noneMatch(upgraded::uses);
+        assertThat(previous.refresh().revokedSessions()).containsOnlyKeys("0.ended");
+        assertThat(metadata.get("/keptlog/brokers/1").text()).contains("\"awaitsBrokers\":true");
 
         upgraded.raiseFormat(CatalogValues.FORMAT);
         assertThat(Format.values()).allMatch(upgraded::uses);
-        assertThatThrownBy(() -> catalog(metadata, 4)).hasMessageContaining("format 11");
+        assertThatThrownBy(previous::refresh).hasMessageContaining("format " + CatalogValues.FORMAT);
     }
 
     @Test

@@ -89,8 +89,8 @@ class ClusterCatalogLeaseTest {
         final ClusterCatalog catalog;
         final ClusterCatalogLease lease;
 
-        Member(String name, boolean ofThisRelease, int sessionMillis) throws IOException {
-            var self = new Broker(name, name, "", name, CatalogValues.FORMAT, ofThisRelease);
+        Member(String name, int sessionMillis) throws IOException {
+            var self = new Broker(name, name, "", name, CatalogValues.FORMAT);
             brokers = new Brokers(metadata, self, sessionMillis, address -> {});
             brokers.keepAlive();
             brokers.acknowledgeSessionLoss();
@@ -127,7 +127,7 @@ class ClusterCatalogLeaseTest {
         }
 
         Member(String name) throws IOException {
-            this(name, true, SESSION_MILLIS);
+            this(name, SESSION_MILLIS);
         }
 
         int createStream() {
@@ -246,20 +246,6 @@ class ClusterCatalogLeaseTest {
         paused.refuses();
     }
 
-    /** Such a broker answers its changes without waiting for the others. */
-    @Test
-    void nothingIsTrustedBesideABrokerOfAnEarlierRelease() throws IOException {
-        var newer = new Member("newer");
-        var older = new Member("older", false, SESSION_MILLIS);
-
-        int stream = older.createStream();
-        newer.lease.refresh(soon());
-        newer.link.cut();
-
-        assertThat(newer.catalog.state().streams()).containsKey(stream);
-        newer.refuses();
-    }
-
     /** No change would wait for it. */
     @Test
     void aBrokerWithoutARegistrationTrustsNothing() throws IOException {
@@ -327,7 +313,7 @@ class ClusterCatalogLeaseTest {
 
     @Test
     void anAppendWaitsForTheRenewalOfALeaseInTheSameSession() throws Exception {
-        Brokers owner = new Member("owner", true, 400).brokers;
+        Brokers owner = new Member("owner", 400).brokers;
         owner.keepAlive();
         var append = new LeasedAppend(mock(SyncTarget.class), owner, owner.session());
         Await.until("the lease has ended", Duration.ofMinutes(1), () -> !owner.leaseHolds());

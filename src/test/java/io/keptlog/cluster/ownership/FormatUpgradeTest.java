@@ -2,8 +2,12 @@
 package io.keptlog.cluster.ownership;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.spy;
+import static org.mockito.Mockito.timeout;
+import static org.mockito.Mockito.verify;
 import static org.mockito.Mockito.when;
 
 import io.keptlog.cluster.BookKeeperStore;
@@ -14,6 +18,7 @@ import io.keptlog.cluster.metadata.ClusterCatalog;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.ownership.Brokers.Broker;
 import io.keptlog.cluster.support.NodeAddress;
+import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Fault;
 import io.keptlog.domain.QuorumPolicy;
 import java.nio.file.Path;
@@ -23,6 +28,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -33,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 class FormatUpgradeTest {
     private static final int NEW = CatalogValues.FORMAT;
-    private static final int OLD = NEW - 1;
+    private static final int OLD = CatalogValues.PREVIOUS_FORMAT;
     private static final List<NodeAddress> LISTED = NodeAddress.parseAll("one:3100,two:3100,three:3100");
     private static final int SESSION_MILLIS = 60_000;
 
@@ -57,10 +64,14 @@ class FormatUpgradeTest {
         return new ClusterCatalog(metadata, InstantSource.system(), QuorumPolicy.DEFAULT, newestFormat);
     }
 
+    private Brokers unregistered(String name, int format) {
+        return new Brokers(
+                metadata, new Broker(name + "-" + format, name, "", "127.0.0.1:1", format), SESSION_MILLIS, gone -> {});
+    }
+
     /** Registers a broker that wants its share of the partitions. */
     private Brokers register(String name, int format) {
-        var brokers = new Brokers(
-                metadata, new Broker(name + "-" + format, name, "", "127.0.0.1:1", format), SESSION_MILLIS, gone -> {});
+        Brokers brokers = unregistered(name, format);
         brokers.keepAlive();
         brokers.resume();
         return brokers;
@@ -74,7 +85,7 @@ class FormatUpgradeTest {
 
     @Test
     void theUpgradeWaitsForEveryListedNodeAndForAFurtherOneUntilItIsRemoved() {
-        catalog(OLD).raiseFormat(OLD);
+        catalog(OLD);
         ClusterCatalog catalog = catalog(NEW);
         knownBookies.add(NodeAddress.parse("four:3100").bookieId());
         register("one:3100", NEW);
@@ -100,10 +111,40 @@ class FormatUpgradeTest {
     }
 
     @Test
-    void aNewClusterTakesTheNewestFormatWithItsFirstNode() {
+    void aNewClusterHasTheNewestFormat() {
+        assertThat(catalog(NEW).format()).isEqualTo(NEW);
+    }
+
+    @Test
+    void anOlderClusterIsRefusedWhileOneOfItsBrokersRuns() {
+        catalog(OLD - 1);
+        register("one:3100", OLD - 1);
+        register("two:3100", OLD);
         ClusterCatalog catalog = catalog(NEW);
-        upgradeOfNodes(catalog, register("one:3100", NEW)).raiseIfAllAreReady();
-        assertThat(catalog.format()).isEqualTo(NEW);
+        FormatUpgrade upgrade = upgradeOfNodes(catalog, unregistered("three:3100", NEW));
+
+        assertThatThrownBy(() -> upgrade.raiseAfterFullStop(Duration.ZERO))
+                .hasFieldOrPropertyWithValue("code", ErrorCode.INVALID_CONFIGURATION)
+                .hasMessageContainingAll("before 0.8.0: one:3100. ", "Stop all brokers");
+        assertThat(catalog(NEW).format()).isEqualTo(OLD - 1);
+    }
+
+    @Test
+    void anOlderClusterWaitsForTheSessionsOfItsBrokersButNotForAbsentNodes() throws Exception {
+        catalog(OLD - 1);
+        register("one:3100", OLD - 1);
+        register("two:3100", OLD);
+        ClusterCatalog catalog = catalog(NEW);
+        Brokers starting = spy(unregistered("one:3100", NEW));
+        FormatUpgrade upgrade = upgradeOfNodes(catalog, starting);
+
+        var start = CompletableFuture.runAsync(() -> upgrade.raiseAfterFullStop(Duration.ofMinutes(1)));
+        verify(starting, timeout(30_000).atLeast(2)).registered();
+        assertThat(catalog(NEW).format()).isEqualTo(OLD - 1);
+        metadata.delete("/keptlog/brokers/one:3100-" + (OLD - 1));
+        start.get(30, TimeUnit.SECONDS);
+
+        assertThat(catalog(NEW).format()).isEqualTo(OLD);
     }
 
     @Test

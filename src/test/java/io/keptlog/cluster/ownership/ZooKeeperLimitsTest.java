@@ -129,7 +129,7 @@ class ZooKeeperLimitsTest {
                 metadata.create(leftOver.getLast(), new byte[0]);
             }
 
-            catalog.prepare();
+            catalog.deleteUnusedValues();
 
             Await.until("unused values are deleted", Duration.ofMinutes(1), () -> leftOver.stream()
                     .noneMatch(zooKeeper::has));

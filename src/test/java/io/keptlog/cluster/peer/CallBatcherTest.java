@@ -113,13 +113,4 @@ class CallBatcherTest {
         calls.take().replies.onError(Status.UNAVAILABLE.asRuntimeException());
         assertThat(results.get(1).get()).isEqualTo(ErrorCode.NOT_PRIMARY);
     }
-
-    @Test
-    void anOlderBrokerGetsEachAppendAlone() throws Exception {
-        var results = fillACall();
-        calls.take().replies.onError(Status.UNIMPLEMENTED.asRuntimeException());
-        assertThat(results.get(5).get()).isEqualTo(5L);
-        assertThat(append(6, PATIENT_MILLIS)).isEqualTo(6L);
-        assertThat(calls).isEmpty();
-    }
 }
