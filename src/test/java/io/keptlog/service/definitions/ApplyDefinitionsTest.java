@@ -185,7 +185,7 @@ class ApplyDefinitionsTest extends DefinitionsFixture {
         apply("users: {web: {permissions: {streams: {shop: {manage_stream: true}}}}}");
         String yaml = withToken().get("/definitions").text("/text");
         assertThat(yaml)
-                .contains("message_expiry: 30d", "dead_letter_queue: mails-dead", "'0123'")
+                .contains("message_expiry: 30d", "dead_letter_queue: mails-dead", "'0x1F'")
                 .doesNotContain("users:");
         root.delete(Client.topic(shop, "mails-dead")).expect(204);
         apply("users: {web: {permissions: {global: {manage_users: true}, streams: {shop: {manage_stream: true}}}}}");

@@ -47,10 +47,10 @@ abstract class DefinitionsFixture {
                     partitions: 2
                     options: {durability: persisted, message_expiry: 30 days}
                     groups:
-                      billing: {start: now, dead_letter_topic: 0123}
+                      billing: {start: now, dead_letter_topic: 0x1F}
                     inboxes:
                       hook: {secret: "kpin_${SECRET}", keep_headers: [X-Event]}
-                  0123:
+                  0x1F:
             """;
 
     @Autowired

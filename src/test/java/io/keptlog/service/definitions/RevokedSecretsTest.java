@@ -35,7 +35,6 @@ class RevokedSecretsTest extends DefinitionsFixture {
 
     private void assertKeyAndInboxStayRevoked(String text) {
         assertThat(warnings(apply(text)))
-                .filteredOn(warning -> !warning.contains("0123"))
                 .hasSize(2)
                 .allMatch(warning -> warning.contains("Choose a new one"));
         assertThat(withToken().get("/access-keys").expect(200).json()).isEmpty();
