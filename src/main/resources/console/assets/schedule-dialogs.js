@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The dialogs that create, edit and delete a schedule.
-import {call, get, path, remove, warningsOf} from './api.js';
+import {call, path, remove, warningsOf} from './api.js';
 import {h} from './dom.js';
 import {button, confirmByName, dialog, field, form, input, notice} from './ui.js';
 
@@ -65,8 +65,6 @@ export function editSchedule(at, old, taken, refresh) {
           key: values.key || null,
           payload: old && payloadBox.value === shownPayload ? old.payload : payloadBox.value,
           headers: old && headersBox.value === shownHeaders ? old.headers : parseHeaders(headersBox.value),
-          // Somebody may have paused or resumed the schedule while this form was open.
-          paused: old !== null && (await get(own)).paused,
         };
         const reply = await call('PUT', own, {body});
         warningsOf(reply.headers).forEach((warning) => notice(warning, 'bad'));

@@ -23,6 +23,8 @@ import {spaced} from './words.js';
  * @property {Record<string, string>} headers
  * @property {?string} content_type
  * @property {boolean} paused
+ * @property {?string} declared_by
+ * @property {boolean} dropped
  * @property {string[]} next
  * @property {?{scheduled_for: string, partition_id: number, offset: number, states: Record<string, string>}} last_job
  * @property {?number} missed
@@ -59,12 +61,14 @@ export function schedulesTable(schedules, refresh) {
 }
 
 /** @param {Schedule} schedule */
-function nameCell({name, topic, topicName, problem}) {
+function nameCell({name, topic, topicName, problem, declared_by: declarer, dropped}) {
+  const source = declarer === 'file' ? 'a definitions file' : "a worker's code";
   return h(
     'div',
     {},
     h('span', {class: 'strong'}, name),
     topicName && h('p', {class: 'hint'}, h('a', {href: `#${topic}/schedules`}, topicName)),
+    declarer && h('p', {class: 'hint'}, dropped ? `Paused, because ${source} has dropped it` : `Declared in ${source}`),
     problem && h('p', {class: 'hint'}, pill('problem', 'bad'), ` ${problem}`),
   );
 }

@@ -27,6 +27,7 @@ public record Finding(Reason reason, Severity severity, String text, @Nullable S
         DEFINITIONS_WARNING,
         SENDER_STOPPED,
         SCHEDULE_FAILING,
+        SCHEDULE_DROPPED,
         SUBSCRIPTION_BROKEN,
         PUBLISH_FAILING,
         CREDENTIAL_EXPIRES,

@@ -174,6 +174,7 @@ public final class CatalogJson {
                 .addMixIn(TopicEntry.class, StoredTopic.Converted.class)
                 .addMixIn(TopicEntry.PartitionEntry.class, StoredPartition.Converted.class)
                 .addMixIn(AccessKeyEntry.class, StoredAccessKey.Converted.class)
+                .addMixIn(ScheduleEntry.class, StoredSchedule.Converted.class)
                 .addMixIn(ScheduleEntry.Settings.class, StoredScheduleSettings.Converted.class)
                 .addMixIn(UserEntry.class, StoredUser.Converted.class)
                 .addMixIn(GroupEntry.class, StoredGroup.Converted.class)

@@ -67,7 +67,7 @@ class ScheduleTest {
     }
 
     @Test
-    void theListOfAllSchedulesHasOnlyTheTopicsThatTheCallerManages() {
+    void theListOfAllSchedulesHasOnlyTheTopicsThatTheCallerMayRead() {
         String own = root.newTopic(1);
         for (String topic : List.of(own, root.newTopic(1))) {
             root.put(topic + "/schedules/yearly", "{'cron': '@yearly', 'payload': 'go'}")
@@ -75,9 +75,8 @@ class ScheduleTest {
         }
         Reply stream = root.get(Client.streamOf(own));
         Reply topic = root.get(own);
-        String manager = root.newUser(
-                "{'global': {'read_streams': true}, 'streams': {'%s': {'topics': {'%s': {'manage_topic': true}}}}}"
-                        .formatted(stream.at("/id"), topic.at("/id")));
+        String manager = root.newUser("{'global': {}, 'streams': {'%s': {'topics': {'%s': {'manage_topic': true}}}}}"
+                .formatted(stream.at("/id"), topic.at("/id")));
 
         Reply all = root.as(manager, "a word").get("/schedules").expect(200).has("/more", false);
 
@@ -85,7 +84,7 @@ class ScheduleTest {
         all.has("/topics/0/stream_name", stream.text("/name")).has("/topics/0/topic_name", topic.text("/name"));
         assertThat(all.at("/topics/0/schedules"))
                 .isEqualTo(root.get(own + "/schedules").json());
-        root.as(root.newUser("{'global': {'read_streams': true}}"), "a word")
+        root.as(root.newUser("{'global': {'send_messages': true}}"), "a word")
                 .get("/schedules")
                 .has("/topics", List.of());
     }
@@ -99,11 +98,44 @@ class ScheduleTest {
         String user = root.newUser("{'global': {'manage_streams': true}}");
         root.login(user, "a word").put(path, settings).expect(200);
         root.put(path, "{'cron': '@yearly', 'payload': 'go', 'paused': true}").has("/set_by", user);
-        root.put(path, settings).has("/set_by", user);
+        root.post(path + "/resume", "{}").has("/set_by", user);
         assertThat(root.delete("/users/" + user).header("Keptlog-Warning")).contains(name);
         assertThat(root.get(path).text("/problem")).contains("Its user was deleted");
         assertThat(root.get("/attention").text()).contains(name + " cannot send");
         root.put(path, settings).has("/set_by", "root").has("/problem", null);
+    }
+
+    @Test
+    void aPutKeepsThePauseUnlessItNamesIt() {
+        String path = root.newTopic(1) + "/schedules/yearly";
+        root.put(path, "{'cron': '@yearly', 'payload': 'go', 'paused': true}").expect(200);
+
+        root.put(path, "{'cron': '@yearly', 'payload': 'new'}")
+                .has("/paused", true)
+                .has("/payload", "new");
+        root.put(path, "{'cron': '@yearly', 'payload': 'new', 'paused': false}").has("/paused", false);
+    }
+
+    @Test
+    void codeDropsOnlyItsOwnSchedulesAndLiftsOnlyItsOwnPause() {
+        String name = Client.freshName("yearly");
+        String path = root.newTopic(1) + "/schedules/" + name;
+        String plain = "{'cron': '@yearly', 'payload': 'go'}";
+        String declared = "{'cron': '@yearly', 'payload': 'go', 'declared_by': 'code'}";
+        String drop = "{'dropped_by': 'code'}";
+        root.put(path, plain).has("/declared_by", null);
+        root.post(path + "/pause", drop).has("/paused", false);
+
+        root.put(path, declared).has("/declared_by", "code");
+        root.post(path + "/pause", drop).has("/paused", true).has("/dropped", true);
+        root.put(path, plain).has("/dropped", true).has("/declared_by", "code");
+        assertThat(root.get("/attention").text()).contains("schedule_dropped", name + " is paused");
+        root.put(path, declared).has("/paused", false).has("/dropped", false);
+        assertThat(root.get("/attention").text()).doesNotContain(name);
+
+        root.post(path + "/pause", "{}").expect(200);
+        root.post(path + "/pause", drop).has("/dropped", false);
+        root.put(path, declared).has("/paused", true);
     }
 
     @Test
@@ -137,17 +169,10 @@ class ScheduleTest {
             quoteCharacter = '`',
             textBlock =
                     """
-            'every': '1 month'             | calendar_interval.* 30.44 days.*@monthly
-            'every': '15M'                 | calendar_interval.* 456.56 days.* 15m
-            'every': 'P1M'                 | calendar_interval.* 30.44 days.*@monthly
-            'every': '1y'                  | calendar_interval.* 365.25 days.*@yearly
             'every': 'PT15M'               |
             'every': '15Min'               |
             'every': '2 days', 'zone': 'utc' |
-            'cron': '*/90 * * * *'         | uneven_step.*'every' to 90m
-            'cron': '0-59/90 * * * *'      | uneven_step.*'every' to 90m
             'cron': '*/45 * * * *'         | uneven_step.*'every' to 45m
-            'cron': '0 */36 * * *'         | uneven_step.*'every' to 36h
             'cron': '0 0 */2 * *'          | uneven_step.*'every' to 2d
             'cron': '0 0 1 */5 *'          | uneven_step.*List the months
             'cron': '*/15 8-18/5 * */3 *'  |
@@ -206,6 +231,17 @@ class ScheduleTest {
             {'payload': 'x', 'cron': '@every 5m'}                         | set 'every'
             {'payload': 'x', 'cron': '*/120 * * * *'}                     | set 'every'
             {'payload': 'x', 'cron': '0 6 * * * /bin/report'}             | command
+            {'payload': 'x', 'cron': '*/90 * * * *'}                      | 'every' to 90m
+            {'payload': 'x', 'cron': '5,0-59/61 * * * *'}                 | 'every' to 61m
+            {'payload': 'x', 'cron': '0 */36 * * *'}                      | 'every' to 36h
+            {'payload': 'x', 'cron': '0 0 */45 * *'}                      | 'every' to 45d
+            {'payload': 'x', 'cron': '0 0 1 */18 *'}                      | List the months
+            {'payload': 'x', 'cron': '0 0 * * */14'}                      | 'every' to 14d
+            {'payload': 'x', 'every': '15M'}                              | write 15m
+            {'payload': 'x', 'every': '1 month'}                          | @monthly
+            {'payload': 'x', 'every': 'P1M'}                              | @monthly
+            {'payload': 'x', 'every': '1y 2d'}                            | @yearly
+            {'payload': 'x', 'every': '1h', 'declared_by': 'file'}        | can only be 'code'
             {'payload': 'x', 'every': '60'}                               | with a unit
             {'payload': 'x', 'every': '1h', 'headers': {'Keptlog-A': ''}} | keptlog-
             {'payload': 'x', 'every': '1h', 'headers': {'a': null}}       | null

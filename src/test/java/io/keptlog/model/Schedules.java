@@ -35,7 +35,7 @@ final class Schedules {
         this.model = model;
     }
 
-    /** Settings that began to hold at some moment from the first time to the second. The interval of a pause is 0. */
+    /** Settings, without the pause, that began to hold at some moment from the first time to the second. The interval of a pause is 0. */
     private record Period(Map<String, ?> settings, long interval, long earliest, long latest) {}
 
     private static final class Schedule {
@@ -48,8 +48,38 @@ final class Schedules {
 
         private boolean clockWentBack;
 
+        /** Either file or code, or empty if nobody has declared the schedule. */
+        private String declarer = "";
+        /** Whether it is paused only because its declarer has dropped it. */
+        private boolean dropped;
+
         Schedule(String payload) {
             this.payload = payload;
+        }
+
+        boolean isPaused() {
+            return !periods.isEmpty() && periods.getLast().interval == 0;
+        }
+
+        /** Notes the settings that hold after a call, which was made between these two moments. */
+        void has(Map<String, ?> settings, boolean paused, long earliest, long latest) {
+            if (periods.isEmpty() || !periods.getLast().settings.equals(settings) || isPaused() != paused) {
+                Object when = settings.containsKey("cron") ? settings.get("cron") : settings.get("every");
+                periods.add(new Period(settings, paused ? 0 : INTERVALS.get((String) when), earliest, latest));
+            }
+        }
+
+        /** A user has paused or resumed it. A dropped schedule that a user resumes belongs to that user. */
+        void userDecided() {
+            declarer = dropped && !isPaused() ? "" : declarer;
+            dropped = false;
+        }
+
+        void droppedBy(String by, long earliest, long latest) {
+            if (declarer.equals(by) && !isPaused()) {
+                has(periods.getLast().settings, true, earliest, latest);
+                dropped = true;
+            }
         }
 
         /** The fewest or the most times that it can have had after one moment and up to another. */
@@ -72,12 +102,13 @@ final class Schedules {
 
     static void act(Model model, Dice dice) {
         Schedules schedules = model.schedules;
-        switch (schedules.all.isEmpty() ? 0 : dice.below(11)) {
+        switch (schedules.all.isEmpty() ? 0 : dice.below(12)) {
             case 0, 1, 2, 3 -> schedules.set(dice);
             case 4 -> schedules.runNow(dice);
             case 5 -> schedules.resize(dice);
             case 6 -> schedules.delete(dice);
             case 7 -> schedules.pauseOrResume(dice);
+            case 8 -> schedules.dropInCode(dice);
             default -> schedules.check();
         }
     }
@@ -96,7 +127,6 @@ final class Schedules {
         Schedule schedule = all.computeIfAbsent(name, same -> new Schedule("schedule-" + model.step));
         String when = dice.pick(INTERVALS.keySet().stream());
         boolean isCron = !Character.isDigit(when.charAt(0));
-        boolean paused = dice.oneIn(4);
         Map<String, ?> settings = !schedule.periods.isEmpty() && dice.oneIn(4)
                 ? schedule.periods.getLast().settings
                 : new TreeMap<>(Map.of(
@@ -113,38 +143,58 @@ final class Schedules {
                         "headers",
                         Map.of("from", "model"),
                         "content_type",
-                        "text/plain",
-                        "paused",
-                        paused));
+                        "text/plain"));
+        String declarer = dice.of("", "file", "code");
+        boolean namesPause = dice.oneIn(2);
+        boolean paused = namesPause ? dice.oneIn(3) : schedule.isPaused() && !(schedule.dropped && !declarer.isEmpty());
+        var body = new TreeMap<String, Object>(settings);
+        if (namesPause) {
+            body.put("paused", paused);
+        }
         long earliest = model.now();
-        if (dice.oneIn(3)) {
+        if (declarer.equals("file")) {
             String stream = model.stream.replace("/streams/", "");
             String file = Api.text(Map.of(
                     "streams",
-                    Map.of(stream, Map.of("topics", Map.of(TOPIC, Map.of("schedules", Map.of(name, settings)))))));
+                    Map.of(stream, Map.of("topics", Map.of(TOPIC, Map.of("schedules", Map.of(name, body)))))));
             model.api.http("POST", "/definitions", Map.of("text", file)).insist();
+            all.values().stream()
+                    .filter(other -> !other.equals(schedule))
+                    .forEach(other -> other.droppedBy("file", earliest, model.now()));
         } else {
-            model.api.http("PUT", path() + "/schedules/" + name, settings).insist();
+            if (declarer.equals("code")) {
+                body.put("declared_by", declarer);
+            }
+            model.api.http("PUT", path() + "/schedules/" + name, body).insist();
         }
-        if (schedule.periods.isEmpty() || !schedule.periods.getLast().settings.equals(settings)) {
-            schedule.periods.add(new Period(settings, paused ? 0 : INTERVALS.get(when), earliest, model.now()));
+        schedule.has(settings, paused, earliest, model.now());
+        if (!declarer.isEmpty()) {
+            schedule.declarer = declarer;
+            schedule.dropped = false;
+        } else if (namesPause) {
+            schedule.userDecided();
         }
     }
 
     private void pauseOrResume(Dice dice) {
         String name = dice.pick(all.keySet().stream());
-        List<Period> periods = all.get(name).periods;
+        Schedule schedule = all.get(name);
         boolean paused = dice.oneIn(2);
-        var settings = new TreeMap<String, Object>(periods.getLast().settings);
-        settings.put("paused", paused);
         long earliest = model.now();
         model.api
                 .http("POST", path() + "/schedules/" + name + (paused ? "/pause" : "/resume"), "")
                 .insist();
-        if (!periods.getLast().settings.equals(settings)) {
-            long interval = paused ? 0 : INTERVALS.get((String) settings.getOrDefault("cron", settings.get("every")));
-            periods.add(new Period(settings, interval, earliest, model.now()));
-        }
+        schedule.has(schedule.periods.getLast().settings, paused, earliest, model.now());
+        schedule.userDecided();
+    }
+
+    private void dropInCode(Dice dice) {
+        String name = dice.pick(all.keySet().stream());
+        long earliest = model.now();
+        model.api
+                .http("POST", path() + "/schedules/" + name + "/pause", Map.of("dropped_by", "code"))
+                .insist();
+        all.get(name).droppedBy("code", earliest, model.now());
     }
 
     private static String taskOf(Schedule schedule) {
@@ -216,6 +266,15 @@ final class Schedules {
             long before = model.now();
             JsonNode shown = model.api.get(path() + "/schedules/" + name);
             long after = model.now();
+            Rule.DECLARED_RUNS.require(
+                    shown.path("paused").asBoolean() == schedule.isPaused()
+                            && shown.path("dropped").asBoolean() == schedule.dropped
+                            && shown.path("declared_by").stringValue("").equals(schedule.declarer),
+                    "the schedule should have paused=%s dropped=%s declared_by=%s, but shows %s",
+                    schedule.isPaused(),
+                    schedule.dropped,
+                    schedule.declarer,
+                    shown);
             long last = shown.path("last_job").isObject()
                     ? millis(shown.at("/last_job/scheduled_for").asString())
                     : 0;

@@ -9,9 +9,7 @@ import io.keptlog.cli.client.TopicName;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.Table;
-import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
-import java.net.HttpURLConnection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -65,18 +63,7 @@ public final class ScheduleCommand {
 
         void setPaused(ServerClient client, boolean paused) throws IOException, InterruptedException {
             topic.requireUnambiguous(client);
-            try {
-                print(client.json("POST", path() + (paused ? "/pause" : "/resume"), Output.JSON.createObjectNode()));
-            } catch (ServerRefused e) {
-                if (e.status() != HttpURLConnection.HTTP_NOT_FOUND) {
-                    throw e;
-                }
-                // Release 0.7.0 lacks these routes, and can only replace all settings. If the schedule is missing, the
-                // GET says so.
-                var settings = (ObjectNode) client.get(path());
-                settings.retain("cron", "every", "zone", "task", "payload", "key", "headers", "content_type");
-                print(client.json("PUT", path(), settings.put("paused", paused)));
-            }
+            print(client.json("POST", path() + (paused ? "/pause" : "/resume"), Output.JSON.createObjectNode()));
         }
 
         void print(JsonNode schedule) {
@@ -106,7 +93,9 @@ public final class ScheduleCommand {
 
     private static String state(JsonNode schedule) {
         if (schedule.path("paused").asBoolean()) {
-            return "paused";
+            return schedule.path("dropped").asBoolean(false)
+                    ? "paused, because its " + safe(schedule.path("declared_by")) + " has dropped it"
+                    : "paused";
         }
         return schedule.path("problem").isString() ? safe(schedule.path("problem")) : "active";
     }
@@ -125,7 +114,7 @@ public final class ScheduleCommand {
 
     @Command(
             name = "set",
-            description = "Creates a schedule, or replaces all its settings.",
+            description = "Creates a schedule, or replaces its settings. A paused schedule stays paused.",
             footer =
                     "Example: keptlog schedule set office reports daily --cron '0 6 * * MON-FRI' --zone Europe/Berlin --payload '{}'")
     static final class SetOne extends OfOne {
@@ -172,7 +161,7 @@ public final class ScheduleCommand {
                     .put("payload", payload)
                     .put("key", key)
                     .put("content_type", contentType)
-                    .put("paused", paused);
+                    .put("paused", paused ? Boolean.TRUE : null);
             headers.forEach(body.putObject("headers")::put);
             if (task != null) { // A server of release 0.7.0 refuses this member, even if it is null.
                 body.put("task", task);

@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A schedule of a topic, as the catalog stores it. The time of its last job is not here. It is stored with that job, in
- * a {@link ScheduleStamp}. Times are in Unix milliseconds. This record is stored as JSON, so the names of its
- * components must not change.
+ * a {@link ScheduleStamp}. Times are in Unix milliseconds. The nested records are stored as JSON, so the names of
+ * their components must not change.
  *
  * @param userId the user with whose permissions the schedule sends. That user may have been deleted
  * @param since when the schedule got its present settings. It makes jobs only for later times
@@ -23,6 +23,8 @@ import org.jspecify.annotations.Nullable;
  * @param newestId the id that the schedule's next job gets in its stamp
  * @param places the partitions that the schedule has used, oldest first. The next job goes to the last one. The list is
  *     empty if the topic has no partitions
+ * @param dropped whether the schedule is paused only because its declarer has dropped it. Declaring it again lifts that
+ *     pause
  */
 public record ScheduleEntry(
         String name,
@@ -31,7 +33,9 @@ public record ScheduleEntry(
         TimeAndCount since,
         @Nullable TimeAndCount lost,
         long newestId,
-        List<Place> places) {
+        List<Place> places,
+        Declarer declarer,
+        boolean dropped) {
     /** How many partitions a schedule remembers. If its last job is in an older one, it continues as after a purge. */
     private static final int PLACES_MAX = 16;
     /** The clocks of two brokers may differ by this much without either being wrong. */
@@ -39,6 +43,18 @@ public record ScheduleEntry(
 
     public ScheduleEntry {
         places = List.copyOf(places);
+    }
+
+    /** A schedule that nobody has declared. */
+    public ScheduleEntry(
+            String name,
+            Settings settings,
+            int userId,
+            TimeAndCount since,
+            @Nullable TimeAndCount lost,
+            long newestId,
+            List<Place> places) {
+        this(name, settings, userId, since, lost, newestId, places, Declarer.NONE, false);
     }
 
     /**
@@ -99,7 +115,16 @@ public record ScheduleEntry(
     }
 
     public ScheduleEntry withUser(int newUserId) {
-        return new ScheduleEntry(name, settings, newUserId, since, lost, newestId, places);
+        return new ScheduleEntry(name, settings, newUserId, since, lost, newestId, places, declarer, dropped);
+    }
+
+    public ScheduleEntry withDeclarer(Declarer newDeclarer, boolean isDropped) {
+        return new ScheduleEntry(name, settings, userId, since, lost, newestId, places, newDeclarer, isDropped);
+    }
+
+    /** Returns whether this declarer would pause the schedule by dropping it. */
+    public boolean runsFor(Declarer by) {
+        return declarer == by && !settings.paused();
     }
 
     /**
@@ -115,7 +140,15 @@ public record ScheduleEntry(
         var now = new TimeAndCount(nowMillis, since.times());
         return sinceIsAhead || lostIsAhead
                 ? new ScheduleEntry(
-                        name, settings, userId, sinceIsAhead ? now : since, lostIsAhead ? now : lost, newestId, places)
+                        name,
+                        settings,
+                        userId,
+                        sinceIsAhead ? now : since,
+                        lostIsAhead ? now : lost,
+                        newestId,
+                        places,
+                        declarer,
+                        dropped)
                 : this;
     }
 
@@ -136,7 +169,7 @@ public record ScheduleEntry(
         long id = newestId + ScheduleStamp.SLOTS;
         var all = new ArrayList<>(places);
         all.add(new Place(wanted, id));
-        var moved = new ScheduleEntry(name, settings, userId, since, lost, id, all);
+        var moved = new ScheduleEntry(name, settings, userId, since, lost, id, all, declarer, dropped);
         return all.size() > PLACES_MAX ? moved.withoutOldestPlaces(1, nowMillis) : moved;
     }
 
@@ -166,6 +199,15 @@ public record ScheduleEntry(
     /** Forgets the oldest partitions, and notes in {@link #lost} that the last job may have gone with them. */
     private ScheduleEntry withoutOldestPlaces(int count, long nowMillis) {
         var lostAt = new TimeAndCount(Math.max(nowMillis, since.millis()), since.times());
-        return new ScheduleEntry(name, settings, userId, since, lostAt, newestId, places.subList(count, places.size()));
+        return new ScheduleEntry(
+                name,
+                settings,
+                userId,
+                since,
+                lostAt,
+                newestId,
+                places.subList(count, places.size()),
+                declarer,
+                dropped);
     }
 }

@@ -4,9 +4,11 @@ package io.keptlog.http.schedules;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.Declarer;
 import io.keptlog.domain.catalog.ScheduleEntry.Settings;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
+import io.keptlog.http.WireValues;
 import io.keptlog.http.edge.ApiPaths;
 import io.keptlog.http.extras.StrictBody;
 import io.keptlog.http.headers.Warning;
@@ -41,8 +43,8 @@ import tools.jackson.databind.json.JsonMapper;
 @RestController
 @RequestMapping(ApiPaths.TOPIC + "/schedules")
 class ScheduleController {
-    private static final List<String> MEMBERS =
-            List.of("cron", "every", "zone", "task", "payload", "key", "headers", "content_type", "paused");
+    private static final List<String> MEMBERS = List.of(
+            "cron", "every", "zone", "task", "payload", "key", "headers", "content_type", "paused", "declared_by");
 
     private final ScheduleService schedules;
     private final ResourceAccess resources;
@@ -77,7 +79,7 @@ class ScheduleController {
     @Operation(
             summary = "Set a schedule",
             description =
-                    "Needs manage_jobs and send_messages. Creates the schedule or replaces all its settings. It then sends"
+                    "Needs manage_jobs and send_messages. Creates the schedule or replaces its settings. It then sends"
                             + " with your permissions, and makes no job for the past. The same settings again are no change.",
             requestBody =
                     @RequestBody(
@@ -99,6 +101,7 @@ class ScheduleController {
                 at.topic(),
                 name,
                 request.written(),
+                declarer(request.declaredBy(), "declared_by"),
                 access.caller().userId());
         Warning.addEach(response, saved.warnings());
         return ScheduleInfo.of(saved.view());
@@ -106,11 +109,24 @@ class ScheduleController {
 
     @Operation(
             summary = "Pause a schedule",
-            description = "Needs manage_jobs and send_messages. Sets paused to true, and changes no other setting.")
+            description = "Needs manage_jobs and send_messages. Sets paused to true, and changes no other setting.",
+            requestBody =
+                    @RequestBody(
+                            content =
+                                    @Content(
+                                            mediaType = "application/json",
+                                            schema = @Schema(implementation = PauseSchedule.class))))
     @PostMapping("/{name}/pause")
     ScheduleInfo pauseSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
             throws IOException {
-        return setPaused(http, name, true);
+        Topic at = resources.topic(http, ScheduleController::manageAndSend);
+        PauseSchedule request = StrictBody.read(http, json, PauseSchedule.class, List.of("dropped_by"), List::of);
+        Declarer declarer = declarer(request.droppedBy(), "dropped_by");
+        int userId = access.caller().userId();
+        return ScheduleInfo.of(
+                declarer == Declarer.NONE
+                        ? schedules.setPaused(at.stream(), at.topic(), name, true, userId)
+                        : schedules.drop(at.stream(), at.topic(), name, declarer, userId));
     }
 
     @Operation(
@@ -120,14 +136,17 @@ class ScheduleController {
     ScheduleInfo resumeSchedule(
             HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
             throws IOException {
-        return setPaused(http, name, false);
-    }
-
-    private ScheduleInfo setPaused(HttpServletRequest http, String name, boolean paused) throws IOException {
         Topic at = resources.topic(http, ScheduleController::manageAndSend);
         var unused = StrictBody.object(http, json, List.of(), List::of);
         return ScheduleInfo.of(schedules.setPaused(
-                at.stream(), at.topic(), name, paused, access.caller().userId()));
+                at.stream(), at.topic(), name, false, access.caller().userId()));
+    }
+
+    private static Declarer declarer(@Nullable String written, String member) {
+        if (written != null && !written.equals(WireValues.word(Declarer.CODE))) {
+            throw new KeptlogException(ErrorCode.BAD_REQUEST, "'" + member + "' can only be 'code'.", member);
+        }
+        return written == null ? Declarer.NONE : Declarer.CODE;
     }
 
     @Operation(
@@ -177,18 +196,35 @@ class ScheduleController {
             @Nullable Map<String, String> headers,
             @Nullable @Schema(description = "The default is application/json for valid JSON, and otherwise text/plain.")
                     String contentType,
-            @Nullable @Schema(description = "The default is false. Paused times don't count as missed.")
-                    Boolean paused) {
+            @Nullable
+                    @Schema(
+                            description =
+                                    "Without it, a paused schedule stays paused. Paused times don't count as missed.")
+                    Boolean paused,
+            @Nullable
+                    @Schema(
+                            description =
+                                    "Says that a worker's code declares the schedule, which lifts the pause of a dropped one.",
+                            allowableValues = "code")
+                    String declaredBy) {
         ScheduleRules.Written written() {
             Map<String, String> given = Objects.requireNonNullElse(headers, Map.of());
             if (given.values().stream().anyMatch(Objects::isNull)) {
                 throw new KeptlogException(
                         ErrorCode.BAD_REQUEST, "The value of a header must be a string, not null.", "headers");
             }
-            return new ScheduleRules.Written(
-                    cron, every, zone, task, payload, key, given, contentType, Boolean.TRUE.equals(paused));
+            return new ScheduleRules.Written(cron, every, zone, task, payload, key, given, contentType, paused);
         }
     }
+
+    @Schema(example = "{}")
+    record PauseSchedule(
+            @Nullable
+                    @Schema(
+                            description =
+                                    "Pauses the schedule only if code has declared it, and only until it is declared again.",
+                            allowableValues = "code")
+                    String droppedBy) {}
 
     record ScheduleInfo(
             String name,
@@ -201,6 +237,9 @@ class ScheduleController {
             Map<String, String> headers,
             @Nullable String contentType,
             boolean paused,
+            @Nullable @Schema(description = "Who has last declared it: file or code. It is null if neither has.")
+                    String declaredBy,
+            @Schema(description = "Whether it is paused only because its declarer has dropped it.") boolean dropped,
             @Nullable @Schema(description = "The user with whose permissions it sends; null if that user was deleted.")
                     String setBy,
             @Schema(description = "The next five times in ISO 8601; empty while it is paused.") List<String> next,
@@ -212,6 +251,7 @@ class ScheduleController {
         static ScheduleInfo of(ScheduleService.View view) {
             Settings settings = view.entry().settings();
             ScheduleService.Job last = view.last();
+            Declarer declarer = view.entry().declarer();
             return new ScheduleInfo(
                     view.entry().name(),
                     settings.cron(),
@@ -223,6 +263,8 @@ class ScheduleController {
                     settings.headers(),
                     settings.contentType(),
                     settings.paused(),
+                    declarer == Declarer.NONE ? null : WireValues.word(declarer),
+                    view.entry().dropped(),
                     view.user(),
                     view.next(),
                     last == null ? null : ScheduleJob.of(last),

@@ -127,6 +127,7 @@ public final class DefinitionsService {
                     file, leniency, state, Applicant.SERVER, passwords.forReview(), starts, Incarnations.forDryRun());
             Draft kept = reviewed.withoutChanges();
             GroupPlanner.keepProtection(reviewed, kept);
+            SchedulePlanner.keepDeclarers(reviewed, kept);
             return kept;
         } catch (KeptlogException e) {
             // A newer file may have added partitions, for example. That is no problem, because this one is not applied.

@@ -41,6 +41,7 @@ final class Draft {
     private final List<Supplier<List<String>>> warningsOfChanges = new ArrayList<>();
     private final Set<Resource> declared = new HashSet<>();
     private final List<Resource> undeclaredOptions = new ArrayList<>();
+    private boolean hasUnreportedChanges;
 
     Draft(CatalogState before, Applicant applicant) {
         this(before, applicant, Leniency.NONE);
@@ -64,6 +65,12 @@ final class Draft {
 
     void put(TopicEntry topic) {
         topics.put(List.of(topic.streamId(), topic.id()), topic);
+    }
+
+    /** For a change that must be stored although it changes no setting, such as who has declared a schedule. */
+    void putUnreported(TopicEntry topic) {
+        put(topic);
+        hasUnreportedChanges = true;
     }
 
     void put(CatalogChange.SnsTopicSaved topic) {
@@ -166,7 +173,7 @@ final class Draft {
 
     /** Whether there is nothing to store. */
     boolean isEmpty() {
-        return changes.isEmpty() && !secrets.hasNewNotes();
+        return changes.isEmpty() && !hasUnreportedChanges && !secrets.hasNewNotes();
     }
 
     Outcome outcome() {

@@ -97,7 +97,7 @@ final class Exporter {
                 .forEach(topic -> topic(topic, topics, queues));
         var snsTopics = new Tree();
         if (!stream.snsTopics().isEmpty() && includes(held.on(stream.id()).readTopics(), "SNS topics")) {
-            stream.snsTopics().forEach((name, topic) -> snsTopics.entry(name, SnsPlanner.written(topic)));
+            stream.snsTopics().forEach((name, topic) -> snsTopics.entry(name, SnsPlanner.written(stream, topic)));
         }
         var options = new TreeMap<>(stream.options());
         options.remove(StreamEntry.ACCOUNT_ID);
@@ -153,8 +153,11 @@ final class Exporter {
         var schedules = new Tree();
         if (!topic.schedules().isEmpty()
                 && includes(held.on(topic.streamId(), topic.id()).manageTopic(), "schedules")) {
-            topic.schedules()
-                    .forEach((name, schedule) -> schedules.entry(name, SchedulePlanner.written(schedule.settings())));
+            // Applying the export would resume a dropped schedule, beside the one that has replaced it.
+            topic.schedules().values().stream()
+                    .filter(schedule -> !schedule.dropped())
+                    .forEach(
+                            schedule -> schedules.entry(schedule.name(), SchedulePlanner.written(schedule.settings())));
         }
         return schedules;
     }

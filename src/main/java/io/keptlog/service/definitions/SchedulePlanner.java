@@ -4,6 +4,7 @@ package io.keptlog.service.definitions;
 import com.google.common.base.Strings;
 import io.keptlog.domain.Flags;
 import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.Declarer;
 import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.ScheduleEntry.Settings;
 import io.keptlog.domain.catalog.StreamEntry;
@@ -13,13 +14,15 @@ import io.keptlog.service.schedules.ScheduleRules;
 import io.keptlog.service.schedules.ScheduleWarnings;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
-/** Works out which schedules a definitions file creates or changes. A queue's schedules are stored in its topic. */
+/** Works out which schedules a definitions file creates, changes or drops. A queue's schedules are stored in its topic. */
 public final class SchedulePlanner {
     private static final String CRON = "cron";
     private static final String EVERY = "every";
@@ -43,35 +46,72 @@ public final class SchedulePlanner {
 
     void plan(Entry file, Draft draft) {
         CatalogState state = draft.state();
-        var seen = new HashSet<List<String>>();
         for (Entry declared : file.each(Shape.STREAMS)) {
             StreamEntry stream = Draft.requireStream(state, declared, declared.name());
+            // A topic and its queues can each have a list of schedules, and together they declare those of the topic.
+            var lists = new LinkedHashMap<String, List<Entry>>();
             for (Entry topic : declared.each(Shape.TOPICS)) {
-                plan(topic, stream, Draft.requireTopic(stream, topic, topic.name()), seen, draft);
+                if (topic.has(Shape.SCHEDULES)) {
+                    lists.computeIfAbsent(topic.name(), name -> new ArrayList<>())
+                            .add(topic.get(Shape.SCHEDULES));
+                }
             }
             for (Entry queue : declared.each(Shape.QUEUES)) {
                 if (queue.has(Shape.SCHEDULES)) {
-                    plan(
-                            queue,
-                            stream,
-                            Objects.requireNonNull(stream.queues().get(queue.name()))
-                                    .topic(),
-                            seen,
-                            draft);
+                    TopicEntry topic = Objects.requireNonNull(stream.queues().get(queue.name()))
+                            .topic();
+                    lists.computeIfAbsent(topic.name(), name -> new ArrayList<>())
+                            .add(queue.get(Shape.SCHEDULES));
                 }
+            }
+            lists.forEach((name, ofTopic) -> plan(
+                    ofTopic,
+                    Resource.stream(stream.name()).topic(name),
+                    Draft.requireTopic(stream, declared, name),
+                    draft));
+        }
+    }
+
+    private void plan(List<Entry> lists, Resource parent, TopicEntry topic, Draft draft) {
+        var seen = new HashSet<String>();
+        for (Entry list : lists) {
+            for (Entry declared : list.members().values()) {
+                if (!seen.add(declared.name())) {
+                    throw declared.invalid(
+                            "The file declares this schedule twice, because a queue has the schedules of its topic. Remove one of the two.");
+                }
+                schedule(declared, draft.declare(parent.schedule(declared.name())), draft.latest(topic), draft);
+            }
+        }
+        for (ScheduleEntry old : topic.schedules().values()) {
+            if (old.runsFor(Declarer.FILE) && !seen.contains(old.name())) {
+                drop(lists.getFirst(), parent.schedule(old.name()), draft.latest(topic), old, draft);
             }
         }
     }
 
-    private void plan(Entry parent, StreamEntry stream, TopicEntry topic, Set<List<String>> seen, Draft draft) {
-        for (Entry declared : parent.each(Shape.SCHEDULES)) {
-            if (!seen.add(List.of(stream.name(), topic.name(), declared.name()))) {
-                throw declared.invalid(
-                        "The file declares this schedule twice, because a queue has the schedules of its topic. Remove one of the two.");
+    private void drop(Entry list, Resource resource, TopicEntry topic, ScheduleEntry old, Draft draft) {
+        var held = draft.held.on(topic.streamId(), topic.id());
+        list.requirePermission(held.manageTopic(), "manage_topic");
+        list.requirePermission(held.sendMessages(), "send_messages");
+        draft.put(topic.with(rules.drop(draft.before, topic, old, Declarer.FILE, draft.userId())));
+        draft.report(resource, false, List.of("paused, because the file does not declare it"));
+    }
+
+    /**
+     * For a file that is not applied again: it still becomes the declarer of those of its schedules that have none. Those
+     * were stored before the catalog recorded declarers, and would otherwise run twice after a renaming.
+     */
+    static void keepDeclarers(Draft reviewed, Draft kept) {
+        for (StreamEntry stream : kept.before.streams().values()) {
+            for (TopicEntry topic : stream.topics().values()) {
+                for (ScheduleEntry old : topic.schedules().values()) {
+                    ScheduleEntry drafted = reviewed.latest(topic).schedules().get(old.name());
+                    if (old.declarer() == Declarer.NONE && drafted != null && drafted.declarer() == Declarer.FILE) {
+                        kept.putUnreported(kept.latest(topic).with(old.withDeclarer(Declarer.FILE, false)));
+                    }
+                }
             }
-            Resource resource =
-                    Resource.stream(stream.name()).topic(topic.name()).schedule(declared.name());
-            schedule(declared, draft.declare(resource), draft.latest(topic), draft);
         }
     }
 
@@ -81,13 +121,17 @@ public final class SchedulePlanner {
         ScheduleEntry old = topic.schedules().get(declared.name());
         Map<String, String> present = old == null ? Map.of() : texts(old.settings());
         Map<String, String> headers = old == null ? Map.of() : old.settings().headers();
-        Settings settings = settings(declared, present, headers);
+        ScheduleRules.Written written = written(declared, present, headers);
+        ScheduleEntry entry = declared.located(
+                () -> rules.set(draft.before, topic, declared.name(), written, Declarer.FILE, draft.userId()));
+        Settings settings = entry.settings();
         if (old == null || !old.settings().equals(settings)) {
             declared.requirePermission(held.sendMessages(), "send_messages");
-            draft.put(topic.with(declared.located(
-                    () -> rules.entry(draft.before, topic, declared.name(), settings, draft.userId()))));
+            draft.put(topic.with(entry));
             draft.report(resource, old == null, differences(present, headers, settings, old == null));
-            draft.warnOfChange(resource, ScheduleWarnings.of(topic, settings, declared.text(EVERY)));
+            draft.warnOfChange(resource, ScheduleWarnings.of(topic, settings));
+        } else if (old.declarer() != entry.declarer() || old.dropped()) {
+            draft.putUnreported(topic.with(old.withDeclarer(entry.declarer(), entry.dropped())));
         }
         var named = new HashSet<>(texts(settings).keySet());
         if (!settings.headers().isEmpty()) {
@@ -120,7 +164,8 @@ public final class SchedulePlanner {
      * Applies what the file declares to the schedule's present settings. A setting that the file does not name is kept, and
      * an empty text removes one. Setting {@code cron} removes {@code every}, and the other way round.
      */
-    private Settings settings(Entry declared, Map<String, String> present, Map<String, String> headers) {
+    private static ScheduleRules.Written written(
+            Entry declared, Map<String, String> present, Map<String, String> headers) {
         var texts = new TreeMap<>(present);
         if (!Strings.isNullOrEmpty(declared.text(CRON))) {
             texts.remove(EVERY);
@@ -129,9 +174,7 @@ public final class SchedulePlanner {
         }
         texts.putAll(declared.texts());
         texts.values().removeIf(String::isEmpty);
-        boolean paused = Flags.parse(texts.getOrDefault(PAUSED, "false"))
-                .orElseThrow(() -> declared.get(PAUSED).invalid("'paused' must be true or false."));
-        return declared.located(() -> rules.check(new ScheduleRules.Written(
+        return new ScheduleRules.Written(
                 texts.get(CRON),
                 texts.get(EVERY),
                 texts.get(ZONE),
@@ -140,7 +183,16 @@ public final class SchedulePlanner {
                 texts.get(KEY),
                 declared.has(HEADERS) ? declared.get(HEADERS).texts() : headers,
                 texts.get(CONTENT_TYPE),
-                paused)));
+                paused(declared));
+    }
+
+    /** Returns null if the file does not say whether the schedule is paused. */
+    private static @Nullable Boolean paused(Entry declared) {
+        String text = declared.text(PAUSED);
+        return text == null
+                ? null
+                : Flags.parse(text.isEmpty() ? "false" : text)
+                        .orElseThrow(() -> declared.get(PAUSED).invalid("'paused' must be true or false."));
     }
 
     private static Map<String, String> texts(Settings settings) {

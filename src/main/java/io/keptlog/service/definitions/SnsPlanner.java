@@ -73,11 +73,9 @@ public final class SnsPlanner {
                 old == null,
                 Draft.differences(old == null ? Map.of() : SnsRules.attributesOf(old), values));
         draft.leaves(resource, values.keySet(), declared.members().keySet());
-        // This is no error, because an export has such a subscription once its queue is deleted.
-        // A start's warning would outlast the queue's creation, so there the finding subscription_broken must do.
-        if (!stream.queues().containsKey(queue) && !draft.applicant.equals(Applicant.SERVER)) {
-            draft.warn(
-                    resource + ": The stream has no such queue, so its copies are dropped. Declare it under 'queues'.");
+        if (!stream.queues().containsKey(queue)) {
+            throw declared.invalid(
+                    "The stream has no such queue, so the subscription would drop its copies. Declare it under 'queues'.");
         }
         return changed;
     }
@@ -95,11 +93,14 @@ public final class SnsPlanner {
         return values;
     }
 
-    static Tree written(SnsTopicEntry topic) {
+    /** Leaves out the subscriptions of queues that are missing, because a file must not have them. */
+    static Tree written(StreamEntry stream, SnsTopicEntry topic) {
         var subscriptions = new Tree();
-        topic.subscriptions()
-                .forEach((queue, subscription) ->
-                        subscriptions.entry(queue, Tree.of(SnsRules.attributesOf(subscription))));
+        topic.subscriptions().forEach((queue, subscription) -> {
+            if (stream.queues().containsKey(queue)) {
+                subscriptions.entry(queue, Tree.of(SnsRules.attributesOf(subscription)));
+            }
+        });
         return new Tree()
                 .section(Shape.ATTRIBUTES, Tree.of(topic.attributes()))
                 .section(Shape.TAGS, Tree.of(topic.tags()))

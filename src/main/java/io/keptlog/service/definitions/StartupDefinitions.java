@@ -112,8 +112,8 @@ public final class StartupDefinitions implements AutoCloseable {
     }
 
     /**
-     * A schedule that was renamed in the file, or removed from it, goes on making jobs. The warning is only logged, and is
-     * no finding, because applications may also set schedules of their own through the API.
+     * A file pauses a schedule that it drops only where it still has a list of schedules. If it has dropped the whole list,
+     * the schedule goes on making jobs. The warning is no finding, because another file may declare that schedule.
      */
     private void warnOfUndeclaredSchedules(Outcome outcome) {
         List<Outcome.Resource> schedules =

@@ -2,6 +2,7 @@
 package io.keptlog.service.definitions;
 
 import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.Declarer;
 import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.SnsTopicEntry;
 import io.keptlog.domain.catalog.StreamEntry;
@@ -48,7 +49,7 @@ final class Undeclared {
     }
 
     /**
-     * Returns the unpaused schedules that a file does not declare, in the streams that it does declare.
+     * Returns the unpaused schedules that some file has declared and this one does not, in the streams that it does declare.
      *
      * @param undeclared the result of {@link #find} for that file
      */
@@ -63,7 +64,7 @@ final class Undeclared {
                 boolean wholeTopic = undeclared.contains(resource)
                         || (queue != null && undeclared.contains(parent.queue(queue.name())));
                 topic.schedules().values().stream()
-                        .filter(schedule -> !schedule.settings().paused())
+                        .filter(schedule -> schedule.runsFor(Declarer.FILE))
                         .map(schedule -> resource.schedule(schedule.name()))
                         .filter(schedule -> wholeTopic || undeclared.contains(schedule))
                         .forEach(active::add);

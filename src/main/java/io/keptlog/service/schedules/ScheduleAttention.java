@@ -3,6 +3,7 @@ package io.keptlog.service.schedules;
 
 import io.keptlog.domain.Finding;
 import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.Declarer;
 import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -19,8 +20,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reports the schedules that cannot store their jobs, for example because a disk is full. Schedules whose user may no
- * longer send are reported by {@link Senders} instead. Thread-safe.
+ * Reports the schedules that cannot store their jobs, for example because a disk is full, and those that their declarer
+ * has dropped. Schedules whose user may no longer send are reported by {@link Senders} instead. Thread-safe.
  */
 public final class ScheduleAttention {
     private static final int LISTED_MAX = 100;
@@ -53,7 +54,8 @@ public final class ScheduleAttention {
 
     private static List<Finding> findings(
             CatalogState state, Predicate<TopicEntry> visible, Supplier<List<Failure>> failures) {
-        var found = new ArrayList<Finding>();
+        var failing = new ArrayList<Finding>();
+        var dropped = new ArrayList<Finding>();
         Reasons reasons = null;
         for (StreamEntry stream : state.streams().values()) {
             for (TopicEntry topic : stream.topics().values()) {
@@ -61,22 +63,34 @@ public final class ScheduleAttention {
                     continue;
                 }
                 reasons = reasons == null ? new Reasons(failures.get()) : reasons;
-                if (reasons.byName.isEmpty() && !topic.partitions().isEmpty()) {
-                    // Nothing has failed. Skip the loop, because the metrics call this every few seconds.
-                    continue;
-                }
+                // The metrics call this every few seconds, so look for a reason only if something has failed.
+                boolean mayFail =
+                        !reasons.byName.isEmpty() || topic.partitions().isEmpty();
                 for (ScheduleEntry schedule : topic.schedules().values()) {
-                    String reason = reasons.of(topic, schedule);
-                    if (reason != null && found.size() < LISTED_MAX) {
-                        found.add(Finding.warning(
+                    String reason = mayFail ? reasons.of(topic, schedule) : null;
+                    if (reason != null && failing.size() < LISTED_MAX) {
+                        failing.add(Finding.warning(
                                 Finding.Reason.SCHEDULE_FAILING,
-                                "The schedule " + stream.name() + "/" + topic.name() + "/" + schedule.name()
-                                        + " cannot store its job. " + reason));
+                                subject(stream, topic, schedule) + " cannot store its job. " + reason));
+                    }
+                    if (schedule.dropped() && dropped.size() < LISTED_MAX) {
+                        dropped.add(Finding.warning(
+                                Finding.Reason.SCHEDULE_DROPPED,
+                                subject(stream, topic, schedule) + " is paused, because "
+                                        + (schedule.declarer() == Declarer.FILE
+                                                ? "a definitions file"
+                                                : "a worker's code")
+                                        + " has stopped declaring it. Delete it, resume it, or declare it again."));
                     }
                 }
             }
         }
-        return found;
+        failing.addAll(dropped);
+        return failing;
+    }
+
+    private static String subject(StreamEntry stream, TopicEntry topic, ScheduleEntry schedule) {
+        return "The schedule " + stream.name() + "/" + topic.name() + "/" + schedule.name();
     }
 
     /** Looks up why a schedule cannot store its job. */

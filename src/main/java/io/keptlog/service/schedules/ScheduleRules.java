@@ -5,6 +5,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Quantities;
 import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.Declarer;
 import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.ScheduleEntry.Settings;
 import io.keptlog.domain.catalog.ScheduleEntry.TimeAndCount;
@@ -12,7 +13,9 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.message.ScheduleStamp;
 import io.keptlog.domain.message.TaskName;
 import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.FormatGate;
 import io.keptlog.service.Senders;
+import io.keptlog.storage.Format;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -24,6 +27,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Checks the settings of schedules and makes their entries, for the API and for definitions files. It stores nothing. */
@@ -42,14 +46,26 @@ public final class ScheduleRules {
     private static final int HEADERS_MAX = 100;
     private static final Duration EVERY_MIN = Duration.ofSeconds(1);
     private static final Duration EVERY_MAX = Duration.ofDays(3_650);
+    /** Finds months or years in a valid duration. In ISO 8601, an M means months only before the T. */
+    private static final Pattern CALENDAR_UNIT =
+            Pattern.compile("^P[^T]*[YM]|[0-9] ?(months?|y|years?)(?![a-z])", Pattern.CASE_INSENSITIVE);
 
+    private static final String USE_CRON =
+            " To follow the calendar, set 'cron' in place of 'every', for example to @monthly or @yearly.";
+
+    private final FormatGate format;
     private final InstantSource clock;
 
-    public ScheduleRules(InstantSource clock) {
+    public ScheduleRules(FormatGate format, InstantSource clock) {
+        this.format = format;
         this.clock = clock;
     }
 
-    /** Settings as a user has written them. */
+    /**
+     * Settings as a user has written them.
+     *
+     * @param paused null to leave the pause as it is
+     */
     public record Written(
             @Nullable String cron,
             @Nullable String every,
@@ -59,17 +75,64 @@ public final class ScheduleRules {
             @Nullable String key,
             Map<String, String> headers,
             @Nullable String contentType,
-            boolean paused) {}
+            @Nullable Boolean paused) {}
 
     /**
-     * Checks what a user has written, and returns it in the form in which it is stored.
+     * Returns the catalog entry that results when a user sets a schedule. Declaring a dropped schedule lifts its pause.
      *
+     * @param declarer {@link Declarer#NONE} for a user who sets the schedule directly. It then keeps its declarer
      * @throws KeptlogException BAD_REQUEST, or the error that a send would get for such a key or header
      */
-    public Settings check(Written written) {
-        String cron = written.cron == null
-                ? null
-                : written.cron.replaceAll("[\\s\\h]+", " ").strip();
+    public ScheduleEntry set(
+            CatalogState state, TopicEntry topic, String name, Written written, Declarer declarer, int userId) {
+        ScheduleEntry old = topic.schedules().get(name);
+        boolean declares = declarer != Declarer.NONE && format.isOpen(Format.MANAGE_JOBS);
+        boolean staysPaused = old != null && old.settings().paused() && !(declares && old.dropped());
+        Settings settings = check(written, Objects.requireNonNullElse(written.paused, staysPaused));
+        // A stored expression stays valid, so that the schedule's other settings can still be changed.
+        String cron = settings.cron();
+        if (cron != null && (old == null || !cron.equals(old.settings().cron()))) {
+            requireStepsWithinFields(cron);
+        }
+        ScheduleEntry entry = entry(state, topic, name, settings, userId);
+        if (declares) {
+            return entry.withDeclarer(declarer, false);
+        }
+        return written.paused == null ? entry : afterUserDecided(entry);
+    }
+
+    /** Returns the entry that results when a user pauses or resumes a schedule. */
+    ScheduleEntry setPaused(CatalogState state, TopicEntry topic, ScheduleEntry old, boolean paused, int userId) {
+        return afterUserDecided(entry(state, topic, old.name(), old.settings().withPaused(paused), userId));
+    }
+
+    /**
+     * A user's decision replaces the pause of a dropped schedule. If the user pauses it, declaring it does not resume it.
+     * If the user resumes it, it loses its declarer, which would otherwise pause it again.
+     */
+    private static ScheduleEntry afterUserDecided(ScheduleEntry entry) {
+        return entry.dropped()
+                ? entry.withDeclarer(entry.settings().paused() ? entry.declarer() : Declarer.NONE, false)
+                : entry;
+    }
+
+    /** Returns the schedule paused as dropped. It stays as it is if it has another declarer, or is paused already. */
+    public ScheduleEntry drop(CatalogState state, TopicEntry topic, ScheduleEntry old, Declarer declarer, int userId) {
+        return old.runsFor(declarer)
+                ? entry(state, topic, old.name(), old.settings().withPaused(true), userId)
+                        .withDeclarer(declarer, true)
+                : old;
+    }
+
+    private static void requireStepsWithinFields(String cron) {
+        CronSteps.beyondItsField(cron).ifPresent(reason -> {
+            throw invalid(reason, "cron");
+        });
+    }
+
+    /** Checks what a user has written, and returns it in the form in which it is stored. */
+    private Settings check(Written written, boolean paused) {
+        String cron = written.cron == null ? null : withSingleSpaces(written.cron);
         if ((cron == null) == (written.every == null)) {
             throw invalid("A schedule needs either 'cron' or 'every', but not both.", cron == null ? "cron" : "every");
         }
@@ -86,12 +149,16 @@ public final class ScheduleRules {
                 written.key,
                 new TreeMap<>(written.headers),
                 written.contentType,
-                written.paused);
+                paused);
         requireSendable(settings);
         if (cron != null && new CronTimetable(cron, zone).next(clock.millis()).isEmpty()) {
             throw invalid("'cron' never fires, because none of its months has such a day.", "cron");
         }
         return settings;
+    }
+
+    private static String withSingleSpaces(String cron) {
+        return cron.replaceAll("[\\s\\h]+", " ").strip();
     }
 
     private static String zone(String written, boolean hasCron) {
@@ -105,17 +172,28 @@ public final class ScheduleRules {
     }
 
     private static long everyMillis(String text) {
+        if (Quantities.duration(text).isPresent() && CALENDAR_UNIT.matcher(text).find()) {
+            throw invalid(
+                    "'every' cannot count months or years, because their lengths vary." + USE_CRON
+                            + " For a fixed interval, write days, as in 30d.",
+                    "every");
+        }
+        String minutes = text.replace('M', 'm');
+        if (Quantities.duration(text).isEmpty() && Quantities.duration(minutes).isPresent()) {
+            throw invalid(
+                    "The unit M in 'every' is ambiguous. For minutes, write " + minutes + "." + USE_CRON, "every");
+        }
         return Quantities.duration(text)
                 .filter(every -> every.compareTo(EVERY_MIN) >= 0 && every.compareTo(EVERY_MAX) <= 0)
                 .filter(every -> every.equals(Duration.ofMillis(every.toMillis())))
                 .orElseThrow(() -> invalid(
                         "'every' must be a duration with a unit, such as 30s or 1h, from 1s to " + EVERY_MAX.toDays()
-                                + "d and in whole milliseconds.",
+                                + "d and in whole milliseconds." + Quantities.durationHint(text),
                         "every"))
                 .toMillis();
     }
 
-    /** Returns the interval as text that {@link #check} accepts, or null if the schedule has a cron expression. */
+    /** Returns the interval as text that {@link #set} accepts, or null if the schedule has a cron expression. */
     public static @Nullable String every(Settings settings) {
         return settings.cron() != null
                 ? null
@@ -170,7 +248,7 @@ public final class ScheduleRules {
      * entry stays as it is, with one exception: if the schedule's user may no longer send, the given user replaces that
      * one.
      */
-    public ScheduleEntry entry(CatalogState state, TopicEntry topic, String name, Settings settings, int userId) {
+    private ScheduleEntry entry(CatalogState state, TopicEntry topic, String name, Settings settings, int userId) {
         ScheduleEntry old = topic.schedules().get(name);
         if (old != null && old.settings().equals(settings)) {
             return Senders.maySend(state, topic, old) ? old : old.withUser(userId);
@@ -197,7 +275,9 @@ public final class ScheduleRules {
                 NextJob.countUpTo(old, now),
                 lost,
                 old.newestId(),
-                old.places());
+                old.places(),
+                old.declarer(),
+                old.dropped());
     }
 
     private static void requireName(String name) {

@@ -9,6 +9,7 @@ import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.Secrets;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.Declarer;
 import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.ScheduleEntry.Settings;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -30,7 +31,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.TreeMap;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -146,39 +147,58 @@ public final class ScheduleService {
     /** A schedule that has just been set, and the warnings about its settings. */
     public record Saved(View view, List<Notice> warnings) {}
 
-    /** Creates or replaces a schedule. The caller has checked that this user may send to the topic. */
-    public Saved set(Identifier stream, Identifier topic, String name, ScheduleRules.Written written, int userId) {
-        Settings settings = rules.check(written);
+    /**
+     * Creates or replaces a schedule, as {@link ScheduleRules#set} describes. The caller has checked that this user may
+     * send to the topic.
+     */
+    public Saved set(
+            Identifier stream,
+            Identifier topic,
+            String name,
+            ScheduleRules.Written written,
+            Declarer declarer,
+            int userId) {
         TopicEntry before = CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC);
-        return new Saved(
-                save(stream, topic, name, parent -> settings, userId),
-                ScheduleWarnings.of(before, settings, written.every()));
+        View view =
+                save(stream, topic, name, (state, parent) -> rules.set(state, parent, name, written, declarer, userId));
+        return new Saved(view, ScheduleWarnings.of(before, view.entry().settings()));
     }
 
     /** Changes only whether the schedule is paused, even if another user changes its settings at the same time. */
     public View setPaused(Identifier stream, Identifier topic, String name, boolean paused, int userId) {
         return save(
-                stream, topic, name, parent -> require(parent, name).settings().withPaused(paused), userId);
+                stream,
+                topic,
+                name,
+                (state, parent) -> rules.setPaused(state, parent, require(parent, name), paused, userId));
+    }
+
+    /** Pauses a schedule of this declarer until it is declared again. Any other schedule stays as it is. */
+    public View drop(Identifier stream, Identifier topic, String name, Declarer declarer, int userId) {
+        return save(
+                stream,
+                topic,
+                name,
+                (state, parent) -> rules.drop(state, parent, require(parent, name), declarer, userId));
     }
 
     /**
      * Stores the schedule unless nothing would change, and returns it.
      *
-     * @param settings computes the new settings from the topic. It is called again with the newest topic when the
-     *     change is stored
+     * @param entry computes the new entry from the catalog and the topic. It is called again with the newest ones when
+     *     the change is stored
      */
     private View save(
-            Identifier stream, Identifier topic, String name, Function<TopicEntry, Settings> settings, int userId) {
+            Identifier stream,
+            Identifier topic,
+            String name,
+            BiFunction<CatalogState, TopicEntry, ScheduleEntry> entry) {
         CatalogState state = catalog.state();
         TopicEntry present = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
-        if (!rules.entry(state, present, name, settings.apply(present), userId)
-                .equals(present.schedules().get(name))) {
+        if (!entry.apply(state, present).equals(present.schedules().get(name))) {
             catalog.change(latest -> {
                 TopicEntry parent = CatalogLookup.topic(latest, stream, topic, Missing.SPECIFIC);
-                return new CatalogChange.ScheduleSaved(
-                        parent.streamId(),
-                        parent.id(),
-                        rules.entry(latest, parent, name, settings.apply(parent), userId));
+                return new CatalogChange.ScheduleSaved(parent.streamId(), parent.id(), entry.apply(latest, parent));
             });
         }
         return get(stream, topic, name);

@@ -18,6 +18,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.yaml.snakeyaml.Yaml;
+import tools.jackson.databind.json.JsonMapper;
 
 class DeclaredSchedulesTest extends DefinitionsFixture {
     private static final String SCHEDULES =
@@ -97,17 +98,18 @@ class DeclaredSchedulesTest extends DefinitionsFixture {
 
     @Test
     void aFileGetsTheWarningsOfTheApiWhenItChangesASchedule() {
-        String text = "streams: {shop: {queues: {reports: {schedules: {a: {every: 1 month, key: k, payload: x}}}}}}";
+        String text =
+                "streams: {shop: {queues: {reports: {schedules: {a: {cron: '*/45 * * * *', key: k, payload: x}}}}}}";
 
         assertThat(warnings(apply(text)))
                 .satisfiesExactlyInAnyOrder(
-                        warning -> assertThat(warning).contains("reports/a", "@monthly"),
+                        warning -> assertThat(warning).contains("reports/a", "45m"),
                         warning -> assertThat(warning).contains("reports/a", "max_in_flight_per_key=1"));
         assertThat(warnings(apply(text))).isEmpty();
     }
 
     @Test
-    void eachStartWarnsOfAScheduleThatTheFileNoLongerDeclares(@Autowired DefinitionsService definitions) {
+    void eachStartWarnsOfAScheduleWhoseWholeListTheFileHasDropped(@Autowired DefinitionsService definitions) {
         Function<String, List<String>> start = text -> {
             var logged = new ListAppender<ILoggingEvent>();
             logged.start();
@@ -124,17 +126,69 @@ class DeclaredSchedulesTest extends DefinitionsFixture {
                     .filter(line -> line.contains("does not declare") && line.contains(shop))
                     .toList();
         };
-        String renamed = SCHEDULES.replace("daily:", "morning:");
+        String withoutQueue = SCHEDULES.replace("reports:", "exports:");
 
         assertThat(start.apply(SCHEDULES)).isEmpty();
-        assertThat(start.apply(renamed)).singleElement().asString().contains("reports/daily");
-        assertThat(start.apply(renamed)).singleElement().asString().contains("reports/daily");
+        root.put(orders + "/schedules/by-hand", "{'cron': '@yearly', 'payload': 'x'}")
+                .expect(200);
+        assertThat(start.apply(withoutQueue)).singleElement().asString().contains("reports/daily");
+        assertThat(start.apply(withoutQueue)).singleElement().asString().contains("reports/daily");
+        root.get(daily).has("/paused", false);
         root.delete(daily).expect(204);
-        assertThat(start.apply(renamed)).isEmpty();
-        assertThat(start.apply(renamed.replace("reports:", "exports:")))
-                .singleElement()
-                .asString()
-                .contains("reports/morning");
+        assertThat(start.apply(withoutQueue)).isEmpty();
+    }
+
+    @Test
+    void aRenamedScheduleIsPausedUntilTheFileDeclaresItAgain() {
+        String renamed = SCHEDULES.replace("daily:", "morning:");
+        String morning = daily.replace("daily", "morning");
+        apply(SCHEDULES);
+        root.put(daily + "-by-hand", "{'cron': '@yearly', 'payload': 'x'}").expect(200);
+        root.put(daily + "-in-code", "{'cron': '@yearly', 'payload': 'x', 'declared_by': 'code'}")
+                .expect(200);
+
+        assertThat(send(root, file(renamed), true).text()).contains("paused, because");
+        root.get(daily).has("/paused", false).has("/declared_by", "file");
+        apply(renamed);
+        root.get(daily).has("/paused", true).has("/dropped", true);
+        root.get(daily + "-by-hand").has("/paused", false);
+        root.get(daily + "-in-code").has("/paused", false);
+        assertThat(root.get("/attention").text()).contains(shop + "/reports/daily is paused");
+        apply(renamed).has("/changes", List.of());
+
+        apply(SCHEDULES);
+        root.get(daily).has("/paused", false).has("/dropped", false);
+        root.get(morning).has("/paused", true);
+        assertThat(JsonMapper.shared()
+                        .readTree(root.get("/definitions?format=json").text("/text"))
+                        .at("/streams/" + shop + "/queues/reports/schedules")
+                        .propertyNames())
+                .containsExactly("daily", "daily-by-hand", "daily-in-code");
+
+        root.post(morning + "/resume", "{}").has("/declared_by", null);
+        apply("streams: {shop: {queues: {reports: {schedules: {}}}}}");
+        root.get(daily).has("/paused", true);
+        root.get(morning).has("/paused", false);
+    }
+
+    @Test
+    void aTopicAndItsQueueDeclareTheirSchedulesTogether() {
+        String both =
+                "streams: {shop: {topics: {reports: {schedules: {a: %s}}}, queues: {reports: {schedules: {b: %<s}}}}}"
+                        .formatted("{cron: '@yearly', payload: x}");
+        apply(both);
+        apply(both).has("/changes", List.of());
+    }
+
+    @Test
+    void aStartWithAnUnchangedFileDeclaresTheSchedulesOfAnEarlierRelease(@Autowired DefinitionsService definitions) {
+        definitions.applyAtStart(file(SCHEDULES), shop);
+        root.delete(daily).expect(204);
+        root.put(daily, "{'cron': '@yearly', 'payload': 'x'}").has("/declared_by", null);
+
+        definitions.applyAtStart(file(SCHEDULES), shop);
+
+        root.get(daily).has("/declared_by", "file").has("/cron", "@yearly");
     }
 
     @Test

@@ -34,9 +34,7 @@ class RevokedSecretsTest extends DefinitionsFixture {
     }
 
     private void assertKeyAndInboxStayRevoked(String text) {
-        assertThat(warnings(apply(text)))
-                .hasSize(2)
-                .allMatch(warning -> warning.contains("Choose a new one"));
+        assertThat(warnings(apply(text))).hasSize(2).allMatch(warning -> warning.contains("Choose a new one"));
         assertThat(withToken().get("/access-keys").expect(200).json()).isEmpty();
         assertThat(hook().status()).isBetween(401, 404);
     }

@@ -69,8 +69,8 @@ class SnsDefinitionsTest extends DefinitionsFixture {
     }
 
     @Test
-    void aFileChangesOnlyWhatItNamesAndWarnsOfAMissingQueue() {
-        apply(SNS);
+    void aFileChangesOnlyWhatItNames() {
+        apply(SNS + "---\n" + FILE);
         String id = stored().subscriptions().get("mails").id();
 
         Reply reply = apply("streams: {shop: {sns_topics: {news.fifo: {subscriptions: {mails: {FilterPolicy: ''}}}}}}");
@@ -80,7 +80,22 @@ class SnsDefinitionsTest extends DefinitionsFixture {
                 .containsExactly(id, true, "");
         assertThat(reply.at("/undeclared").findValuesAsString("name"))
                 .contains(shop + "/news.fifo/steps.fifo", shop + "/news.fifo/mails/RawMessageDelivery");
-        assertThat(warnings(reply)).singleElement().asString().contains("news.fifo/mails", "no such queue");
+    }
+
+    @Test
+    void aMissingQueueCannotBeSubscribedAndIsNotExported() {
+        assertThat(send(root, file(SNS), false).expect(400).text("/reason"))
+                .contains("Line 8 (mails)", "no such queue");
+        root.get("/streams/" + shop).expect(404);
+
+        apply(SNS + "---\n" + FILE);
+        root.put("/streams/" + shop + "/sns-topics/news.fifo/subscriptions/mails-dead", "{}")
+                .expect(200);
+        root.delete("/streams/" + shop + "/queues/steps.fifo").expect(204);
+
+        assertThat(stored().subscriptions()).containsKey("steps.fifo");
+        assertThat(exported().at("/sns_topics/news.fifo/subscriptions").propertyNames())
+                .containsExactly("mails", "mails-dead");
     }
 
     @Test
@@ -90,7 +105,9 @@ class SnsDefinitionsTest extends DefinitionsFixture {
                 SNS.replace("'", ""),
                 SNS.replace("RawMessageDelivery", "Raw"),
                 SNS.replace("mails", "a queue"))) {
-            assertThat(send(root, file(wrong), false).expect(400).text("/reason"))
+            assertThat(send(root, file(wrong + "---\n" + FILE), false)
+                            .expect(400)
+                            .text("/reason"))
                     .startsWith("Line 8");
         }
         root.get("/streams/" + shop).expect(404);

@@ -81,11 +81,11 @@ class StartupDefinitionsTest extends DefinitionsFixture {
 
     @Test
     void warningsAreFindingsAlsoWhenTheFileIsNotAppliedAgain() {
-        String text = FILE.replace("30 days", "604800");
+        String text = FILE.replace("0x1F", "'{{dead}}'");
         for (String node : List.of("a", "a", "b")) {
             assertThat(start(node, text).findings()).anySatisfy(finding -> {
                 assertThat(finding.reason()).isEqualTo(Finding.Reason.DEFINITIONS_WARNING);
-                assertThat(finding.text()).contains("only 0.6048 s");
+                assertThat(finding.text()).contains("taken literally");
             });
         }
         assertThat(start("a", FILE).findings()).isEmpty();
@@ -127,8 +127,11 @@ class StartupDefinitionsTest extends DefinitionsFixture {
     }
 
     @Test
-    void aSubscriptionNeedsAttentionOnlyUntilItsWorkerCreatesTheQueue() {
-        StartupDefinitions start = start("a", "streams: {shop: {sns_topics: {news: {subscriptions: {late: {}}}}}}");
+    void aSubscriptionNeedsAttentionOnlyWhileItsQueueIsMissing() {
+        String text = "streams: {shop: {queues: {late: }, sns_topics: {news: {subscriptions: {late: {}}}}}}";
+        start("a", text);
+        root.delete("/streams/" + shop + "/queues/late").expect(204);
+        StartupDefinitions start = start("a", text);
         assertThat(findings()).singleElement().asString().contains("queue late");
 
         root.post("/streams/" + shop + "/queues", "{'name': 'late'}").expect(200, 201);

@@ -9,18 +9,23 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Finding;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.Declarer;
 import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.ScheduleStamp;
 import io.keptlog.domain.message.Slice;
+import io.keptlog.service.FormatGate;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.groups.JobLookup;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.users.UserService;
+import io.keptlog.storage.CatalogJson;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.StoreNode;
+import io.keptlog.storage.UpgradingCatalog;
 import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -30,6 +35,7 @@ import java.time.ZoneId;
 import java.time.ZonedDateTime;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
@@ -70,7 +76,7 @@ class SchedulerTest {
 
     private ScheduleService service() {
         var withoutGroups = new JobLookup(server.catalogStore, server.openLogs, null, null);
-        var rules = new ScheduleRules(server.clock);
+        var rules = new ScheduleRules(new FormatGate(server.catalogStore), server.clock);
         return new ScheduleService(
                 server.catalogStore, rules, store, scheduler, server.produce, withoutGroups, server.clock);
     }
@@ -82,12 +88,13 @@ class SchedulerTest {
                         id(0),
                         "tick",
                         new ScheduleRules.Written(null, every, null, null, "x", key, Map.of(), null, paused),
+                        Declarer.NONE,
                         UserEntry.ROOT_ID);
     }
 
     private void setCron(String cron, String zone) {
         var written = new ScheduleRules.Written(cron, null, zone, null, "x", null, Map.of(), null, false);
-        service().set(id(0), id(0), "tick", written, UserEntry.ROOT_ID);
+        service().set(id(0), id(0), "tick", written, Declarer.NONE, UserEntry.ROOT_ID);
     }
 
     private void runAfter(String time) {
@@ -359,7 +366,7 @@ class SchedulerTest {
         int schedules = 50;
         var leapDay = new ScheduleRules.Written("0 0 29 2 *", null, null, null, "x", null, Map.of(), null, false);
         for (int i = 0; i < schedules; i++) {
-            service().set(id(0), id(0), "leap" + i, leapDay, UserEntry.ROOT_ID);
+            service().set(id(0), id(0), "leap" + i, leapDay, Declarer.NONE, UserEntry.ROOT_ID);
         }
         var seen = new AtomicInteger();
         var otherHasRun = new AtomicBoolean();
@@ -410,5 +417,41 @@ class SchedulerTest {
 
         assertThat(attention.known()).isEmpty();
         assertThat(server.log(0).status().persistedEnd()).isEqualTo(jobs()).isOne();
+    }
+
+    @Test
+    void aClusterStoresNoDeclarerUntilAllItsBrokersAreUpgraded() {
+        var cluster = new UpgradingCatalog(server.catalogStore);
+        var rules = new ScheduleRules(new FormatGate(cluster), server.clock);
+        var written = new ScheduleRules.Written("@daily", null, null, null, "x", null, Map.of(), null, null);
+        for (boolean upgrading : List.of(true, false)) {
+            cluster.upgrading(upgrading);
+            ScheduleEntry entry = rules.set(cluster.state(), topic(), "a", written, Declarer.CODE, UserEntry.ROOT_ID);
+            var change = new CatalogChange.ScheduleSaved(0, 0, entry);
+
+            String stored = new String(CatalogJson.encode(change), StandardCharsets.UTF_8);
+            assertThat(stored.contains("declarer")).isEqualTo(!upgrading);
+            assertThat(stored).doesNotContain("dropped");
+            assertThat(CatalogJson.decode(CatalogJson.encode(change))).isEqualTo(change);
+        }
+    }
+
+    @Test
+    void aStoredStepBeyondItsFieldRunsOnAndCanKeepItsExpression() {
+        setCron("0 * * * *", "UTC");
+        ScheduleEntry old = Objects.requireNonNull(topic().schedules().get("tick"));
+        var settings =
+                new ScheduleEntry.Settings("*/90 * * * *", 0, "UTC", null, "y", null, new TreeMap<>(), null, false);
+        server.catalogStore.change(state -> new CatalogChange.ScheduleSaved(
+                0,
+                0,
+                new ScheduleEntry("tick", settings, old.userId(), old.since(), null, old.newestId(), old.places())));
+
+        runAfter("PT1H");
+        setCron("*/90 * * * *", "UTC");
+
+        ScheduleService.View view = service().get(id(0), id(0), "tick");
+        assertThat(view.last()).isNotNull();
+        assertThat(view.entry().settings().payload()).isEqualTo("x");
     }
 }

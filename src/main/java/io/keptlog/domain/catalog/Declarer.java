@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.domain.catalog;
+
+/** Who has last declared a schedule, and may therefore drop it. The catalog stores these names, so they must not change. */
+public enum Declarer {
+    /** The schedule was only set directly, for example in the console. Nothing pauses it by itself. */
+    NONE,
+    /** A definitions file. */
+    FILE,
+    /** The code of a worker. */
+    CODE
+}
