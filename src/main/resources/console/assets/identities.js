@@ -13,9 +13,15 @@ export const identityFields = (required) => [
     h('textarea', {name: 'claims', rows: 2, required, spellcheck: 'false'}),
     'One on each line, such as groups=shop-operators. A token must have all of them.',
   ),
+  h(
+    'label',
+    {class: 'check'},
+    h('input', {type: 'checkbox', name: 'anybody'}),
+    h('span', {}, 'Accept claims that anybody with an account at the issuer can get, such as aud alone'),
+  ),
 ];
 
-export function typedIdentity({issuer, claims}) {
+export function typedIdentity({issuer, claims, anybody}) {
   const pairs = claims
     .split('\n')
     .map((line) => line.trim())
@@ -24,7 +30,7 @@ export function typedIdentity({issuer, claims}) {
   if (pairs.includes(undefined) || new Map(pairs).size < pairs.length) {
     throw new Error('Write each claim once, as name=value.');
   }
-  return {issuer: issuer.trim(), claims: Object.fromEntries(pairs)};
+  return {issuer: issuer.trim(), claims: Object.fromEntries(pairs), ...(anybody !== undefined && {allow_anybody: true})};
 }
 
 export function identitiesCard(at, user, changeable, again) {

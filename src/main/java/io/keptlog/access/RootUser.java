@@ -1,30 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.access;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.SavedText;
 import io.keptlog.service.users.UserService;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.Base64;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.slf4j.Marker;
-import org.slf4j.MarkerFactory;
 
 /**
  * Creates the first user of a new data directory. That is the configured user or, if none is configured, {@code iggy}
- * with a random password, which is logged once and never stored in plain text. Nothing is created if users exist
- * already. This runs once, before the server accepts requests.
+ * with a random password, which goes to the file {@code secret/root-password} and never to the log. Nothing is
+ * created if users exist already. This runs once, before the server accepts requests.
  */
 public final class RootUser {
-    /** Marks a log line that contains a password. Such a line must be written only to the console. */
-    public static final Marker SECRET = MarkerFactory.getMarker("SECRET");
-
     private static final Logger LOG = LoggerFactory.getLogger(RootUser.class);
     private static final String DEFAULT_NAME = "iggy";
+    private static final String PASSWORD_FILE = "root-password";
     private static final int PASSWORD_BYTES = 18;
+    private static final Pattern GENERATED = Pattern.compile("[\\w-]{24}");
 
     /**
      * The configured username and password. Line endings that they have picked up from a file or a script are removed.
@@ -47,12 +50,13 @@ public final class RootUser {
      * Creates the first user if there is none.
      *
      * @param given the configured credentials, or null to generate a password
+     * @param dataDirectory gets the file with a generated password
      * @param serverUri the server's address, for the example in the log
      * @throws KeptlogException INVALID_CONFIGURATION, INVALID_USERNAME, INVALID_PASSWORD, NO_SPACE: no user was created
      */
-    public static void ensure(UserService users, @Nullable Credentials given, String serverUri) {
+    public static void ensure(UserService users, @Nullable Credentials given, Path dataDirectory, String serverUri) {
         try {
-            create(users, given, serverUri);
+            create(users, given, dataDirectory, serverUri);
         } catch (KeptlogException e) {
             if (e.code() != ErrorCode.CATALOG_FENCED) {
                 throw e;
@@ -61,7 +65,7 @@ public final class RootUser {
         }
     }
 
-    private static void create(UserService users, @Nullable Credentials given, String serverUri) {
+    private static void create(UserService users, @Nullable Credentials given, Path dataDirectory, String serverUri) {
         if (given != null) {
             // Check the settings only at the first start. Later starts ignore them, and so must not fail because of
             // them.
@@ -83,16 +87,42 @@ public final class RootUser {
             }
             return;
         }
-        String password = randomPassword();
-        if (users.createRoot(DEFAULT_NAME, password)) {
+        if (users.isEmpty() && !users.mayBeOutdated()) {
+            var file = new SecretFile(dataDirectory.toAbsolutePath().normalize(), PASSWORD_FILE);
+            try {
+                createWithGeneratedPassword(users, file, serverUri);
+            } catch (IOException e) {
+                throw KeptlogException.causedBy(
+                        e,
+                        ErrorCode.INVALID_CONFIGURATION,
+                        "The first user's password cannot be stored in " + file.path() + ": " + e
+                                + ". Set KEPTLOG_ROOT_USERNAME and KEPTLOG_ROOT_PASSWORD, or make that directory writable.");
+            }
+        }
+    }
+
+    /**
+     * Writes the file first, so that no crash leaves a user whose password nobody knows. An attempt that finds the file
+     * keeps its password, because the earlier attempt's change of the catalog may still arrive.
+     */
+    private static void createWithGeneratedPassword(UserService users, SecretFile file, String serverUri)
+            throws IOException {
+        String password = file.exists() ? new String(file.read(), UTF_8).strip() : "";
+        if (!GENERATED.matcher(password).matches()) {
+            password = randomPassword();
+            file.write((password + "\n").getBytes(UTF_8));
+        }
+        if (users.createRoot(DEFAULT_NAME, password) || users.isPasswordOfRoot(password)) {
             LOG.warn(
-                    SECRET,
-                    "First start: created user '{}' with password {} (shown only once). Try: curl -u {}:{} {}/streams",
+                    "First start: created user '{}', whose password is in {} (delete that file when you have read it)."
+                            + " Try: curl -u {} {}/streams",
                     DEFAULT_NAME,
-                    password,
+                    file.path(),
                     DEFAULT_NAME,
-                    password,
                     serverUri);
+        } else {
+            // Another broker has created the user, and has the right password in its own file.
+            Files.deleteIfExists(file.path());
         }
     }
 

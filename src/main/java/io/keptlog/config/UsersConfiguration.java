@@ -39,7 +39,7 @@ class UsersConfiguration {
         String uri = (ServerAddress.isEncrypted(environment) ? "https" : "http") + "://127.0.0.1:"
                 + environment.getProperty("server.port", "3000");
         RootUser.Credentials given = rootCredentials(properties, environment);
-        return () -> StartRetry.run(() -> RootUser.ensure(users, given, uri));
+        return () -> StartRetry.run(() -> RootUser.ensure(users, given, properties.dataDir(), uri));
     }
 
     @Bean

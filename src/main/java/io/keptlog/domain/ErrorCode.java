@@ -224,6 +224,8 @@ public enum ErrorCode {
     INBOX_NAME_ALREADY_EXISTS(409),
     /** The user already has an access key with this name. */
     ACCESS_KEY_NAME_ALREADY_EXISTS(409),
+    /** Inboxes, schedules or dead letters send with this user's permissions. Deactivate the user, take them over, and then delete the user. */
+    USER_STILL_SENDS(409),
     /** Not every broker of the cluster knows the call or the stored format that the request needs. Nothing was changed. */
     UPGRADE_IN_PROGRESS(503),
     /** A write or its fsync failed, so the change may be stored or lost. Check the disk, and restart the server. */

@@ -5,7 +5,6 @@ import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import ch.qos.logback.core.AppenderBase;
-import io.keptlog.access.RootUser;
 import java.io.IOException;
 import java.io.Writer;
 import java.util.ArrayDeque;
@@ -13,8 +12,8 @@ import java.util.List;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the newest lines of the log in memory for support snapshots, because the server logs only to its console. Lines with a generated
- * password ({@link RootUser#SECRET}) are left out. Thread-safe; the number of lines and their length are limited.
+ * Keeps the newest lines of the log in memory for support snapshots, because the server logs only to its console.
+ * Thread-safe; the number of lines and their length are limited.
  */
 public final class RecentLog extends AppenderBase<ILoggingEvent> implements AutoCloseable {
     /** Log lines kept for diagnostic snapshots ... */
@@ -37,9 +36,6 @@ public final class RecentLog extends AppenderBase<ILoggingEvent> implements Auto
 
     @Override
     protected void append(ILoggingEvent event) {
-        if (event.getMarkerList() != null && event.getMarkerList().contains(RootUser.SECRET)) {
-            return;
-        }
         String line = event.getInstant() + " " + event.getLevel() + " [" + event.getThreadName() + "] "
                 + event.getLoggerName() + ": " + event.getFormattedMessage();
         if (!event.getMDCPropertyMap().isEmpty()) {

@@ -4,7 +4,6 @@ package io.keptlog.service;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.Quantities;
-import io.keptlog.domain.catalog.Identity;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
@@ -12,7 +11,6 @@ import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.QueueEntry;
 import java.math.BigDecimal;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -37,25 +35,6 @@ public final class ChangeWarnings {
     /** Any retention that was meant in seconds is below this, and up to 41 days that were meant in milliseconds. */
     private static final long SHORT_WITHOUT_UNIT_MICROS = TimeUnit.HOURS.toMicros(1);
 
-    /** At an issuer that many customers share, anybody can get a token with any usual value of these claims. */
-    private static final Set<String> COMMON_CLAIMS = Set.of(
-            "aud",
-            "iss",
-            "typ",
-            "ver",
-            "token_use",
-            "acr",
-            "amr",
-            "email_verified",
-            // GitHub and GitLab take these from the caller's own repository.
-            "ref",
-            "ref_type",
-            "ref_protected",
-            "environment",
-            "workflow",
-            "event_name",
-            "repository_visibility");
-
     /** Each is also the name of a warning of the API. */
     public enum Code {
         IGNORED,
@@ -70,8 +49,7 @@ public final class ChangeWarnings {
         ORDERED_BY_DEFAULT,
         CALENDAR_INTERVAL,
         UNEVEN_STEP,
-        SENDERS_STOPPED,
-        BROAD_IDENTITY
+        SENDERS_STOPPED
     }
 
     public record Notice(Code code, String text) {}
@@ -117,17 +95,6 @@ public final class ChangeWarnings {
         return List.of(new Notice(
                 Code.SHORT_EXPIRY,
                 "'" + field + "' is only " + seconds + " s. A number without a unit counts as microseconds."));
-    }
-
-    public static List<Notice> ofIdentities(Collection<Identity> identities) {
-        return identities.stream()
-                .filter(identity -> COMMON_CLAIMS.containsAll(identity.claims().keySet()))
-                .map(identity -> new Notice(
-                        Code.BROAD_IDENTITY,
-                        "Anybody with an account at the issuer may be able to match the identity " + identity
-                                + ". Add a claim that names who is meant, such as 'sub' or 'groups'."))
-                .limit(1)
-                .toList();
     }
 
     /** @param before the topic that gets more partitions */

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service;
 
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.InboxEntry;
 import io.keptlog.domain.catalog.ScheduleEntry;
@@ -23,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Senders {
     private static final int NAMED_MAX = 3;
+    private static final int NAMED_IN_A_REFUSAL_MAX = 50;
 
     private Senders() {}
 
@@ -82,16 +85,41 @@ public final class Senders {
 
     /** The warning for a change of users that leads from one state to the other; empty if it stops nothing. */
     public static List<Notice> stoppedBetween(CatalogState before, CatalogState after) {
+        List<Stopped> stopped = newlyStopped(before, after);
+        return stopped.isEmpty()
+                ? List.of()
+                : List.of(new Notice(
+                        ChangeWarnings.Code.SENDERS_STOPPED,
+                        "Inboxes, schedules or dead letters have lost the permission to send; 'keptlog status' says more: "
+                                + names(stopped, NAMED_MAX)));
+    }
+
+    /**
+     * Refuses the deletion of a user that leads from one state to the other, if it would stop anything.
+     *
+     * @throws KeptlogException USER_STILL_SENDS
+     */
+    public static void requireNoneStopped(CatalogState before, CatalogState after) {
+        List<Stopped> stopped = newlyStopped(before, after);
+        if (!stopped.isEmpty()) {
+            throw new KeptlogException(
+                    ErrorCode.USER_STILL_SENDS,
+                    "These inboxes, schedules and groups' dead letters send with this user's permissions, and would stop: "
+                            + names(stopped, NAMED_IN_A_REFUSAL_MAX)
+                            + " To take them over, deactivate the user. Then apply their definitions file, or set each schedule and"
+                            + " each dead_letter_topic again, and replace each inbox. An inactive user can be deleted.",
+                    "user_id");
+        }
+    }
+
+    private static List<Stopped> newlyStopped(CatalogState before, CatalogState after) {
         List<Stopped> stopped = new ArrayList<>(stopped(after));
         stopped.removeAll(new HashSet<>(stopped(before)));
-        if (stopped.isEmpty()) {
-            return List.of();
-        }
-        String names = stopped.stream().limit(NAMED_MAX).map(Stopped::toString).collect(Collectors.joining(", "));
-        return List.of(new Notice(
-                ChangeWarnings.Code.SENDERS_STOPPED,
-                "Inboxes, schedules or dead letters have lost the permission to send; 'keptlog status' says more: "
-                        + names
-                        + (stopped.size() > NAMED_MAX ? " and " + (stopped.size() - NAMED_MAX) + " more." : ".")));
+        return stopped;
+    }
+
+    private static String names(List<Stopped> stopped, int max) {
+        return stopped.stream().limit(max).map(Stopped::toString).collect(Collectors.joining(", "))
+                + (stopped.size() > max ? " and " + (stopped.size() - max) + " more." : ".");
     }
 }

@@ -103,6 +103,11 @@ class ErrorsOverHttpTest {
             root.post("/access-keys", key).expect(200);
             return root.post("/access-keys", key);
         });
+        way(ErrorCode.USER_STILL_SENDS, "user_id", () -> {
+            String user = root.newUser("{'global': {'manage_topics': true}}");
+            root.as(user, "a word").post(topic + "/inboxes", NAME, user).expect(200);
+            return root.delete("/users/" + user);
+        });
         way(ErrorCode.METHOD_NOT_ALLOWED, null, () -> root.send("PATCH", "/streams", ""));
         way(ErrorCode.NOT_ACCEPTABLE, null, () -> root.get("/streams", "Accept", "image/png"));
         way(

@@ -440,18 +440,25 @@ class OutsideIdentityTest {
     }
 
     @Test
-    void anIdentityThatAnybodyCouldMatchGetsAWarning() {
-        String broad = "[{'issuer': 'company', 'claims': {'aud': '" + stream + "', 'email_verified': 'true'}}]";
+    void anIdentityThatAnybodyCouldMatchIsRefusedUnlessItSaysSo() {
+        String broad = "[{'issuer': 'company', 'claims': {'aud': '" + stream + "', '/email_verified': 'true'}}]";
+        String meant = broad.replace("}}]", "}, 'allow_anybody': true}]");
 
-        assertThat(replace(root, user, broad).header("Keptlog-Warning")).contains("broad_identity");
-        assertThat(replace(root, user, identities(subject)).header("Keptlog-Warning"))
+        for (Reply refusal : List.of(
+                replace(root, user, broad),
+                replace(root, user, meant.replace(": true", ": false")),
+                root.post("/users", "{'username': '" + user + "-2', 'identities': " + broad + "}"),
+                apply(root, "users: {" + user + ": {identities: " + broad + "}}"))) {
+            assertThat(refusal.refused(400).text("/reason")).contains("Anybody", "allow_anybody");
+        }
+        root.get("/users/" + user).has("/identities/0/claims/sub", subject);
+
+        apply(root, "users: {" + user + ": {identities: " + meant + "}}").expect(200);
+        replace(root, user, identities(subject)).expect(204);
+        assertThat(replace(root, user, meant).expect(204).header("Keptlog-Warning"))
                 .isEmpty();
-        assertThat(root.post("/users", "{'username': '" + user + "-2', 'identities': " + broad + "}")
-                        .header("Keptlog-Warning"))
-                .contains("broad_identity");
-        assertThat(apply(root, "users: {" + user + ": {identities: " + broad + "}}")
-                        .text("/warnings/0"))
-                .contains("Anybody");
+        // An identity that the user has already can be sent back as it was read.
+        replace(root, user, broad).expect(204);
     }
 
     @Test

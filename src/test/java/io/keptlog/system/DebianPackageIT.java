@@ -72,7 +72,7 @@ class DebianPackageIT {
             dpkg -r keptlog
             [ ! -e /usr/bin/keptlog ] && [ -e /var/lib/keptlog/format ] && tail -n 1 /etc/keptlog/keptlog.properties
             dpkg -P keptlog
-            [ ! -e /var/lib/keptlog ] && [ ! -e /etc/keptlog ] && echo purged
+            [ -e /var/lib/keptlog/format ] && [ ! -e /etc/keptlog ] && echo purged
             """;
 
     @TempDir
@@ -90,7 +90,7 @@ class DebianPackageIT {
 
     @Test
     @EnabledIf(value = "packageIsBuilt", disabledReason = "needs the package that mvn -Pdist package makes")
-    void aPackageKeepsDataUntilItIsPurged() throws IOException {
+    void aPackageKeepsItsDataEvenWhenItIsPurged() throws IOException {
         assumeTrue(Shell.isRoot(), "needs root");
         assumeTrue(Shell.has("dpkg-deb") && Shell.has("adduser"), "needs Debian");
         var life = new ProcessBuilder("unshare", "--mount", "--pid", "--fork", "--kill-child", "bash", "-c", LIFE);
@@ -109,6 +109,7 @@ class DebianPackageIT {
                         "Created stream garden",
                         "garden",
                         "# mine",
+                        "are kept in /var/lib/keptlog",
                         "purged");
         assertThat(outcome.exitCode()).isZero();
     }

@@ -15,7 +15,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -70,16 +69,18 @@ class ImageIT {
         }
     }
 
-    /** Waits until the container is ready, and logs in with the password in its log. */
+    /** Waits until the container is ready, and logs in with the password that its first start has generated. */
     private static Client clientOf(String engine, String address) {
         Client stranger = new Client("http://" + address).as(null);
         Await.until(
                 "the container is ready",
                 Duration.ofMinutes(2),
                 () -> stranger.get("/actuator/health/readiness").status() == 200);
-        Matcher password =
-                Pattern.compile("created user 'iggy' with password (\\S+)").matcher(Shell.run(engine, "logs", IMAGE));
-        assertThat(password.find()).isTrue();
-        return stranger.as("iggy", password.group(1));
+        String password = Shell.run(engine, "exec", IMAGE, "cat", "/data/secret/root-password")
+                .strip();
+        assertThat(Shell.run(engine, "logs", IMAGE))
+                .contains("/data/secret/root-password")
+                .doesNotContain(password);
+        return stranger.as("iggy", password);
     }
 }

@@ -25,10 +25,8 @@ public enum Warning {
     NUMERIC_NAME(
             "A stream, topic, group or user got a name of digits through one of Iggy's routes. Paths and commands read it as an ID."),
     SENDERS_STOPPED(
-            "A user was deleted, deactivated or restricted, and inboxes, schedules or dead letters were sent with that user's"
+            "A user was deactivated or restricted, and inboxes, schedules or dead letters were sent with that user's"
                     + " permissions. The reason names the first few, and `GET /attention` lists them."),
-    BROAD_IDENTITY(
-            "An identity has only claims that anybody at a shared issuer can get, such as `aud`. The reason names the first such identity."),
     KEYS_MOVED(
             "Partitions were added to a topic whose group orders by key. Keys now go to other partitions, so new messages of a key"
                     + " can overtake its unfinished ones."),

@@ -40,9 +40,10 @@ public class LoginController {
 
     @Operation(
             summary = "Log in with username and password",
-            description = "Returns an access token that is valid for one hour. Failed logins are limited per username"
-                    + " and address. In the example, replace the username and password with your own. If you did not"
-                    + " configure a root user, they are in the log of the first start.")
+            description =
+                    "Returns an access token that is valid for one hour. Failed logins are limited per username"
+                            + " and address. In the example, replace the username and password with your own. If you did not"
+                            + " configure a root user, it is iggy, and its password is in secret/root-password in the data directory.")
     @SecurityRequirements
     @CatalogUse.Declared(CatalogUse.IN_OUTAGE)
     @PostMapping("/users/login")

@@ -23,7 +23,9 @@ import io.keptlog.service.ChangeWarnings;
 import io.keptlog.service.identity.IdentityService;
 import io.keptlog.service.users.UserService;
 import io.swagger.v3.oas.annotations.Operation;
+import io.swagger.v3.oas.annotations.media.Content;
 import io.swagger.v3.oas.annotations.media.Schema;
+import io.swagger.v3.oas.annotations.responses.ApiResponse;
 import io.swagger.v3.oas.annotations.tags.Tag;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
@@ -94,7 +96,8 @@ public class UserController {
             description = "Needs manage_users and every permission that the new user gets.")
     @PostMapping
     UserDetails createUser(@Valid @RequestBody CreateUserRequest request, HttpServletResponse response) {
-        List<Identity> wanted = request.identities() == null ? List.of() : IdentityBody.parse(request.identities());
+        List<IdentityService.Wanted> wanted =
+                request.identities() == null ? List.of() : IdentityBody.parse(request.identities());
         if (request.password() == null && wanted.isEmpty()) {
             throw new KeptlogException(ErrorCode.BAD_REQUEST, "'password' must not be null.", "password");
         }
@@ -103,14 +106,8 @@ public class UserController {
         boolean active = request.status() == null || request.status().isActive();
         Permissions permissions = request.permissions();
         UserEntry user = users.provided(access.granting(permissions))
-                .create(
-                        request.username(),
-                        request.password(),
-                        active,
-                        permissions,
-                        wanted.isEmpty() ? wanted : identities.checked(null, wanted));
+                .create(request.username(), request.password(), active, permissions, identities.checked(null, wanted));
         Warning.addEach(response, ChangeWarnings.ofName(user.username()));
-        Warning.addEach(response, ChangeWarnings.ofIdentities(wanted));
         return UserDetails.of(user);
     }
 
@@ -151,13 +148,21 @@ public class UserController {
 
     @Operation(
             summary = "Delete a user",
-            description = "Needs manage_users and every permission that the user has. Root cannot be deleted.")
+            description = "Needs manage_users and every permission that the user has. Root cannot be deleted.",
+            responses = {
+                @ApiResponse(responseCode = "204", description = "No Content"),
+                @ApiResponse(
+                        responseCode = "409",
+                        description =
+                                "user_still_sends: inboxes, schedules or dead letters send with the permissions of this active user.",
+                        content = @Content(mediaType = "application/json", schema = @Schema(ref = "Error")))
+            })
     @DeleteMapping("/{user_id}")
     @ResponseStatus(HttpStatus.NO_CONTENT)
-    void deleteUser(@PathVariable(FIELD) String text, HttpServletResponse response) {
+    void deleteUser(@PathVariable(FIELD) String text) {
         access.manageUsers();
         int id = require(text).id();
-        Warning.addEach(response, users.provided(access.changing(id)).delete(id));
+        users.provided(access.changing(id)).delete(id);
     }
 
     @Operation(
@@ -237,16 +242,12 @@ public class UserController {
                             + " temporary keys and read links of a removed identity stop working at once. Root has no identities.")
     @PutMapping("/{user_id}/identities")
     @ResponseStatus(HttpStatus.NO_CONTENT)
-    void changeIdentities(
-            @PathVariable(FIELD) String text,
-            @Valid @RequestBody ChangeIdentitiesRequest request,
-            HttpServletResponse response) {
+    void changeIdentities(@PathVariable(FIELD) String text, @Valid @RequestBody ChangeIdentitiesRequest request) {
         access.manageUsers();
         UserEntry user = require(text);
         UserService allowed = users.provided(access.changing(user.id()));
         List<Identity> wanted = identities.checked(user, IdentityBody.parse(request.identities()));
         allowed.changeIdentities(user.id(), wanted);
-        Warning.addEach(response, ChangeWarnings.ofIdentities(wanted));
     }
 
     private UserEntry require(String text) {

@@ -38,6 +38,7 @@ sealed interface Shape {
     String IDENTITIES = "identities";
     String ISSUER = "issuer";
     String CLAIMS = "claims";
+    String ALLOW_ANYBODY = "allow_anybody";
     String GLOBAL = "global";
     String ACCESS_KEYS = "access_keys";
     String STREAM = "stream";
@@ -118,7 +119,11 @@ sealed interface Shape {
         Members onStream = flags(StreamPermissions.class).and(TOPICS, new Named(flags(TopicPermissions.class)));
         return texts(List.of(STATUS))
                 .and(PASSWORD, Value.CONFIDENTIAL)
-                .and(IDENTITIES, new Listed(texts(List.of(ISSUER)).and(CLAIMS, new Named(Value.TEXT))))
+                .and(
+                        IDENTITIES,
+                        new Listed(texts(List.of(ISSUER))
+                                .and(CLAIMS, new Named(Value.TEXT))
+                                .and(ALLOW_ANYBODY, Value.FLAG)))
                 .and(
                         PERMISSIONS,
                         new Members()

@@ -9,7 +9,6 @@ import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.Identity;
 import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.UserEntry;
-import io.keptlog.service.ChangeWarnings;
 import io.keptlog.service.definitions.ChosenSecrets.Secret;
 import io.keptlog.service.definitions.Outcome.Resource;
 import io.keptlog.service.identity.IdentityService;
@@ -188,6 +187,7 @@ public final class UserPlanner {
 
     private UserEntry withIdentities(Entry declared, UserEntry user, Draft draft, List<String> differences) {
         var wanted = new LinkedHashSet<Identity>();
+        var toCheck = new ArrayList<IdentityService.Wanted>();
         for (Entry one : declared.members().values()) {
             var identity = new Identity(
                     Strings.nullToEmpty(one.text(Shape.ISSUER)),
@@ -205,7 +205,9 @@ public final class UserPlanner {
             } else {
                 draft.secrets.replace(null, noted);
             }
-            wanted.add(identity);
+            if (wanted.add(identity)) {
+                toCheck.add(new IdentityService.Wanted(identity, Boolean.parseBoolean(one.text(Shape.ALLOW_ANYBODY))));
+            }
         }
         var present = new LinkedHashSet<>(user.identities());
         if (wanted.equals(present)) {
@@ -213,13 +215,14 @@ public final class UserPlanner {
         }
         Sets.difference(wanted, present).forEach(one -> differences.add("+identity " + one));
         Sets.difference(present, wanted).forEach(one -> differences.add("-identity " + one));
-        draft.warnOfChange(
-                Resource.user(user.username()), ChangeWarnings.ofIdentities(Sets.difference(wanted, present)));
-        return declared.located(() -> user.withIdentities(identities.checked(user, List.copyOf(wanted))));
+        return declared.located(() -> user.withIdentities(identities.checked(user, toCheck)));
     }
 
     static Tree written(Identity identity) {
-        return new Tree().text(Shape.ISSUER, identity.issuer()).entry(Shape.CLAIMS, Tree.of(identity.claims()));
+        return new Tree()
+                .text(Shape.ISSUER, identity.issuer())
+                .entry(Shape.CLAIMS, Tree.of(identity.claims()))
+                .text(Shape.ALLOW_ANYBODY, IdentityService.isBroad(identity) ? "true" : null);
     }
 
     private UserEntry withPermissions(

@@ -12,6 +12,7 @@ import io.keptlog.storage.Catalog;
 import java.time.InstantSource;
 import java.util.Collection;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Decides which users the token of an outside issuer may act as. Each call reads the current catalog. Thread-safe. */
@@ -19,6 +20,25 @@ public final class IdentityService implements AutoCloseable {
     private static final int IDENTITIES_PER_USER_MAX = 100;
     private static final int CLAIMS_MAX = 10;
     private static final int TEXT_MAX_CHARS = 500;
+
+    /** At an issuer that many customers share, anybody can get a token with any usual value of these claims. */
+    private static final Set<String> COMMON_CLAIMS = Set.of(
+            "aud",
+            "iss",
+            "typ",
+            "ver",
+            "token_use",
+            "acr",
+            "amr",
+            "email_verified",
+            // GitHub and GitLab take these from the caller's own repository.
+            "ref",
+            "ref_type",
+            "ref_protected",
+            "environment",
+            "workflow",
+            "event_name",
+            "repository_visibility");
 
     private final Catalog catalog;
     private final List<Issuer> issuers;
@@ -107,13 +127,28 @@ public final class IdentityService implements AutoCloseable {
         return matches.stream().map(match -> match.user().username()).toList();
     }
 
+    /** @param allowAnybody whether the identity may be {@link #isBroad broad}. It is not stored */
+    public record Wanted(Identity identity, boolean allowAnybody) {}
+
+    /** Whether anybody with an account at a shared issuer can get a token that matches the identity. */
+    public static boolean isBroad(Identity identity) {
+        return COMMON_CLAIMS.containsAll(identity.claims().keySet().stream()
+                .map(IdentityService::withoutPointer)
+                .toList());
+    }
+
+    private static String withoutPointer(String claim) {
+        return claim.startsWith("/") ? claim.substring(1) : claim;
+    }
+
     /**
-     * Returns the identities as they are stored. Those that the user has already may name an issuer that is gone.
+     * Returns the identities as they are stored. Those that the user has already are not checked again, so they may
+     * name an issuer that is gone.
      *
      * @param user null for a new one
-     * @throws KeptlogException BAD_REQUEST, UPGRADE_IN_PROGRESS
+     * @throws KeptlogException BAD_REQUEST
      */
-    public List<Identity> checked(@Nullable UserEntry user, List<Identity> wanted) {
+    public List<Identity> checked(@Nullable UserEntry user, List<Wanted> wanted) {
         if (user != null && user.isRoot() && !wanted.isEmpty()) {
             throw invalid("Root cannot have identities. Create another user with the permissions that you need.");
         }
@@ -122,12 +157,13 @@ public final class IdentityService implements AutoCloseable {
                     "A user can have at most " + IDENTITIES_PER_USER_MAX + " identities. Use the claim of a group.");
         }
         wanted.stream()
-                .filter(one -> user == null || !user.identities().contains(one))
+                .filter(one -> user == null || !user.identities().contains(one.identity))
                 .forEach(this::requireValid);
-        return wanted.stream().distinct().toList();
+        return wanted.stream().map(Wanted::identity).distinct().toList();
     }
 
-    private void requireValid(Identity identity) {
+    private void requireValid(Wanted wanted) {
+        Identity identity = wanted.identity;
         if (!names.contains(identity.issuer())) {
             throw invalid("An identity's 'issuer' must be a name from the setting keptlog.issuers, which has "
                     + (names.isEmpty() ? "none" : String.join(", ", names)) + ".");
@@ -141,6 +177,11 @@ public final class IdentityService implements AutoCloseable {
                         + " characters, and no control characters.");
             }
         });
+        if (isBroad(identity) && !wanted.allowAnybody) {
+            throw invalid("Anybody with an account at the issuer may be able to match the identity " + identity
+                    + ". Add a claim that names who is meant, such as 'sub' or 'groups'. If everybody there is meant,"
+                    + " set the identity's 'allow_anybody' to true.");
+        }
     }
 
     private static boolean isPlain(String text) {

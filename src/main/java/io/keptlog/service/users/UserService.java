@@ -198,6 +198,12 @@ public final class UserService {
         }
     }
 
+    /** Checks without a limit of attempts, so it must not be given a client's text. */
+    public boolean isPasswordOfRoot(String password) {
+        UserEntry root = find(UserEntry.ROOT_ID);
+        return root != null && hashing.matches(password, root.passwordHash());
+    }
+
     /** Changes name and status; null keeps the present value. A change of status ends all sessions of the user. */
     public List<Notice> update(int userId, @Nullable String username, @Nullable Boolean active) {
         if (username != null) {
@@ -218,12 +224,16 @@ public final class UserService {
         });
     }
 
-    public List<Notice> delete(int userId) {
+    /** @throws KeptlogException USER_STILL_SENDS */
+    public void delete(int userId) {
         if (userId == UserEntry.ROOT_ID) {
             throw new KeptlogException(ErrorCode.CANNOT_DELETE_USER, "Root cannot be deleted.");
         }
-        return restrict(
-                state -> new CatalogChange.UserDeleted(require(state, userId).id()));
+        change(state -> {
+            var deleted = new CatalogChange.UserDeleted(require(state, userId).id());
+            Senders.requireNoneStopped(state, state.apply(deleted));
+            return deleted;
+        });
     }
 
     /**

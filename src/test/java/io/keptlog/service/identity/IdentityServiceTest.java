@@ -93,7 +93,12 @@ class IdentityServiceTest {
     }
 
     private void user(String name, Map<String, String> claims) {
-        users.create(name, null, true, null, service.checked(null, List.of(identity(claims))));
+        users.create(
+                name,
+                null,
+                true,
+                null,
+                service.checked(null, List.of(new IdentityService.Wanted(identity(claims), true))));
     }
 
     private JWTClaimsSet.Builder claims() {
