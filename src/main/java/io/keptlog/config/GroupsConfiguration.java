@@ -14,6 +14,7 @@ import io.keptlog.metrics.AttentionGauge;
 import io.keptlog.metrics.JobDurations;
 import io.keptlog.metrics.UsageMeters;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.service.groups.Backlogs;
 import io.keptlog.service.groups.ClaimService;
 import io.keptlog.service.groups.DeadLetterService;
 import io.keptlog.service.groups.GroupReset;
@@ -23,7 +24,6 @@ import io.keptlog.service.groups.GroupStarts;
 import io.keptlog.service.groups.JobService;
 import io.keptlog.service.groups.LagService;
 import io.keptlog.service.groups.PartitionLags;
-import io.keptlog.service.groups.ScheduledEvents;
 import io.keptlog.service.read.OffsetService;
 import io.keptlog.service.retention.RetentionService;
 import io.keptlog.service.sns.SnsActivity;
@@ -51,7 +51,7 @@ import org.springframework.context.annotation.Import;
     DeadLetterService.class,
     GroupServices.class,
     GroupStarts.class,
-    ScheduledEvents.class,
+    Backlogs.class,
     UsageSurvey.class,
     ServerAttention.class,
     AttentionGauge.class,
@@ -82,10 +82,10 @@ class GroupsConfiguration {
             OffsetService offsets,
             OpenLogs openLogs,
             ClaimRouter router,
-            ScheduledEvents scheduled,
+            Catalog catalog,
             InstantSource clock,
             KeptlogProperties properties) {
-        return new GroupReset(groups, offsets, openLogs, router, scheduled, clock, properties.writeTimeout());
+        return new GroupReset(groups, offsets, openLogs, router, catalog, clock, properties.writeTimeout());
     }
 
     @Bean

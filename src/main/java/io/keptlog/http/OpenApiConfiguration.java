@@ -83,6 +83,10 @@ class OpenApiConfiguration {
             "makeCalls",
             "logout");
 
+    /** Operations that the present state of their resource can forbid. */
+    private static final Set<String> MAY_CONFLICT =
+            Set.of("storeConsumerOffset", "deleteConsumerOffset", "resetConsumerGroup");
+
     /** Operations that read or wait for storage, which can fail or time out with an unknown outcome. */
     private static final Set<String> MAY_FAIL_IN_STORAGE = Set.of(
             "sendMessages",
@@ -292,6 +296,9 @@ class OpenApiConfiguration {
         }
         if (operation.getRequestBody() != null) {
             statuses.addAll(List.of(401, 408, 413, 415, 429, 503));
+        }
+        if (MAY_CONFLICT.contains(operation.getOperationId())) {
+            statuses.add(409);
         }
         if (MAY_FAIL_IN_STORAGE.contains(operation.getOperationId())) {
             statuses.addAll(List.of(500, 504));

@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  * @param pauseAfter the group pauses itself after this many dead letters in a row in one partition; 0 = never
  * @param explicit sorted keys of the options that a client set
  * @param queue null unless the group is a queue
- * @param keepScheduled whether the group also gets the events before its start that are due after it
+ * @param keepScheduled whether the group also gets the events before its start that are due after it. Users cannot
+ *     set it. It is true for a start other than {@code first}, unless a release before 0.9.0 has stored that start
  * @param rateLimit null for none
  * @param maxInFlight 0 for no limit
  * @param fair whether keys take turns
@@ -68,7 +69,7 @@ public record GroupOptions(
             "order (key, partition or none), start (first, now or a time), lease, backoff, backoff_max, max_deliveries,"
                     + " dead_letter_topic, dead_letter_queue, on_dead_letter (block or skip), delay, paused, pause_after,"
                     + " rate_limit (such as 10/s), max_in_flight, rate_limit_per_key, max_in_flight_per_key,"
-                    + " fair, keep_scheduled, result_expiry, queue. Durations need a unit.";
+                    + " fair, result_expiry, queue. Durations need a unit.";
 
     private static final RecordComponents<GroupOptions> COMPONENTS = new RecordComponents<>(GroupOptions.class);
 
@@ -153,6 +154,10 @@ public record GroupOptions(
 
     public GroupOptions withDeadLetterTopic(@Nullable DeadLetterTopic newTopic) {
         return with("deadLetterTopic", newTopic);
+    }
+
+    public GroupOptions keepingScheduled() {
+        return with("keepScheduled", true);
     }
 
     public GroupOptions withStart(long micros) {

@@ -28,7 +28,6 @@ import io.keptlog.service.groups.GroupReset;
 import io.keptlog.service.groups.GroupService;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.groups.LagService;
-import io.keptlog.service.groups.ScheduledEvents;
 import io.keptlog.service.sqs.QueueLifecycle;
 import io.keptlog.service.sqs.QueueViews;
 import io.keptlog.service.status.GroupAttention;
@@ -148,7 +147,6 @@ public class GroupController {
                         options,
                         access.caller().userId());
         queues.reconnectSources(created, access.caller().userId());
-        warn(resets.passedAtStart(created), response);
         warnOfNew(created, response);
         return GroupDetailsReply.of(lags.details(created), attention.check());
     }
@@ -160,17 +158,6 @@ public class GroupController {
 
     private static void warnOfOptions(GroupView group, Set<String> named, HttpServletResponse response) {
         Warning.addEach(response, ChangeWarnings.ofGroup(group.topic(), group.entry(), group.deadLetterTopic(), named));
-    }
-
-    static void warn(ScheduledEvents.Count dropped, HttpServletResponse response) {
-        String text = dropped.text();
-        if (text != null) {
-            Warning.SCHEDULED_DROPPED.add(response, text);
-        }
-        String jobs = dropped.jobsText("from before that time");
-        if (jobs != null) {
-            Warning.JOBS_DROPPED.add(response, jobs);
-        }
     }
 
     /** Options that a request may have put beside the member {@code options}. */
@@ -238,21 +225,19 @@ public class GroupController {
         if (options.containsKey(GroupOption.QUEUE.key())) {
             queues.reconnectSources(changed, access.caller().userId());
         }
-        if (options.containsKey(GroupOption.START.key())) {
-            if (resets.hasIgnoredStart(before, changed, options.get(GroupOption.START.key()))) {
-                Warning.IGNORED.add(
-                        response,
-                        "The group keeps its earlier 'start', because a later one would pass over its jobs. A reset moves a group.");
-            }
-            warn(resets.passedAtStart(changed), response);
+        String start = options.get(GroupOption.START.key());
+        if (start != null && resets.hasIgnoredStart(before, changed, start)) {
+            Warning.IGNORED.add(
+                    response,
+                    "The group keeps its earlier 'start', because a later one would pass over its jobs. Skip them to end them.");
         }
     }
 
     @Operation(
-            summary = "Move a group to the first message, to now or to a time",
+            summary = "Repeat the jobs of a group from the first message or from a time on",
             description =
-                    "Needs read_topic or poll_messages; if the group has options or has claimed, manage_topic. Sets its offset in every partition, and ends its open claims."
-                            + " After an error, repeat it: some partitions may have moved. A warning counts the events that are scheduled for later and that it passes.",
+                    "Needs read_topic or poll_messages; if the group has options or has claimed, manage_topic. Ends its open claims. Older jobs stay as they are, and so do skipped and cancelled ones."
+                            + " A reset that would only move forward, or that might run jobs whose end is forgotten, gets 409. After an error, repeat it: some partitions may have moved.",
             requestBody =
                     @io.swagger.v3.oas.annotations.parameters.RequestBody(
                             required = true,
@@ -268,21 +253,16 @@ public class GroupController {
             throws IOException {
         GroupName name = name(http, group, AccessControl::readMessages);
         ResetGroup request =
-                StrictBody.read(http, mapper, ResetGroup.class, List.of("to", "keep_scheduled", "dry_run"), List::of);
+                StrictBody.read(http, mapper, ResetGroup.class, List.of("to", "include_skipped", "dry_run"), List::of);
         Extras.refuseAll(http, NO_PARAMETERS);
-        if (Objects.requireNonNullElse(request.keepScheduled(), false)) {
-            resources.topic(http, AccessControl::manageTopic);
-        }
         int userId = access.caller().userId();
         CallerCheck.current().needs(() -> groups.requireMayMove(name, userId));
-        warn(
-                resets.reset(
-                        name,
-                        Objects.requireNonNullElse(request.to(), ""),
-                        request.keepScheduled(),
-                        Objects.requireNonNullElse(request.dryRun(), false),
-                        userId),
-                response);
+        resets.reset(
+                name,
+                Objects.requireNonNullElse(request.to(), ""),
+                Objects.requireNonNullElse(request.includeSkipped(), false),
+                Objects.requireNonNullElse(request.dryRun(), false),
+                userId);
     }
 
     @Operation(
@@ -320,21 +300,17 @@ public class GroupController {
 
     public record ResetGroup(
             @Schema(
-                            description = "first, now, an RFC 3339 time, or a duration ago such as 15m.",
+                            description = "first, an RFC 3339 time, or a duration ago such as 15m.",
                             example = "first",
                             requiredMode = Schema.RequiredMode.REQUIRED)
                     @Nullable
                     String to,
             @Schema(
                             description =
-                                    "Whether events that were sent before that time, and scheduled for after it, still run. True needs manage_topic,"
-                                            + " and sets the options start and keep_scheduled. Absent means as the group's option says.",
+                                    "Whether skipped and cancelled jobs run too, and those whose end the group has forgotten.",
                             example = "false")
                     @Nullable
-                    Boolean keepScheduled,
-            @Schema(
-                            description = "Changes nothing, and only sends the warning that the reset would.",
-                            example = "false")
-                    @Nullable
+                    Boolean includeSkipped,
+            @Schema(description = "Changes nothing, but is refused if the reset would be.", example = "false") @Nullable
                     Boolean dryRun) {}
 }

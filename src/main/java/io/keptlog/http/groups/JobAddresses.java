@@ -13,6 +13,7 @@ import jakarta.servlet.http.HttpServletRequest;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /** Reads which job a call for one job means. */
 final class JobAddresses {
@@ -27,11 +28,11 @@ final class JobAddresses {
                 group,
                 WireValues.u32(partitionId, "partition_id"),
                 WireValues.u64(offset, "offset"),
-                expectedId(request));
+                expectedId(JobQueryController.parameter(request, ID), ID));
     }
 
-    private static MessageSearch expectedId(HttpServletRequest request) {
-        String text = JobQueryController.parameter(request, ID);
+    /** @param text null if any message will do */
+    static MessageSearch expectedId(@Nullable String text, String field) {
         if (text == null) {
             return MessageSearch.ANY;
         }
@@ -41,7 +42,7 @@ final class JobAddresses {
             throw new KeptlogException(
                     ErrorCode.INVALID_FORMAT,
                     "'id' must be the whole id of the job's message, such as the message_id of its receipt.",
-                    ID);
+                    field);
         }
         return new MessageSearch(id, pasted, null);
     }

@@ -3,6 +3,7 @@ package io.keptlog.http.groups;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
@@ -17,6 +18,7 @@ import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.StrictBody;
 import io.keptlog.http.headers.Warning;
+import io.keptlog.service.groups.Backlogs;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.groups.FoundJob;
 import io.keptlog.service.groups.JobCancellation;
@@ -31,6 +33,7 @@ import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.util.Base64;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.springframework.web.bind.annotation.PathVariable;
@@ -55,6 +58,7 @@ public class JobController {
     private static final Extras.Known NO_PARAMETERS = new Extras.Known(Set.of(), List.of());
 
     private final JobService jobs;
+    private final Backlogs backlogs;
     private final JobCancellation cancellation;
     private final JobReplies replies;
     private final ResourceAccess resources;
@@ -63,11 +67,13 @@ public class JobController {
 
     JobController(
             JobService jobs,
+            Backlogs backlogs,
             JobCancellation cancellation,
             JobReplies replies,
             ResourceAccess resources,
             JsonMapper mapper) {
         this.jobs = jobs;
+        this.backlogs = backlogs;
         this.cancellation = cancellation;
         this.replies = replies;
         this.resources = resources;
@@ -80,13 +86,21 @@ public class JobController {
             @Nullable String state,
             @Nullable JsonNode key,
             @Nullable String reason,
+            @Nullable String before,
+            @Nullable Long beforeOffset,
+            @Nullable Long partitionId,
             @Nullable Boolean dryRun) {
+        boolean hasLimit() {
+            return before != null || beforeOffset != null;
+        }
+
         boolean onlyCounts() {
             return Boolean.TRUE.equals(dryRun);
         }
     }
 
-    record DecisionReply(long count, boolean more) {}
+    record DecisionReply(
+            long count, boolean more, @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String before) {}
 
     @Operation(hidden = true)
     @PostMapping("/retry")
@@ -95,7 +109,11 @@ public class JobController {
             throws IOException {
         GroupName name = name(request, group, AccessControl::manageJobs);
         Decision body = body(request);
-        Selection selection = selection(body);
+        if (body.hasLimit() && body.state() == null) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST, "A retry of the jobs before a time or an offset needs 'state'.", STATE);
+        }
+        Selection selection = selection(name, body);
         Outcome outcome = jobs.decide(name, Action.RETRY, selection, body.onlyCounts());
         if (selection.state() == JobState.HELD) {
             Warning.JOBS_HELD.add(
@@ -122,13 +140,13 @@ public class JobController {
             name = name(request, group, AccessControl::cancelJobs);
         }
         Decision body = body(request);
-        Selection selection = selection(body);
+        Selection selection = selection(name, body);
         return reply(
                 request,
                 body,
                 selection,
                 mayOnlyCancel == null
-                        ? jobs.decide(name, Action.SKIP, selection, body.onlyCounts())
+                        ? backlogs.skip(name, selection, body.onlyCounts())
                         : jobs.cancel(name, selection, body.onlyCounts(), mayOnlyCancel));
     }
 
@@ -170,49 +188,90 @@ public class JobController {
     private static DecisionReply reply(
             HttpServletRequest request, Decision body, Selection selection, Outcome outcome) {
         JobState state = selection.state();
+        Backlogs.Limit before = selection.before();
         request.setAttribute(
                 DECISION,
-                outcome.count() + " " + (state == null ? "named" : state.wireName()) + " jobs"
+                outcome.count() + " " + (state != null ? state.wireName() : before != null ? "due" : "named") + " jobs"
+                        + (before == null
+                                ? ""
+                                : ", before "
+                                        + Objects.requireNonNullElse(before.time(), "offset " + body.beforeOffset()))
                         + (selection.key() == null ? "" : ", by key")
                         + (selection.reason() == null ? "" : ", by reason")
                         + (body.onlyCounts() ? ", dry run" : ""));
-        return new DecisionReply(outcome.count(), outcome.more());
+        return new DecisionReply(outcome.count(), outcome.more(), before == null ? null : before.time());
     }
 
     private Decision body(HttpServletRequest request) throws IOException {
         Decision body = StrictBody.read(
-                request, mapper, Decision.class, List.of(JOBS, STATE, KEY, REASON, "dry_run"), List::of);
+                request,
+                mapper,
+                Decision.class,
+                List.of(
+                        JOBS,
+                        STATE,
+                        KEY,
+                        REASON,
+                        Backlogs.BEFORE,
+                        Backlogs.BEFORE_OFFSET,
+                        Backlogs.PARTITION_ID,
+                        "dry_run"),
+                List::of);
         Extras.refuseAll(request, NO_PARAMETERS);
         return body;
     }
 
-    private static Selection selection(Decision body) {
+    private Selection selection(GroupName name, Decision body) {
+        if (body.partitionId() != null && !body.hasLimit()) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST, "'partition_id' needs 'before' or 'before_offset'.", Backlogs.PARTITION_ID);
+        }
         JsonNode named = body.jobs();
         byte[] key = key(body.key());
         if (named == null || named.isNull()) {
-            if (body.state() == null) {
+            if (body.state() == null && !body.hasLimit()) {
                 throw new KeptlogException(
                         ErrorCode.BAD_REQUEST,
-                        "Choose the jobs by 'jobs', or by 'state' with 'key' and 'reason' if you like.",
+                        "Choose the jobs by 'jobs', or by 'state', 'before' or 'before_offset', with 'key' and 'reason' if you like.",
                         STATE);
             }
-            return new Selection(null, state(body.state()), key, body.reason());
+            return new Selection(null, state(body.state()), key, body.reason(), limit(name, body));
         }
-        if (body.state() != null || key != null || body.reason() != null) {
+        if (body.state() != null || key != null || body.reason() != null || body.hasLimit()) {
             throw new KeptlogException(
-                    ErrorCode.BAD_REQUEST, "'jobs' cannot be combined with 'state', 'key' or 'reason'.", JOBS);
+                    ErrorCode.BAD_REQUEST,
+                    "'jobs' cannot be combined with 'state', 'key', 'reason', 'before' or 'before_offset'.",
+                    JOBS);
         }
         if (!named.isArray() || named.isEmpty() || named.size() > JobService.JOBS_MAX) {
             throw invalid(JOBS, "'jobs' must list 1 to " + JobService.JOBS_MAX + " jobs. Choose more by 'state'.");
         }
         // Other members are allowed, so that the jobs of a list can be sent back as they are.
-        return new Selection(
-                named.valueStream()
-                        .map(job -> new Position(number(job, "partition_id"), number(job, "offset")))
-                        .toList(),
-                null,
-                null,
-                null);
+        return new Selection(named.valueStream().map(JobController::named).toList(), null, null, null, null);
+    }
+
+    private Backlogs.@Nullable Limit limit(GroupName name, Decision body) {
+        String time = body.before();
+        Long offset = body.beforeOffset();
+        if (time != null && offset != null) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST, "'before' cannot be combined with 'before_offset'.", Backlogs.BEFORE);
+        }
+        if (body.partitionId() != null && body.partitionId() < 0) {
+            throw invalid(Backlogs.PARTITION_ID, "'partition_id' must not be negative.");
+        }
+        if (time != null) {
+            return backlogs.beforeTime(name, time, body.partitionId());
+        }
+        return offset == null ? null : backlogs.beforeOffset(name, offset, body.partitionId());
+    }
+
+    /** A listed job has its id under both names, and a receipt as {@code message_id}. */
+    private static JobService.Named named(JsonNode job) {
+        JsonNode id = job.path(job.hasNonNull("message_id") ? "message_id" : JobAddresses.ID);
+        String text = id.isMissingNode() || id.isNull() ? null : id.asString("");
+        return new JobService.Named(
+                new Position(number(job, "partition_id"), number(job, "offset")), JobAddresses.expectedId(text, JOBS));
     }
 
     private static long number(JsonNode job, String member) {

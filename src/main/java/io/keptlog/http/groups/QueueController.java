@@ -13,7 +13,6 @@ import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.RouteExtras;
 import io.keptlog.http.groups.GroupReplies.GroupReply;
-import io.keptlog.service.groups.GroupReset;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.groups.Queue;
 import io.keptlog.service.sqs.QueueLifecycle;
@@ -58,7 +57,6 @@ public class QueueController {
     private final QueueLifecycle queues;
     private final QueueViews views;
     private final NamedQueues named;
-    private final GroupReset resets;
     private final GroupAttention attention;
     private final AccessControl access;
     private final ResourceAccess resources;
@@ -67,14 +65,12 @@ public class QueueController {
             QueueLifecycle queues,
             QueueViews views,
             NamedQueues named,
-            GroupReset resets,
             GroupAttention attention,
             AccessControl access,
             ResourceAccess resources) {
         this.queues = queues;
         this.views = views;
         this.named = named;
-        this.resets = resets;
         this.attention = attention;
         this.access = access;
         this.resources = resources;
@@ -121,7 +117,6 @@ public class QueueController {
         Extras.refuseAll(http, new Extras.Known(Set.of(), List.of()));
         Extras.refuseMembers(RouteExtras.body(http).propertyNames(), MEMBERS, GroupController.misplaced(Map.of()));
         QueueView created = views.of(create(streamId, request));
-        GroupController.warn(resets.passedAtStart(created.lag().group()), response);
         GroupController.warnOfNew(created.lag().group(), response);
         return QueueReply.of(created, attention.check(), access, http);
     }

@@ -22,10 +22,8 @@ import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.RouteExtras;
 import io.keptlog.http.extras.Setting;
-import io.keptlog.http.headers.Warning;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.groups.ClaimService.GroupName;
-import io.keptlog.service.groups.GroupReset;
 import io.keptlog.service.groups.GroupService;
 import io.keptlog.service.groups.LagService;
 import io.keptlog.service.read.OffsetService;
@@ -66,7 +64,6 @@ public class OffsetController {
     private final OffsetService offsets;
     private final CatalogService catalog;
     private final GroupService groups;
-    private final GroupReset resets;
     private final LagService lags;
     private final AccessControl access;
     private final ResourceAccess resources;
@@ -75,12 +72,10 @@ public class OffsetController {
             OffsetService offsets,
             CatalogService catalog,
             GroupService groups,
-            GroupReset resets,
             LagService lags,
             AccessControl access,
             ResourceAccess resources) {
         this.groups = groups;
-        this.resets = resets;
         this.lags = lags;
         this.access = access;
         this.catalog = catalog;
@@ -93,7 +88,7 @@ public class OffsetController {
             description =
                     "Needs read_topic or poll_messages. 204 means that the offset is stored as the topic's"
                             + " consumer_offset_durability promises. A lower offset rewinds the consumer."
-                            + " For a group, it ends the open claims of the partition, and needs manage_topic if the group has options.")
+                            + " For a group with options, it needs manage_topic. A queue, or a group that has claimed, gets 409.")
     @CatalogUse.Declared(CatalogUse.READ)
     @PutMapping("/consumer-offsets")
     @ResponseStatus(HttpStatus.NO_CONTENT)
@@ -112,10 +107,7 @@ public class OffsetController {
                 partition,
                 request.context() == null ? null : request.context().context());
 
-        String dropped = resets.storeOffset(place, request.offset().bits()).jobsText("up to that offset");
-        if (dropped != null) {
-            Warning.JOBS_DROPPED.add(response, dropped);
-        }
+        offsets.store(place, request.offset().bits());
     }
 
     @Operation(
@@ -149,7 +141,7 @@ public class OffsetController {
             description =
                     "Needs read_topic or poll_messages. 204 means that the deletion is as durable as the topic's"
                             + " consumer_offset_durability promises."
-                            + " For a group, it ends the open claims of the partition, and needs manage_topic if the group has options.")
+                            + " For a group with options, it needs manage_topic. A queue, or a group that has claimed, gets 409.")
     @CatalogUse.Declared(CatalogUse.READ)
     @DeleteMapping("/consumer-offsets/{consumer_id}")
     @ResponseStatus(HttpStatus.NO_CONTENT)
@@ -167,8 +159,7 @@ public class OffsetController {
                     @Nullable
                     String partitionId) {
         long partition = WireValues.u32(partitionId, "partition_id", 0);
-        resets.deleteOffset(
-                place(http, response, consumerKind, Identifier.parse(consumerId, CONSUMER_ID), partition, null));
+        offsets.delete(place(http, response, consumerKind, Identifier.parse(consumerId, CONSUMER_ID), partition, null));
     }
 
     @Operation(

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.definitions;
 
-import com.google.common.base.Suppliers;
 import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;
-import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
@@ -19,19 +17,16 @@ import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.ChangeWarnings;
 import io.keptlog.service.definitions.Outcome.Resource;
 import io.keptlog.service.groups.GroupOption;
-import io.keptlog.service.groups.GroupReset;
 import io.keptlog.service.groups.GroupService;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.groups.GroupStarts;
 import io.keptlog.service.groups.Queue;
-import io.keptlog.service.groups.ScheduledEvents;
 import io.keptlog.service.sqs.Account;
 import io.keptlog.service.sqs.QueueAdmin;
 import io.keptlog.service.sqs.QueueAttribute;
 import io.keptlog.service.sqs.QueueLifecycle;
 import io.keptlog.service.sqs.SqsError;
 import io.keptlog.service.sqs.SqsException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -40,7 +35,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -56,15 +50,10 @@ public final class GroupPlanner {
     private static final String QUEUE = GroupOption.QUEUE.key();
     private static final String ALLOW_POLICY = QueueAttribute.REDRIVE_ALLOW_POLICY.wireName();
 
-    /** For counting the scheduled events that all new groups of a file pass. */
-    private static final Duration COUNTING_MAX = Duration.ofSeconds(10);
-
     private final GroupService groups;
-    private final GroupReset resets;
     private final QueueAdmin queues;
 
-    public GroupPlanner(GroupService groups, GroupReset resets, QueueAdmin queues) {
-        this.resets = resets;
+    public GroupPlanner(GroupService groups, QueueAdmin queues) {
         this.groups = groups;
         this.queues = queues;
     }
@@ -116,10 +105,8 @@ public final class GroupPlanner {
         all.forEach(one -> protect(one, starts, draft));
         CatalogState after = draft.state();
         redirected.forEach(one -> warnOfPolicy(one, after, draft));
-        Supplier<Deadline> counting = Suppliers.memoize(() -> Deadline.in(COUNTING_MAX));
         for (Declared one : all) {
             report(one, before, after, draft);
-            warnOfStart(one, after, counting, draft);
             review(one, after, draft);
         }
     }
@@ -255,8 +242,9 @@ public final class GroupPlanner {
         boolean relative =
                 start.equalsIgnoreCase("now") || Quantities.duration(start).isPresent();
         if (!relative && moved.options().startMicros() != old.options().startMicros()) {
-            draft.warn("The " + one.resource
-                    + " keeps its start, which a file sets only for a new group. 'keptlog group reset' moves a group.");
+            draft.warn(
+                    "The " + one.resource
+                            + " keeps its start, which a file sets only for a new group. 'keptlog group reset' repeats jobs, and 'keptlog group skip' ends them.");
         }
     }
 
@@ -412,19 +400,6 @@ public final class GroupPlanner {
             GroupView view = GroupView.of(after, draft.latest(one.topic), group);
             draft.warnOfChange(
                     one.resource, ChangeWarnings.ofGroup(view.topic(), group, view.deadLetterTopic(), changed));
-        }
-    }
-
-    /** A new group can pass only the scheduled events of the partitions that exist already. */
-    private void warnOfStart(Declared one, CatalogState after, Supplier<Deadline> counting, Draft draft) {
-        TopicEntry stored = draft.before.findTopic(one.topic.streamId(), one.topic.id());
-        if (stored != null && one.entry.has(START) && one.in(stored) == null) {
-            GroupView group = GroupView.of(after, stored, one.drafted(draft));
-            draft.warnOfChange(one.resource, () -> {
-                var unchecked = new ScheduledEvents.Count(
-                        0, 0, false, group.entry().options().keepScheduled());
-                return Stream.ofNullable((counting.get().passed() ? unchecked : resets.passedAtStart(group)).text());
-            });
         }
     }
 

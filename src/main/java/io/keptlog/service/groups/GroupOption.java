@@ -43,7 +43,7 @@ public enum GroupOption {
     ORDER("order", choice(Order.values())),
     /**
      * Where the group begins in a partition without a stored offset: {@code first}, {@code now}, an RFC 3339 time, or a
-     * duration ago. The server stores it as offsets. Once the group protects its jobs, only an earlier start has an effect.
+     * duration ago. The group also gets the earlier events that are scheduled for after that time. The server stores it as offsets. Once the group protects its jobs, only an earlier start has an effect.
      */
     START("startMicros", start()),
     /** How long a worker has a claim before its messages come again, from 1s to 1h. */
@@ -78,8 +78,6 @@ public enum GroupOption {
      * so does {@code max_deliveries}, which means no limit.
      */
     QUEUE("queue", reference()),
-    /** With a {@code start} other than {@code first}: the group also runs the events that were sent before that time and scheduled for after it. */
-    KEEP_SCHEDULED("keepScheduled", flag()),
     /** The most deliveries in any span of time, such as {@code 10/s}, {@code 0.5/s} or {@code 500/1h}, including retries. The span is from 1s to 31d. */
     RATE_LIMIT("rateLimit", rate(RateLimit.SPAN_MAX_MILLIS)),
     /** The most jobs that are under a lease at once; 0 means no limit. */

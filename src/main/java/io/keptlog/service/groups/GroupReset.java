@@ -3,34 +3,33 @@ package io.keptlog.service.groups;
 
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.claims.GroupStart;
-import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
-import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.claims.ClaimCall;
-import io.keptlog.domain.claims.GroupOptions;
-import io.keptlog.service.CatalogLookup;
-import io.keptlog.service.Micros;
+import io.keptlog.domain.claims.Repeatable;
+import io.keptlog.service.FormatGate;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.read.OffsetService;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.carry.CarryLog;
 import java.time.Duration;
-import java.time.Instant;
 import java.time.InstantSource;
-import java.util.Map;
-import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.Set;
-import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Moves a group in all partitions, which ends its open claims. It is not atomic: after an error some partitions may have moved, and the call can be repeated. */
+/**
+ * Moves a group back in all partitions, so that its messages come again, and purges queues. A reset never moves a group
+ * forward. It is not atomic: after an error some partitions may have moved, and the call can be repeated.
+ */
 public final class GroupReset {
     private static final Logger LOG = LoggerFactory.getLogger(GroupReset.class);
     private static final String TO = "to";
@@ -42,7 +41,7 @@ public final class GroupReset {
     private final OffsetService offsets;
     private final OpenLogs openLogs;
     private final ClaimRouter router;
-    private final ScheduledEvents scheduled;
+    private final Catalog catalog;
     private final InstantSource clock;
     private final Duration timeout;
 
@@ -51,122 +50,120 @@ public final class GroupReset {
             OffsetService offsets,
             OpenLogs openLogs,
             ClaimRouter router,
-            ScheduledEvents scheduled,
+            Catalog catalog,
             InstantSource clock,
             Duration timeout) {
         this.groups = groups;
         this.offsets = offsets;
         this.openLogs = openLogs;
         this.router = router;
-        this.scheduled = scheduled;
+        this.catalog = catalog;
         this.clock = clock;
         this.timeout = timeout;
     }
 
     /**
      * @param to as the option {@code start}
-     * @param keepScheduled null for the group's option. With true, the caller must have checked that the user may change options
-     * @param dryRun only counts
-     * @return what the group loses by it
+     * @param includeSkipped whether skipped and cancelled jobs run too
+     * @param dryRun only throws what the reset would throw
+     * @throws KeptlogException NOTHING_TO_REPEAT, JOB_ENDS_FORGOTTEN
      */
-    public ScheduledEvents.Count reset(
-            GroupName name, String to, @Nullable Boolean keepScheduled, boolean dryRun, int userId) {
+    public void reset(GroupName name, String to, boolean includeSkipped, boolean dryRun, int userId) {
         groups.requireMayMove(name, userId);
-        Instant now = clock.instant();
-        StartPoint start = StartPoint.parse(to, TO, now, ErrorCode.INVALID_FORMAT);
-        long micros = start.micros();
-        GroupView before = groups.get(name.stream(), name.topic(), name.group());
-        boolean keptBefore = before.entry().options().keepScheduled();
-        boolean keeps = Objects.requireNonNullElse(keepScheduled, keptBefore);
-        boolean rewinds = before.entry().claimed() && micros < Micros.of(now);
-        boolean isQueue = before.entry().options().queue() != null;
-        ScheduledEvents.Count dropped = rewinds && isQueue
-                ? ScheduledEvents.Count.NONE
-                : scheduled.before(
-                        start.isNow() ? Long.MAX_VALUE : micros, before.topic(), before.entry(), rewinds, keeps);
-        if (dryRun) {
-            return dropped;
-        }
-        if (rewinds && (keeps || keptBefore || micros < before.entry().options().startMicros())) {
-            rewindBeforeTheStartMoves(before, new ClaimCall.Rewind(micros, keeps));
-        }
-        if (keeps) {
-            groups.startAt(name, start, rewinds, userId);
-        } else {
-            if (keptBefore) {
-                groups.update(name, Map.of(), Set.of(GroupOption.KEEP_SCHEDULED.key()), userId);
-            }
-            groups.startNoLaterThan(name, start);
-        }
+        StartPoint start = StartPoint.parse(to, TO, clock.instant(), ErrorCode.INVALID_FORMAT);
         GroupView group = groups.get(name.stream(), name.topic(), name.group());
-        forEachLog(group, log -> {
-            var deadline = Deadline.in(timeout);
-
-            openLogs.rewind(log.spec(), deadline, () -> {
-                if (rewinds && (isQueue || scheduled.needsRewind(group.topic(), log))) {
-                    return router.call(log.spec(), group.id(), new ClaimCall.Rewind(micros, keeps), deadline);
-                }
-                long next = keeps ? 0 : nextOffset(group, log, start);
-                move(name, group, log, next);
-                if (!start.isNow() && !log.isOwnedHere()) {
-                    cancelDeletions(group, log);
-                    if (next > 0 && next < log.status().firstOffset()) {
-                        move(name, group, log, nextOffset(group, log, start));
-                    }
-                }
-                return next - 1;
-            });
-        });
-        return dropped;
-    }
-
-    /** Where a group has no records, only its options say which earlier messages are its jobs. This stores it before they change. */
-    private void rewindBeforeTheStartMoves(GroupView group, ClaimCall.Rewind call) {
-        forEachLog(group, log -> {
-            if (group.entry().options().queue() != null || scheduled.needsRewind(group.topic(), log)) {
-                var deadline = Deadline.in(timeout);
-                openLogs.rewind(log.spec(), deadline, () -> router.call(log.spec(), group.id(), call, deadline));
-            }
-        });
-    }
-
-    /** No offset can say "before the first message" or "only the scheduled ones". Then this is 0, and the options decide. */
-    private long nextOffset(GroupView group, PartitionLog log, StartPoint start) {
         if (start.isNow()) {
-            return log.status().visibleEnd();
+            throw nothingToRepeat();
         }
-        long micros = start.micros();
-        long next = GroupStart.offset(micros, log);
-        boolean amongCarried = !group.entry().claimed()
-                && next > 0
-                && next <= log.status().firstOffset()
-                && scheduled.mayBeCarried(micros, log);
-        return amongCarried ? 0 : next;
+        boolean hasJobs = !group.entry().takesOffsets();
+        if (hasJobs) {
+            new FormatGate(catalog).require(Format.MANAGE_JOBS, "Resets of queues and of groups that have claimed");
+        }
+        Repeatable found = logs(group)
+                .map(log -> hasJobs
+                        ? call(group, log, new ClaimCall.Repeat(start.micros(), includeSkipped, true))
+                        : repeatableByOffset(group, log, start))
+                .reduce(Repeatable.NOTHING, Repeatable::plus);
+        requireNoneForgotten(found, "Nothing was changed.");
+        if (!found.repeats()
+                && found.hasOlderJobs()
+                && start.micros() >= group.entry().options().startMicros()) {
+            throw nothingToRepeat();
+        }
+        if (dryRun) {
+            return;
+        }
+        if (hasJobs) {
+            // Where a group has no records, only its start says which earlier messages are its jobs. So the start moves
+            // last.
+            var repeat = new ClaimCall.Repeat(start.micros(), includeSkipped, false);
+            logs(group)
+                    .forEach(log -> requireNoneForgotten(
+                            openLogs.rewind(log.spec(), Deadline.in(timeout), () -> call(group, log, repeat)),
+                            "Other partitions may have moved."));
+            groups.startNoLaterThan(name, start);
+        } else {
+            groups.startNoLaterThan(name, start);
+            logs(group).forEach(log -> moveOffsetBack(group, log, start));
+        }
     }
 
-    /** Stores an offset, and returns the unfinished jobs that a group loses by it. */
-    public ScheduledEvents.Count storeOffset(OffsetService.Place place, long offset) {
-        ScheduledEvents.Count dropped = place.kind() == ConsumerKey.Kind.CONSUMER_GROUP
-                ? scheduled.upTo(offset, place)
-                : ScheduledEvents.Count.NONE;
-        offsets.store(place, offset);
-        cancelDeletions(place);
-        return dropped;
+    private static KeptlogException nothingToRepeat() {
+        return new KeptlogException(
+                ErrorCode.NOTHING_TO_REPEAT,
+                "A reset only repeats jobs, and this group has none to repeat from that time on. Nothing was changed. To end"
+                        + " the jobs before that time, skip them: 'keptlog group skip --before', or jobs/skip with 'before'.",
+                TO);
     }
 
-    public void deleteOffset(OffsetService.Place place) {
-        offsets.delete(place);
-        cancelDeletions(place);
+    private static void requireNoneForgotten(Repeatable found, String effect) {
+        if (found.forgotten() > 0) {
+            throw new KeptlogException(
+                    ErrorCode.JOB_ENDS_FORGOTTEN,
+                    "The group has forgotten how " + found.forgotten() + " of the jobs from that time on have ended, so"
+                            + " they may have been skipped or cancelled. " + effect + " Choose a later time, or add"
+                            + " 'include_skipped' (--include-skipped) to run all jobs.",
+                    TO);
+        }
     }
 
-    private void cancelDeletions(OffsetService.Place place) {
-        if (place.kind() == ConsumerKey.Kind.CONSUMER_GROUP) {
-            GroupView group = groups.get(place.stream(), place.topic(), place.consumer());
-            PartitionLog log = openLogs.findNow(CatalogLookup.partition(group.topic(), place.partitionId()));
-            // A group that only polls stores offsets all the time, and the owner sees when those go back.
-            if (log != null && group.entry().claimed()) {
-                cancelDeletions(group, log);
+    private Repeatable repeatableByOffset(GroupView group, PartitionLog log, StartPoint start) {
+        OptionalLong stored = offsets.find(place(group, log));
+        long position = stored.isPresent() ? stored.getAsLong() + 1 : GroupStart.first(group.entry(), log);
+        long target = nextOffset(log, start);
+        return new Repeatable(target < position, Math.max(position, log.status().firstOffset()) < target, 0);
+    }
+
+    private void moveOffsetBack(GroupView group, PartitionLog log, StartPoint start) {
+        boolean unused = openLogs.rewind(log.spec(), Deadline.in(timeout), () -> {
+            long next = nextOffset(log, start);
+            boolean movesBack = offsets.find(place(group, log)).orElse(-1) >= next;
+            if (movesBack) {
+                move(place(group, log), next);
             }
+            if (!log.isOwnedHere()) {
+                cancelDeletions(group, log);
+                if (movesBack && next > 0 && next < log.status().firstOffset()) {
+                    // The owner has deleted the first of those messages meanwhile, and they must not count as lost.
+                    move(place(group, log), nextOffset(log, start));
+                }
+            }
+            return true;
+        });
+    }
+
+    /** No offset can say "before the first message" or "among the carried ones". Then this is 0, and the group's start decides. */
+    private long nextOffset(PartitionLog log, StartPoint start) {
+        long next = GroupStart.offset(start.micros(), log);
+        CarryLog carry = next > 0 && next <= log.status().firstOffset() ? openLogs.carryLog(catalog, log.spec()) : null;
+        return carry != null && carry.hasSince(start.micros()) ? 0 : next;
+    }
+
+    private void move(OffsetService.Place place, long nextOffset) {
+        if (nextOffset > 0) {
+            offsets.store(place, nextOffset - 1);
+        } else {
+            offsets.delete(place);
         }
     }
 
@@ -188,17 +185,6 @@ public final class GroupReset {
         }
     }
 
-    /** The scheduled events that a group passes because of its option {@code start}, if it has not begun yet. */
-    public ScheduledEvents.Count passedAtStart(GroupView group) {
-        GroupOptions options = group.entry().options();
-        // Count without checking the caller again. The request has already stored its change, and this count only
-        // yields a warning. If that change was a definitions file that replaced the caller's own token, a check would
-        // turn the success into an error.
-        return options.keepScheduled() || group.entry().claimed()
-                ? ScheduledEvents.Count.NONE
-                : CallerCheck.without(() -> scheduled.beforeStart(group.topic(), group.entry()));
-    }
-
     /** Whether a change of the options has named a start that the group has not taken. */
     public boolean hasIgnoredStart(GroupView before, GroupView after, String asked) {
         StartPoint start = StartPoint.parse(asked, TO, clock.instant(), ErrorCode.INVALID_OPTION_VALUE);
@@ -208,50 +194,36 @@ public final class GroupReset {
                 && (start.isNow() || start.micros() != micros);
     }
 
-    /** Moves the group past every message that is visible now, whatever the clock says. */
+    /** Discards all jobs of a queue, up to the last message that is visible now, whatever the clock says. */
     public void toEnd(GroupName name, int userId) {
         groups.requireMayMove(name, userId);
         GroupView group = groups.get(name.stream(), name.topic(), name.group());
-        forEachLog(group, log -> {
+        logs(group).forEach(log -> {
             try {
-                long unused = router.call(log.spec(), group.id(), new ClaimCall.Purge(), Deadline.in(timeout));
+                long unused = call(group, log, new ClaimCall.Purge());
             } catch (KeptlogException e) {
                 if (!PURGED_BY_OFFSET.contains(e.code())) {
                     throw e;
                 }
-                move(name, group, log, log.status().visibleEnd());
+                long end = log.status().visibleEnd();
+                if (end > 0) {
+                    offsets.overwrite(place(group, log), end - 1);
+                }
             }
         });
     }
 
-    private void forEachLog(GroupView group, Consumer<PartitionLog> action) {
-        for (PartitionSpec partition : group.topic().specs()) {
-            action.accept(openLogs.require(partition, Deadline.in(timeout), ErrorCode.TRANSIENT_NOT_ACCEPTED));
-        }
+    /** Opens each log only when the stream reaches it. */
+    private Stream<PartitionLog> logs(GroupView group) {
+        return group.topic().specs().stream()
+                .map(partition -> openLogs.require(partition, Deadline.in(timeout), ErrorCode.TRANSIENT_NOT_ACCEPTED));
     }
 
-    private void move(GroupName name, GroupView group, PartitionLog log, long nextOffset) {
-        var place = new OffsetService.Place(
-                name.stream(),
-                name.topic(),
-                ConsumerKey.Kind.CONSUMER_GROUP,
-                new Identifier.Numeric(group.id()),
-                log.spec().ref().partitionId(),
-                null);
-        if (nextOffset > 0) {
-            offsets.store(place, nextOffset - 1);
-        } else {
-            deleteIfStored(place);
-        }
+    private <R> R call(GroupView group, PartitionLog log, ClaimCall<R> call) {
+        return router.call(log.spec(), group.id(), call, Deadline.in(timeout));
     }
 
-    private void deleteIfStored(OffsetService.Place place) {
-        try {
-            offsets.delete(place);
-        } catch (KeptlogException e) {
-            if (e.code() != ErrorCode.CONSUMER_OFFSET_NOT_FOUND) {
-                throw e;
-            }
-        }
+    private static OffsetService.Place place(GroupView group, PartitionLog log) {
+        return OffsetService.Place.ofGroup(log.spec(), group.id());
     }
 }

@@ -91,8 +91,6 @@ public final class GroupService {
                             // A program that writes these back would name the target twice.
                             .filter(o -> o != GroupOption.DEAD_LETTER_QUEUE)
                             .filter(o -> o != GroupOption.QUEUE || options.queue() != null)
-                            .filter(o -> o != GroupOption.KEEP_SCHEDULED
-                                    || options.explicit().contains(o.key()))
                             .map(o -> new OptionValue(
                                     o.key(),
                                     o.kind(),
@@ -329,19 +327,6 @@ public final class GroupService {
         if (!renamed.name().equals(name)) {
             QueueNames.requireMayRenameTopic(state, renamed.streamId(), userId);
         }
-    }
-
-    /** Sets the start for a reset that keeps scheduled events. See {@link GroupStarts.Lookup#reset}. */
-    void startAt(GroupName name, StartPoint start, boolean rewinds, int userId) {
-        Change change = changeOf(
-                Map.of(START, start.time(), GroupOption.KEEP_SCHEDULED.key(), "true"),
-                Set.of(),
-                userId,
-                UnaryOperator.identity());
-        change(
-                name,
-                (state, topic, group, lookup) ->
-                        lookup.reset(topic, group, change.apply(state, topic, group), start, rewinds));
     }
 
     /** Moves the start back to this one, where it is later. */

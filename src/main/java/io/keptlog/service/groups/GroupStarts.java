@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Turns the start of a group into {@link StartOffset}s, at the moment when the group begins to protect its jobs. From
- * then on, its options can only move the start back, and only a reset can move it forward. Thread-safe.
+ * then on, the start can only move back. Thread-safe.
  */
 public final class GroupStarts {
     private static final Logger LOG = LoggerFactory.getLogger(GroupStarts.class);
@@ -124,7 +124,8 @@ public final class GroupStarts {
         private Lookup() {}
 
         /**
-         * The entry of a group that begins to protect its jobs.
+         * The entry of a group that begins to protect its jobs. They include the events that were sent before its start
+         * and are due after it.
          *
          * @param start the text of its option {@code start}, if it has one
          */
@@ -132,7 +133,10 @@ public final class GroupStarts {
             StartPoint point = start == null
                     ? StartPoint.FIRST
                     : new StartPoint(start, group.options().startMicros());
-            return withStarts(topic, group, partition -> at(point, partition));
+            GroupEntry entry = point.micros() == GroupOptions.FIRST
+                    ? group
+                    : group.with(group.options().keepingScheduled());
+            return withStarts(topic, entry, partition -> at(point, partition));
         }
 
         /** The entry after a change of its options that names a start. One that is not earlier has no effect. */
@@ -151,22 +155,6 @@ public final class GroupStarts {
             long micros = Math.min(start.micros(), group.options().startMicros());
             return withStarts(
                     topic, old.with(old.options().withStart(micros)), partition -> earlier(old, start, partition));
-        }
-
-        /**
-         * The entry after a reset that sets the start.
-         *
-         * @param rewinds whether the group keeps its older jobs that are carried or belong to a queue. It must stay
-         *     owed these if its records are lost
-         */
-        GroupEntry reset(TopicEntry topic, GroupEntry before, GroupEntry after, StartPoint start, boolean rewinds) {
-            GroupEntry old = rewinds ? stored(topic, before) : before;
-            return withStarts(
-                    topic,
-                    after,
-                    partition -> rewinds && (after.options().queue() != null || hasCarryLog(partition))
-                            ? earlier(old, start, partition)
-                            : at(start, partition));
         }
 
         private StartOffset earlier(GroupEntry group, StartPoint start, PartitionSpec partition) {
@@ -230,7 +218,7 @@ public final class GroupStarts {
                                 partition.incarnation(),
                                 epoch,
                                 early && group.claimed() && hasCarryLog(partition)
-                                        ? firstCarried(micros, offset, partition)
+                                        ? firstCarried(micros, offset, openLogs.carryLog(catalog, partition))
                                         : offset,
                                 early,
                                 0,
@@ -272,8 +260,7 @@ public final class GroupStarts {
     }
 
     /** The lowest offset of a carried message that was appended at this time or later; else the end. */
-    private long firstCarried(long micros, long endOffset, PartitionSpec partition) {
-        CarryLog carry = openLogs.carryLog(catalog, partition);
+    static long firstCarried(long micros, long endOffset, @Nullable CarryLog carry) {
         if (carry == null || micros == GroupOptions.FIRST) {
             return 0;
         }

@@ -20,10 +20,12 @@ import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.FormatGate;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.groups.ClaimService.Group;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -207,12 +209,24 @@ public final class JobService {
         return queue == null ? null : queue.name();
     }
 
+    /** @param id says which id the job's message must have, because a purge or a restore can give its offset to another message */
+    public record Named(Position position, MessageSearch id) {}
+
     /**
-     * @param named null to choose by the other three
+     * @param named null to choose by the other components
      * @param state with named jobs, only those of this state
+     * @param before without a state, it chooses the backlog; see {@link JobChoice#beforeOffset}
      */
     public record Selection(
-            @Nullable List<Position> named, @Nullable JobState state, byte @Nullable [] key, @Nullable String reason) {}
+            @Nullable List<Named> named,
+            @Nullable JobState state,
+            byte @Nullable [] key,
+            @Nullable String reason,
+            Backlogs.@Nullable Limit before) {
+        boolean isWholeBacklog() {
+            return before != null && state == null && key == null && reason == null;
+        }
+    }
 
     /** @param more whether the time was over before all jobs were looked at */
     public record Outcome(long count, boolean more, boolean groupIsPaused) {}
@@ -227,6 +241,9 @@ public final class JobService {
 
     private Outcome decideInSteps(GroupName name, Action action, Selection selection, boolean dryRun) {
         Group group = Group.find(catalog.state(), name);
+        if (selection.before != null) {
+            new FormatGate(catalog).require(Format.MANAGE_JOBS, "Decisions about the jobs before a time or an offset");
+        }
         Map<PartitionSpec, JobChoice> choices = choices(group, selection);
         boolean paused = group.entry().options().paused();
         if (!dryRun && !group.entry().claimed()) {
@@ -258,7 +275,7 @@ public final class JobService {
                     "The chosen jobs may be among those that the group cannot read yet. " + limit,
                     1);
         }
-        return new Outcome(count, limit != null && !dryRun, paused);
+        return new Outcome(count, limit != null && (!dryRun || selection.before != null), paused);
     }
 
     /**
@@ -267,7 +284,8 @@ public final class JobService {
      * @param refusal is thrown if the selection has others
      */
     public Outcome cancel(GroupName name, Selection selection, boolean dryRun, KeptlogException refusal) {
-        var scheduled = new Selection(selection.named, JobState.SCHEDULED, selection.key, selection.reason);
+        var scheduled =
+                new Selection(selection.named, JobState.SCHEDULED, selection.key, selection.reason, selection.before);
         boolean allowed = selection.named == null
                 ? selection.state == JobState.SCHEDULED
                 : decide(name, Action.SKIP, scheduled, true).count >= decide(name, Action.SKIP, selection, true).count;
@@ -293,27 +311,64 @@ public final class JobService {
                 .sum();
     }
 
-    private static Map<PartitionSpec, JobChoice> choices(Group group, Selection selection) {
+    private Map<PartitionSpec, JobChoice> choices(Group group, Selection selection) {
         Map<PartitionSpec, JobChoice> choices = new LinkedHashMap<>();
-        if (selection.named == null) {
+        if (selection.named != null) {
+            selection.named.stream()
+                    .collect(Collectors.groupingBy(job -> job.position.partitionId))
+                    .forEach((partitionId, jobs) -> {
+                        PartitionSpec partition = CatalogLookup.partition(group.topic(), partitionId);
+                        requireIds(partition, jobs);
+                        List<Long> offsets = jobs.stream()
+                                .map(job -> job.position.offset)
+                                .distinct()
+                                .sorted()
+                                .toList();
+                        choices.put(partition, new JobChoice(offsets, selection.state, null, null));
+                    });
+        } else if (selection.before != null) {
+            selection
+                    .before
+                    .ends()
+                    .forEach((partition, end) -> choices.put(
+                            partition,
+                            new JobChoice(null, selection.state, selection.key, selection.reason, null, end)));
+        } else {
             var choice = new JobChoice(null, selection.state, selection.key, selection.reason);
             group.topic().specs().forEach(partition -> choices.put(partition, choice));
-        } else {
-            selection.named.stream()
-                    .collect(Collectors.groupingBy(Position::partitionId))
-                    .forEach((partitionId, jobs) -> choices.put(
-                            CatalogLookup.partition(group.topic(), partitionId),
-                            new JobChoice(
-                                    jobs.stream()
-                                            .map(Position::offset)
-                                            .distinct()
-                                            .sorted()
-                                            .toList(),
-                                    selection.state,
-                                    null,
-                                    null)));
         }
         return choices;
+    }
+
+    /** A message that retention has deleted passes, because no other message of this incarnation gets its offset. */
+    private void requireIds(PartitionSpec partition, List<Named> jobs) {
+        Map<Long, List<Named>> byOffset = jobs.stream()
+                .filter(job -> !job.id.equals(MessageSearch.ANY))
+                .collect(Collectors.groupingBy(job -> job.position.offset));
+        long[] offsets =
+                byOffset.keySet().stream().mapToLong(Long::longValue).sorted().toArray();
+        if (offsets.length == 0) {
+            return;
+        }
+        PartitionLog log = openLogs.require(partition, Deadline.in(writeTimeout), ErrorCode.TRANSIENT_NOT_ACCEPTED);
+        if (offsets[offsets.length - 1] >= log.status().visibleEnd()) {
+            throw otherMessage(partition, offsets[offsets.length - 1], "does not exist");
+        }
+        var unused = new JobMessages(catalog, openLogs, log, offsets, Map.of())
+                .forEach((index, message, attributes) -> {
+                    if (!byOffset.getOrDefault(offsets[index], List.of()).stream()
+                            .allMatch(job -> job.id.matches(message))) {
+                        throw otherMessage(partition, offsets[index], "has another id");
+                    }
+                });
+    }
+
+    private static KeptlogException otherMessage(PartitionSpec partition, long offset, String finding) {
+        return new KeptlogException(
+                ErrorCode.NOT_FOUND,
+                "Message " + partition.ref().partitionId() + "/" + offset + " " + finding
+                        + ". A purge, a restore or a recovery may have removed the job. Nothing was changed.",
+                "jobs");
     }
 
     private <R> R call(Group group, PartitionSpec partition, ClaimCall<R> call) {

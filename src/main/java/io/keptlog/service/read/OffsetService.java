@@ -71,14 +71,40 @@ public final class OffsetService {
             ConsumerKey.Kind kind,
             Identifier consumer,
             long partitionId,
-            @Nullable PartitionContext context) {}
+            @Nullable PartitionContext context) {
+        /** Names a group in this incarnation of a partition. */
+        public static Place ofGroup(PartitionSpec partition, int groupId) {
+            return new Place(
+                    new Identifier.Numeric(partition.ref().streamId()),
+                    new Identifier.Numeric(partition.ref().topicId()),
+                    ConsumerKey.Kind.CONSUMER_GROUP,
+                    new Identifier.Numeric(groupId),
+                    partition.ref().partitionId(),
+                    PartitionContext.of(partition));
+        }
+    }
 
-    private record Resolved(TopicEntry topic, PartitionSpec partition, ConsumerKey consumer) {}
+    private record Resolved(TopicEntry topic, PartitionSpec partition, ConsumerKey consumer) {
+        @Nullable
+        GroupEntry group() {
+            return consumer.kind() == ConsumerKey.Kind.CONSUMER_GROUP
+                    ? topic.groups().get(consumer.id())
+                    : null;
+        }
+    }
 
     /** @param offset unsigned 64-bit number, at most that of the newest visible message. A lower one than stored rewinds the consumer */
     public void store(Place place, long offset) {
+        store(resolveForChange(place), offset);
+    }
+
+    /** Also stores the offset of a queue or of a group that has claimed, which discards all that the group knows of its jobs. */
+    public void overwrite(Place place, long offset) {
+        store(resolve(place, Missing.SPECIFIC), offset);
+    }
+
+    private void store(Resolved at, long offset) {
         Deadline deadline = Deadline.in(writeTimeout);
-        Resolved at = resolve(place, Missing.SPECIFIC);
         long visibleEnd = visibleEnd(openLogs.find(at.partition(), deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED));
         if (offset < 0 || offset >= visibleEnd) {
             throw new KeptlogException(
@@ -94,20 +120,30 @@ public final class OffsetService {
 
     public void delete(Place place) {
         Deadline deadline = Deadline.in(writeTimeout);
-        Resolved at = resolve(place, Missing.SPECIFIC);
+        Resolved at = resolveForChange(place);
         write(at, movingTo(-1, at, () -> offsets.delete(at.partition(), at.consumer()), deadline), deadline);
+    }
+
+    private Resolved resolveForChange(Place place) {
+        Resolved at = resolve(place, Missing.SPECIFIC);
+        GroupEntry group = at.group();
+        if (group != null && !group.takesOffsets()) {
+            throw new KeptlogException(
+                    ErrorCode.GROUP_TAKES_NO_OFFSET,
+                    "The group '" + group.name() + "' hands out jobs, so changing its offset would end or repeat them."
+                            + " Nothing was changed. Use 'keptlog tail' to look at the messages, 'keptlog group reset' to"
+                            + " repeat jobs, or 'keptlog group skip' to end them.",
+                    "consumer_id");
+        }
+        return at;
     }
 
     /** A group that commits offsets as it reads on must not keep retention from deleting, so only a move back takes the lock. */
     private LongSupplier movingTo(long offset, Resolved at, LongSupplier change, Deadline deadline) {
-        GroupEntry group = at.consumer().kind() == ConsumerKey.Kind.CONSUMER_GROUP
-                ? at.topic().groups().get(at.consumer().id())
-                : null;
-        // A group that claims may have finished jobs beyond its stored offset.
+        GroupEntry group = at.group();
         boolean back = group != null
                 && group.protectsJobs()
-                && (group.claimed()
-                        || offset < offsets.get(at.partition(), at.consumer()).orElse(Long.MAX_VALUE));
+                && offset < offsets.get(at.partition(), at.consumer()).orElse(Long.MAX_VALUE);
         return back ? () -> openLogs.rewind(at.partition(), deadline, change::getAsLong) : change;
     }
 
@@ -138,6 +174,12 @@ public final class OffsetService {
      * @param currentOffset offset of the partition's newest visible message, 0 when there is none
      */
     public record StoredOffset(int partitionId, long currentOffset, long storedOffset) {}
+
+    /** Returns the stored offset, if there is one. */
+    public OptionalLong find(Place place) {
+        Resolved at = resolve(place, Missing.SPECIFIC);
+        return offsets.get(at.partition(), at.consumer());
+    }
 
     public StoredOffset get(Place place) {
         Resolved at = resolve(place, Missing.PLAIN);

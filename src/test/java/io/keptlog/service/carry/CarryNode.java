@@ -39,6 +39,7 @@ import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.catalog.DeletionWorker;
 import io.keptlog.service.catalog.PartitionCreator;
+import io.keptlog.service.groups.Backlogs;
 import io.keptlog.service.groups.ClaimService;
 import io.keptlog.service.groups.ClaimService.ClaimRequest;
 import io.keptlog.service.groups.ClaimService.Claimed;
@@ -50,7 +51,6 @@ import io.keptlog.service.groups.GroupServices;
 import io.keptlog.service.groups.GroupStarts;
 import io.keptlog.service.groups.JobService;
 import io.keptlog.service.groups.LocalClaims;
-import io.keptlog.service.groups.ScheduledEvents;
 import io.keptlog.service.read.OffsetService;
 import io.keptlog.service.retention.DeletionGuard;
 import io.keptlog.service.retention.DiskSpace;
@@ -115,6 +115,7 @@ final class CarryNode implements AutoCloseable {
     GroupService groups;
     GroupStarts starts;
     GroupReset resets;
+    private Backlogs backlogs;
     RetentionService retention;
     CarryCleaner cleaner;
     volatile long wallMillis = 1_800_000_000_000L;
@@ -201,14 +202,9 @@ final class CarryNode implements AutoCloseable {
                 store.catalog, openLogs, router, store.reports, deadLetters, creator, POOL, DiskSpace.AMPLE);
         claims = new ClaimService(store.catalog, openLogs, router, starts, new WaitingClients(10, 10), PATIENCE);
         jobs = new JobService(store.catalog, openLogs, router, claims, PATIENCE);
-        resets = new GroupReset(
-                groups,
-                new OffsetService(store.catalog, openLogs, store.offsets, strategies, PATIENCE),
-                openLogs,
-                router,
-                new ScheduledEvents(store.catalog, openLogs, router, clock),
-                clock,
-                PATIENCE);
+        var offsets = new OffsetService(store.catalog, openLogs, store.offsets, strategies, PATIENCE);
+        backlogs = new Backlogs(store.catalog, openLogs, offsets, jobs, clock);
+        resets = new GroupReset(groups, offsets, openLogs, router, store.catalog, clock, PATIENCE);
         var needs = new Needs(store.catalog, this::ask, clock);
         var copies = new RetriedCopies(store.catalog, router);
         var carrier = new Carrier(store.catalog, openLogs, needs, creator, archive, copies, POOL);
@@ -447,8 +443,13 @@ final class CarryNode implements AutoCloseable {
     }
 
     long decide(String group, Action action, JobState state) {
-        return jobs.decide(name(group), action, new JobService.Selection(null, state, null, null), false)
+        return jobs.decide(name(group), action, new JobService.Selection(null, state, null, null, null), false)
                 .count();
+    }
+
+    long skipBefore(String group, String time) {
+        var backlog = new JobService.Selection(null, null, null, null, backlogs.beforeTime(name(group), time, null));
+        return backlogs.skip(name(group), backlog, false).count();
     }
 
     Progress progress(String group) {

@@ -19,7 +19,6 @@ import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.carry.CarryNode.Claim;
 import io.keptlog.service.carry.CarryNode.Message;
-import io.keptlog.service.groups.ScheduledEvents.Count;
 import io.keptlog.service.retention.SpaceGate;
 import io.keptlog.storage.Archive;
 import io.keptlog.storage.PartitionLog;
@@ -542,22 +541,9 @@ class CarryTest {
     }
 
     @Test
-    void aResetSaysHowManyScheduledEventsItDrops() {
-        oneCarriedAndOneReminderInPlace();
-        assertThat(node.resets.reset(CarryNode.name(GROUP), "now", null, true, 0))
-                .isEqualTo(new Count(2, 6, true, false));
-        assertThat(node.progress(GROUP).jobs().scheduled()).isEqualTo(2);
-        assertThat(node.resets.reset(CarryNode.name(GROUP), "now", null, false, 0))
-                .isEqualTo(new Count(2, 6, true, false));
-        node.passes(MONTH);
-        assertThat(node.work(GROUP)).isEmpty();
-    }
-
-    @Test
-    void aResetCanKeepTheScheduledEvents() {
+    void skippingTheBacklogKeepsTheScheduledEvents() {
         List<Message> reminders = oneCarriedAndOneReminderInPlace();
-        assertThat(node.resets.reset(CarryNode.name(GROUP), "now", true, false, 0))
-                .isEqualTo(new Count(2, 6, true, true));
+        assertThat(node.skipBefore(GROUP, "now")).isEqualTo(6);
         node.passes(Duration.ofSeconds(1));
         traffic();
         node.kill();
@@ -569,7 +555,7 @@ class CarryTest {
     @Test
     void aResetToTheFirstMessageKeepsTheCarriedScheduledEvents() {
         List<Message> reminders = oneCarriedAndOneReminderInPlace();
-        node.resets.reset(CarryNode.name(GROUP), "first", null, false, 0);
+        node.resets.reset(CarryNode.name(GROUP), "first", false, false, 0);
         assertThat(node.work(GROUP))
                 .as("the carried dead letter, and all in the log but one")
                 .hasSize((int) node.log().status().messages());

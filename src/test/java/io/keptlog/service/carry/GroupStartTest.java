@@ -107,30 +107,25 @@ class GroupStartTest {
         assertThat(node.work(GROUP)).isEqualTo(sent);
     }
 
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void aClockThatWasAheadAtTheCreationDropsNothing(boolean keepsScheduled) {
+    @Test
+    void aClockThatWasAheadAtTheCreationDropsNothing() {
         send(1);
-        clockAheadWhile(() -> node.group(GROUP, "start", "now", "keep_scheduled", "" + keepsScheduled));
+        clockAheadWhile(() -> node.group(GROUP, "start", "now"));
         List<Message> sent = send(3);
         expire();
 
         assertThat(node.work(GROUP)).isEqualTo(sent);
     }
 
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void nowPassesMessagesThatAreDatedInTheFuture(boolean keepsScheduled) {
+    @Test
+    void nowPassesMessagesThatAreDatedInTheFuture() {
         clockAheadWhile(() -> send(2));
-        node.group(GROUP, "start", "now", "keep_scheduled", "" + keepsScheduled);
+        node.group(GROUP, "start", "now");
         List<Message> sent = send(1);
         assertThat(node.work(GROUP)).isEqualTo(sent);
 
         send(2);
-        assertThat(node.resets
-                        .reset(CarryNode.name(GROUP), "now", null, false, 0)
-                        .jobs())
-                .isEqualTo(2);
+        assertThat(node.skipBefore(GROUP, "now")).isEqualTo(2);
         assertThat(node.work(GROUP)).isEmpty();
     }
 

@@ -74,7 +74,7 @@ class OwedJobsTest {
     }
 
     private void reset(String to) {
-        node.resets.reset(CarryNode.name(GROUP), to, null, false, 0);
+        node.resets.reset(CarryNode.name(GROUP), to, false, false, 0);
     }
 
     @ParameterizedTest
@@ -117,14 +117,13 @@ class OwedJobsTest {
     }
 
     @Test
-    void aResetBackAfterOneToNowBringsNoFinishedMessageThatWasCarriedForOthers() {
+    void aResetBringsNoFinishedMessageThatWasCarriedForOthers() {
         node.group(GROUP);
         node.group("other");
         send(1);
         assertThat(node.work(GROUP)).hasSize(1);
         node.release(node.claim("other", 1), Outcome.REJECT, null);
         expireAll();
-        node.resets.reset(CarryNode.name(GROUP), "now", true, false, 0);
         reset("first");
         assertThat(node.work(GROUP)).isEmpty();
     }
@@ -205,9 +204,60 @@ class OwedJobsTest {
         Message unread = node.send("ben", 0);
         node.passes(Duration.ofSeconds(20));
 
+        assertThat(catchThrowable(() -> reset("10s"))).hasMessageContaining("skip");
+
+        assertThat(node.work(GROUP)).containsExactly(unread);
+        Message recent = node.send("carl", 0);
+        node.work(GROUP);
+
         reset("10s");
 
-        assertThat(node.work(GROUP)).containsExactly(running, unread);
+        assertThat(node.work(GROUP)).containsExactly(running, recent);
+    }
+
+    @Test
+    void aResetRunsNoSkippedEventFromTheCarryLogUnlessItIsAskedTo() {
+        node.group(GROUP);
+        Message reminder = reminder(DAY);
+        assertThat(node.work(GROUP)).isEmpty();
+        expireAll();
+        assertThat(node.decide(GROUP, Action.SKIP, JobState.SCHEDULED)).isOne();
+
+        reset("first");
+        assertThat(node.progress(GROUP).jobs().scheduled()).isZero();
+
+        node.resets.reset(CarryNode.name(GROUP), "first", true, false, 0);
+        node.passes(DAY);
+        assertThat(node.work(GROUP)).containsExactly(reminder);
+    }
+
+    @Test
+    void newMessagesRunAtTheOffsetsOfSkippedJobsThatARepairHasCut() throws IOException {
+        node.group(GROUP);
+        send(2);
+        node.work(GROUP);
+        send(2);
+        assertThat(node.skipBefore(GROUP, "now")).isEqualTo(2);
+        reset("first");
+        node.repairFirstBatch(node.log(), RepairPlan.Mode.CUT);
+
+        List<Message> sent = send(5);
+
+        assertThat(node.work(GROUP)).isEqualTo(sent);
+    }
+
+    @Test
+    void aSkipByTimeTellsCarriedJobsApart() {
+        node.group(GROUP);
+        deadLetter("anna");
+        node.passes(Duration.ofHours(1));
+        Message newer = deadLetter("ben");
+        expireAll();
+
+        assertThat(node.skipBefore(GROUP, "30m")).isOne();
+
+        assertThat(node.decide(GROUP, Action.RETRY, JobState.DEAD)).isOne();
+        assertThat(node.work(GROUP)).containsExactly(newer);
     }
 
     @Test
@@ -429,15 +479,12 @@ class OwedJobsTest {
     }
 
     @Test
-    void aResetBeforeTheFirstClaimSaysHowManyJobsItDiscards() {
+    void aSkipBeforeTheFirstClaimCountsItsJobs() {
         node.group(GROUP);
         send(2);
         node.passes(Duration.ofSeconds(1));
 
-        assertThat(node.resets
-                        .reset(CarryNode.name(GROUP), "now", null, false, 0)
-                        .jobs())
-                .isEqualTo(2);
+        assertThat(node.skipBefore(GROUP, "now")).isEqualTo(2);
     }
 
     @ParameterizedTest
@@ -490,7 +537,7 @@ class OwedJobsTest {
         reminder(DAY);
         send(2);
         node.passes(Duration.ofSeconds(1));
-        node.group(GROUP, "start", "now", "keep_scheduled", "true");
+        node.group(GROUP, "start", "now");
         node.passes(Duration.ofMinutes(2));
 
         assertThat(node.progress(GROUP).jobs().scheduled()).isEqualTo(2);
@@ -547,7 +594,7 @@ class OwedJobsTest {
     void aGroupThatKeepsScheduledEventsRunsTheNewMessagesAtOffsetsThatWereCutBeforeItsStart() throws IOException {
         send(3);
         node.passes(Duration.ofSeconds(1));
-        node.group(GROUP, "start", "now", "keep_scheduled", "true");
+        node.group(GROUP, "start", "now");
         assertThat(node.work(GROUP)).isEmpty();
         node.repairFirstBatch(node.log(), RepairPlan.Mode.CUT);
 
@@ -589,7 +636,7 @@ class OwedJobsTest {
         reminder(DAY);
         send(2);
         node.passes(Duration.ofSeconds(1));
-        node.group(GROUP, "start", "now", "keep_scheduled", "true");
+        node.group(GROUP, "start", "now");
 
         node.repairFirstBatch(node.log(), RepairPlan.Mode.KEEP_BEYOND);
 

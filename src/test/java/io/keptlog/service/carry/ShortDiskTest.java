@@ -129,7 +129,7 @@ class ShortDiskTest {
         node.cleanUp();
         assertThat(node.first()).isZero();
 
-        node.resets.reset(CarryNode.name(QUEUE), "first", null, false, 0);
+        node.resets.reset(CarryNode.name(QUEUE), "first", false, false, 0);
         node.store.offsets.delete(node.log().spec(), reader);
         node.cleanUp();
         assertThat(node.work(QUEUE)).hasSize(34);
