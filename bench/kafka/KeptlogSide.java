@@ -34,7 +34,7 @@ final class KeptlogSide implements Side {
                         STREAM,
                         topic,
                         setup.partitions(),
-                        Map.of("durability", setup.synced() ? "persisted" : "replicated"));
+                        Map.of("durability", setup.synced() ? "persisted" : "replicated", "consumer_offset_durability", "replicated"));
         producer = client.newProducer().build();
         threads = settings.containsKey("threads");
     }

@@ -77,7 +77,7 @@ function danger({stream, topic, at}, again) {
 function addPartitions({at}, again) {
   dialog('Add partitions', (close) =>
     form(
-      [field('Number of new partitions', input('partitions_count', {type: 'number', min: 1, max: 1000, value: 1, required: true}), 'Messages with the same key may go to a different partition afterwards.')],
+      [field('Number of new partitions', input('partitions_count', {type: 'number', min: 1, max: 1000, value: 1, required: true}), 'Messages with the same key may go to a different partition afterwards, so groups that keep an order must first finish their jobs.')],
       'Add',
       async (values) => {
         await post(`${at}/partitions`, {partitions_count: Number(values.partitions_count)});

@@ -132,15 +132,15 @@ async function createTopic(stream) {
   dialog('Create a topic', (close) =>
     form(
       [
-        field('Name', input('name', {required: true, ...NOT_AN_ID}), 'For example orders. You can change the name later, but not the durability: it is “replicated” unless you choose another under Options.'),
+        field('Name', input('name', {required: true, ...NOT_AN_ID}), 'For example orders. You can change the name later, but not the durability: it is “persisted” unless you choose another under Options.'),
         h(
           'details',
           {},
           h('summary', {}, 'Options'),
-          choice('Durability', 'durability', policies, 'replicated'),
+          choice('Durability', 'durability', policies, 'persisted'),
           field('Partitions', input('partitions_count', {required: true, type: 'number', min: 0, max: 1000, value: PARTITIONS_DEFAULT}), 'Messages are in order within a partition. You can add partitions later.'),
           others.filter((o) => FIRST.includes(o.key)).map(optionField),
-          choice('Durability of consumer offsets', 'consumer_offset_durability', OFFSET_POLICIES, 'replicated'),
+          choice('Durability of consumer offsets', 'consumer_offset_durability', OFFSET_POLICIES, 'persisted'),
           others.filter((o) => !FIRST.includes(o.key)).map(optionField),
         ),
       ],

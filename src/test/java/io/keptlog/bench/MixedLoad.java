@@ -262,6 +262,8 @@ final class MixedLoad implements AutoCloseable {
                         Map.of(
                                 "durability",
                                 durability,
+                                "consumer_offset_durability",
+                                "replicated",
                                 "stored_compression",
                                 compression,
                                 "segment_size",

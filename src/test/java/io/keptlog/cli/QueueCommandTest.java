@@ -24,7 +24,7 @@ class QueueCommandTest {
             throws IOException {
         CommandUser user = CommandUser.of(root, port, directory);
         root.createStream("post-office");
-        user.run("topic create post-office plain");
+        user.run("topic create post-office plain --durability replicated");
 
         assertThat(user.run("queue create post-office dead --topic plain").err())
                 .contains("stable storage");

@@ -53,7 +53,7 @@ public final class TopicCommand {
     @Command(
             description = "Creates a topic. Its durability cannot be changed later.",
             preprocessor = OptionAfterO.class,
-            footer = "Example: keptlog topic create shop orders --durability persisted -c message_expiry='7 days'")
+            footer = "Example: keptlog topic create shop orders -c message_expiry='7 days'")
     void create(
             @Mixin ServerOptions server,
             @Mixin OutputOption output,
@@ -68,8 +68,8 @@ public final class TopicCommand {
                             names = "--durability",
                             paramLabel = "LEVEL",
                             completionCandidates = Levels.class,
-                            description = "What an acknowledged message survives. replicated (default): a crash of the"
-                                    + " server. persisted: a power failure as well.")
+                            description = "What an acknowledged message survives. replicated: a crash of the"
+                                    + " server. persisted (default): a power failure as well.")
                     @Nullable
                     String durability,
             @Option(
@@ -77,7 +77,7 @@ public final class TopicCommand {
                             paramLabel = "LEVEL",
                             completionCandidates = Levels.class,
                             description =
-                                    "The same for stored consumer offsets. Default: replicated, whatever --durability says.")
+                                    "The same for stored consumer offsets. Default: persisted, whatever --durability says.")
                     @Nullable
                     String offsetDurability,
             @Option(
@@ -93,6 +93,9 @@ public final class TopicCommand {
         Map<String, String> chosen = new HashMap<>(options == null ? Map.of() : options);
         choose(chosen, DURABILITY, durability);
         choose(chosen, OFFSET_DURABILITY, offsetDurability);
+        // The route's own default is that of Iggy.
+        chosen.putIfAbsent(DURABILITY, "persisted");
+        chosen.putIfAbsent(OFFSET_DURABILITY, "persisted");
         try (ServerClient client = server.connect()) {
             JsonNode created =
                     client.json("POST", topic.streamPath() + "/topics", newTopic(topic.topic(), partitions, chosen));
@@ -347,7 +350,8 @@ public final class TopicCommand {
 
     @Command(
             name = "add-partitions",
-            description = "Adds partitions to a topic. Afterwards, a key may lead to another partition than before.",
+            description =
+                    "Adds partitions to a topic. That moves keys to other partitions, so it is refused while an ordered group has unfinished jobs.",
             footer = "Example: keptlog topic add-partitions shop orders 2")
     void addPartitions(
             @Mixin ServerOptions server,

@@ -113,7 +113,7 @@ final class Exporter {
     }
 
     private void topic(TopicEntry topic, Tree topics, Tree queues) {
-        Map<String, String> options = TopicOption.written(topic.options());
+        Map<String, String> options = TopicOption.written(topic.options(), TopicPlanner.DEFAULTS);
         Tree schedules = schedules(topic);
         var groups = new Tree();
         for (GroupEntry group : topic.groups().values()) {

@@ -18,6 +18,7 @@ import io.keptlog.service.Micros;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.catalog.PartitionCreator.Incarnations;
 import io.keptlog.service.catalog.TopicOption;
+import io.keptlog.service.catalog.TopicOption.TopicSettings;
 import io.keptlog.service.definitions.Outcome.Resource;
 import io.keptlog.service.sqs.QueueLifecycle;
 import java.time.InstantSource;
@@ -32,6 +33,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Drafts the streams and topics of a file, including the topics that its new queues need. */
 public final class TopicPlanner {
+    /** The settings of a new topic for which a file names no options. */
+    static final TopicSettings DEFAULTS =
+            new TopicSettings(Map.of(), Map.of("durability", "persisted", "consumer_offset_durability", "persisted"));
+
     private static final int NEW_PARTITIONS_MAX = 10_000;
 
     private final CatalogService catalog;
@@ -145,9 +150,7 @@ public final class TopicPlanner {
             declared.requireNameThatIsNoId();
         }
         Map<String, String> options = options(declared);
-        if (forQueue) {
-            QueueLifecycle.TOPIC_DEFAULTS.options().forEach(options::putIfAbsent);
-        }
+        (forQueue ? QueueLifecycle.TOPIC_DEFAULTS : DEFAULTS).options().forEach(options::putIfAbsent);
         int partitions = partitions(declared, 1);
         TopicEntry topic =
                 declared.located(() -> catalog.newTopic(stream, id, name, partitions, options, incarnations));
@@ -212,7 +215,7 @@ public final class TopicPlanner {
     static void noteUndeclared(Entry declared, Resource resource, TopicEntry topic, boolean withQueue, Draft draft) {
         Map<String, String> options = withQueue && topic.options().isMadeForQueue()
                 ? TopicOption.written(topic.options(), QueueLifecycle.TOPIC_DEFAULTS)
-                : TopicOption.written(topic.options());
+                : TopicOption.written(topic.options(), DEFAULTS);
         draft.leaves(
                 resource,
                 options.keySet(),

@@ -21,12 +21,13 @@ import tools.jackson.databind.json.JsonMapper;
 class TopicCommandTest {
     @ParameterizedTest
     @CsvSource({
-        "--durability persisted, persisted, ",
-        "--consumer-offset-durability persisted, , persisted",
-        "--offset-durability persisted, , persisted",
+        "--partitions 1, persisted, persisted",
+        "--durability replicated, replicated, persisted",
+        "--consumer-offset-durability replicated, persisted, replicated",
+        "--offset-durability replicated, persisted, replicated",
         "--durability persisted --consumer-offset-durability replicated, persisted, replicated"
     })
-    void eachLevelIsSentOnlyIfItIsChosen(
+    void eachLevelIsPersistedUnlessAnotherIsChosen(
             String options, String durability, String offsetDurability, @TempDir Path directory) throws Exception {
         var sent = new AtomicReference<>("");
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);

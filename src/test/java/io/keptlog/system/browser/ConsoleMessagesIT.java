@@ -31,13 +31,15 @@ class ConsoleMessagesIT extends ConsoleFixture {
         browser.click("dialog details summary");
         browser.awaitText("dialog", "a power failure can lose about the last second");
         browser.awaitText("dialog", "they also survive a power failure");
-        browser.click("dialog input[name=durability][value=persisted]");
         browser.type("option.message_expiry", "7 days");
         browser.button("dialog", "Create");
         browser.find("h1", "orders");
         browser.awaitText("main", "No messages");
         assertThat(client.get("/streams/shop/topics/orders").text("/options/message_expiry/value"))
                 .isEqualTo("604800000000");
+        client.get("/streams/shop/topics/orders")
+                .has("/options/durability/value", "persisted")
+                .has("/options/consumer_offset_durability/value", "persisted");
 
         browser.click(".tabs a", "Produce");
         browser.type("payload", "{\"order\": 9007199254740993, \"paid\": true}");

@@ -28,7 +28,7 @@ import tools.jackson.databind.JsonNode;
 /**
  * Manages streams, topics, groups and their jobs. Thread-safe. Creating what exists and deleting what is gone are no errors, so every call retries while the
  * server is busy or away. Each throws a {@link KeptlogException} if it fails.
- * <p>Options have the server's names and units, such as {@code Map.of("durability", "persisted", "message_expiry", "30 days")}.
+ * <p>Options have the server's names and units, such as {@code Map.of("message_expiry", "30 days")}.
  */
 public final class Admin {
     private static final String DEAD_LETTER_QUEUE = "dead_letter_queue";
@@ -82,11 +82,15 @@ public final class Admin {
     }
 
     /**
-     * Creates a topic unless it exists. One that exists is not changed, and may have another number of partitions.
+     * Creates a topic unless it exists. One that exists is not changed, and may have another number of partitions. A new one has
+     * {@code persisted} as its {@code durability} and {@code consumer_offset_durability}, unless the options say otherwise.
      *
      * @throws KeptlogException with the code {@code options_differ}, if the topic has another value for an option that this call names
      */
     public TopicInfo createTopic(String stream, String topic, int partitions, Map<String, String> options) {
+        Map<String, String> ofNewTopic = new HashMap<>(options);
+        ofNewTopic.putIfAbsent("durability", "persisted");
+        ofNewTopic.putIfAbsent("consumer_offset_durability", "persisted");
         Map<String, Object> members = Map.of(
                 "partitions_count",
                 Require.between(partitions, 1, Integer.MAX_VALUE, "partitions"),
@@ -103,7 +107,7 @@ public final class Admin {
         update(ClientContext.topicPath(stream, topic), Require.units(options));
     }
 
-    /** Adds partitions, which moves keys to other partitions. This call is not repeated after a lost reply. */
+    /** Adds partitions, which moves keys, and so is refused while an ordered group has unfinished jobs. This call is not repeated after a lost reply. */
     public void addPartitions(String stream, String topic, int count) {
         Request request = request(
                 "POST", ClientContext.topicPath(stream, topic) + "/partitions", Map.of("partitions_count", count));
