@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
+import io.keptlog.domain.ClusterView.BookieView.BookieSignals;
+import io.keptlog.cluster.bookies.DiskReserve;
 import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.cluster.ClusterSettings.PeerEndpoint;
@@ -563,6 +565,23 @@ public final class BookKeeperStore implements AutoCloseable {
     /** See {@link Brokers#explainOutagesWith}. */
     public void explainOutagesWith(Supplier<@Nullable String> cause) {
         brokers.explainOutagesWith(cause);
+    }
+
+    /** Makes no calls. */
+    public List<BookieSignals> bookieSignals() {
+        return bookieMonitor.allSignals();
+    }
+
+    /**
+     * Returns the free space at which a bookie with a disk of this size stops taking messages. A separate bookie is
+     * assumed to have BookKeeper's default {@code diskUsageThreshold}, which is 95 %.
+     */
+    public long bookieStopBytes(long sizeBytes) {
+        return nodes.isEmpty() ? sizeBytes / 20 : DiskReserve.of(sizeBytes).sendsBytes();
+    }
+
+    public QuorumPolicy policyOf(PartitionRef partition) {
+        return catalog.policy(partition);
     }
 
     /** Whether the partition's messages would take the reserve of a node's disk. Makes no calls. */

@@ -114,8 +114,8 @@ public class ClusterConfiguration {
     }
 
     @Bean
-    DiskSpace diskSpace(BookKeeperStore store, ArchivedCluster cluster) {
-        return new BookieDisks(cluster, store::lacksRoomFor);
+    DiskSpace diskSpace(BookKeeperStore store) {
+        return new BookieDisks(store::bookieSignals, store::bookieStopBytes, store::policyOf, store::lacksRoomFor);
     }
 
     @Bean

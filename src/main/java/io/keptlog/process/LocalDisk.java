@@ -11,25 +11,33 @@ import org.slf4j.LoggerFactory;
 /** The free space on the disk of a single node's data directory. */
 public record LocalDisk(DataDirectory data) implements DiskSpace {
     private static final Logger LOG = LoggerFactory.getLogger(LocalDisk.class);
-    /** A data directory with this many free bytes is never short. */
-    private static final long FREE_BYTES_ENOUGH = 10L << 30;
 
     /** This is more than the reserve that a full disk releases, so results cannot take that either. */
     private static final long FREE_BYTES_FOR_RESULTS = 32L << 20;
 
     @Override
     public boolean isShort() {
-        return isShortAndBelow(FREE_BYTES_ENOUGH);
+        return missingBytes() > 0;
+    }
+
+    @Override
+    public long missingBytes() {
+        return DiskSpace.missingBytes(sizeBytes(), freeBytes(), 0);
     }
 
     @Override
     public boolean isFullForResults(PartitionRef partition) {
-        return isShortAndBelow(FREE_BYTES_FOR_RESULTS);
+        return missingBytesForAcknowledgements(partition) > 0;
     }
 
-    private boolean isShortAndBelow(long bytes) {
-        long free = data.root().toFile().getUsableSpace();
-        return free < bytes && (double) free < FREE_SHARE_MIN * (double) sizeBytes();
+    @Override
+    public long missingBytesForAcknowledgements(PartitionRef partition) {
+        long missing = FREE_BYTES_FOR_RESULTS - freeBytes();
+        return missing <= 0 ? 0 : Math.min(missing, missingBytes());
+    }
+
+    private long freeBytes() {
+        return data.root().toFile().getUsableSpace();
     }
 
     @Override

@@ -207,6 +207,11 @@ public final class BookieMonitor implements AutoCloseable {
                 || usable.stream().anyMatch(lost -> !registered.enough(policy, Sets.difference(usable, Set.of(lost))));
     }
 
+    /** Returns the last signals of the registered bookies that have been asked. */
+    public List<BookieSignals> allSignals() {
+        return List.copyOf(signals.values());
+    }
+
     /** Whether a new ledger would need a bookie that has reached its {@link DiskReserve}. */
     public boolean lacksRoom(Supplier<QuorumPolicy> policy) {
         Set<String> known = writable;

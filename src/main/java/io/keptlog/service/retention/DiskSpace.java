@@ -8,12 +8,44 @@ import io.keptlog.domain.PartitionRef;
 /** The room that is left where messages are stored: in the data directory, or on the bookies. Thread-safe. */
 @FunctionalInterface
 public interface DiskSpace {
-    /** A disk is short if less than this share of it is free. Bookies stop taking writes at half of this share. */
+    /** A disk is short if less than this share of it is free, and it has room for less than {@link #ROOM_ENOUGH_BYTES}. */
     double FREE_SHARE_MIN = 0.1;
+
+    long ROOM_ENOUGH_BYTES = 10L << 30;
 
     DiskSpace AMPLE = () -> false;
 
+    /**
+     * Returns how many more bytes a disk must have free to be no longer short, or 0 if it is not short.
+     *
+     * @param stopBytes the free space at which the disk stops taking writes
+     */
+    static long missingBytes(long sizeBytes, long freeBytes, long stopBytes) {
+        return Math.max(
+                0, Math.min((long) (FREE_SHARE_MIN * (double) sizeBytes), stopBytes + ROOM_ENOUGH_BYTES) - freeBytes);
+    }
+
     boolean isShort();
+
+    /** Returns how many bytes must leave a disk to end the shortage, or {@link Long#MAX_VALUE} if that is unknown. */
+    default long missingBytes() {
+        return isShort() ? Long.MAX_VALUE : 0;
+    }
+
+    /** Returns how many bytes must leave a disk because the partition's acknowledgements need them, which is usually 0. */
+    default long missingBytesForAcknowledgements(PartitionRef partition) {
+        return 0;
+    }
+
+    /** Returns the share of the partition's bytes that one disk has on average. */
+    default double shareOf(PartitionRef partition) {
+        return 1;
+    }
+
+    /** Returns false if the space of a deleted segment takes minutes to come back. */
+    default boolean freesAtOnce() {
+        return true;
+    }
 
     /** Whether the rest is reserved for the writes that give space back. Makes no calls. */
     default boolean isFullFor(PartitionRef partition) {
