@@ -3,6 +3,7 @@ package io.keptlog.claims;
 
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.JobResult;
+import io.keptlog.domain.claims.ResultLoss;
 import io.keptlog.storage.results.ResultIndex;
 import java.util.List;
 import java.util.Map;
@@ -193,8 +194,14 @@ sealed interface Change {
     /** The results of the jobs at these offsets have moved from the group's records to its result log, which now has this index. */
     record ResultsLogged(OffsetRanges offsets, ResultIndex index) implements Change {}
 
-    /** Some jobs before this offset were finished with results that could not be kept. */
-    record ResultsDropped(long endOffset) implements Change {}
+    /**
+     * These jobs may have been finished with results that could not be kept. Until
+     * {@link io.keptlog.storage.Format#MANAGE_JOBS} is in use, the offsets must be one range from 0 on.
+     */
+    record ResultsDropped(OffsetRanges offsets) implements Change {}
+
+    /** Replaces the group's last loss of results. It exists only from {@link io.keptlog.storage.Format#MANAGE_JOBS} on. */
+    record ResultsLost(ResultLoss loss) implements Change {}
 
     /** These running jobs are cancelled. Each ends as skipped when it stops running, unless its worker finishes it. */
     record Cancelled(OffsetRanges offsets) implements Change {}

@@ -8,6 +8,7 @@ import io.keptlog.claims.Change.KeysDelivered.KeySlice;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobResult;
+import io.keptlog.domain.claims.ResultLoss;
 import io.keptlog.storage.results.ResultIndex;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -56,16 +57,20 @@ import java.util.TreeMap;
  * 24 round      1 + the number of jobs that come before the failing ones, offset
  * 25 history    the time at which it began, the offset from which it is exact, spans
  * 26 outcomes   spans: their number, and for each its distance from the previous one, its length, and twice the
- *               number of its {@link JobEnd}, plus 1 if the jobs were moved as dead letters
+ *               number of its {@link JobEnd}, plus 1 if the jobs were moved as dead letters. In 25, the spans are in
+ *               the order of their ends, and a negative distance is written modulo 2^64
  * 27 forgotten  offset
  * 28 results    their number, and for each its distance from the previous offset, its time as a difference from the
- *               previous one (zigzag), and its JSON
+ *               previous one (zigzag), and its JSON, which is empty if the job had no result
  * 29 logged     offsets, and the result index: 1 + the position of its root, its height, its end offset
- * 30 dropped    offset
+ * 30 dropped    offset, which stands for all offsets before it
  * 31 cancelled  offsets
  * 32 keys       their number, and for each the hash of a key, and a slice of its deliveries: the first time as a
  *               difference from the previous one (zigzag), the distance to the last time, deliveries
  * 33 skipped    the epoch of the log, offsets
+ * 34 logged     as 29, and the position from which the index trusts all results
+ * 35 dropped    offsets
+ * 36 lost       the time of the last loss of results, and the number of its {@link ResultLoss.Cause}
  * </pre>
  */
 final class ChangeCodec {
@@ -99,8 +104,12 @@ final class ChangeCodec {
     private static final int CANCELLED = 31;
     private static final int KEYS_DELIVERED = 32;
     private static final int STAY_SKIPPED = 33;
+    private static final int RESULTS_LOGGED_TRUSTED = 34;
+    private static final int RESULTS_DROPPED_RANGES = 35;
+    private static final int RESULTS_LOST = 36;
     private static final int BUFFER_BYTES = 128;
     private static final List<Status> STATUSES = List.of(Status.ENDED, Status.OPEN, Status.PREFETCHED);
+    private static final List<ResultLoss.Cause> CAUSES = List.of(ResultLoss.Cause.values());
 
     private ChangeCodec() {}
 
@@ -255,16 +264,12 @@ final class ChangeCodec {
                 out.writeUInt32NoTag(RESULTS);
                 write(out, c.byOffset());
             }
-            case Change.ResultsLogged c -> {
-                out.writeUInt32NoTag(RESULTS_LOGGED);
-                write(out, c.offsets());
-                out.writeUInt64NoTag(c.index().root() + 1);
-                out.writeUInt32NoTag(c.index().height());
-                out.writeUInt64NoTag(c.index().endOffset());
-            }
-            case Change.ResultsDropped c -> {
-                out.writeUInt32NoTag(RESULTS_DROPPED);
-                out.writeUInt64NoTag(c.endOffset());
+            case Change.ResultsLogged c -> write(out, c);
+            case Change.ResultsDropped c -> write(out, c);
+            case Change.ResultsLost c -> {
+                out.writeUInt32NoTag(RESULTS_LOST);
+                out.writeUInt64NoTag(c.loss().millis());
+                out.writeUInt32NoTag(CAUSES.indexOf(c.loss().cause()));
             }
             case Change.Cancelled c -> {
                 out.writeUInt32NoTag(CANCELLED);
@@ -324,6 +329,40 @@ final class ChangeCodec {
             out.writeSInt64NoTag(result.getValue().endedMillis() - millis);
             millis = result.getValue().endedMillis();
             out.writeByteArrayNoTag(result.getValue().json());
+        }
+    }
+
+    private static void write(CodedOutputStream out, Change.ResultsLogged change) throws IOException {
+        ResultIndex index = change.index();
+        boolean trusts = index.trustedFrom() != Long.MAX_VALUE;
+        out.writeUInt32NoTag(trusts ? RESULTS_LOGGED_TRUSTED : RESULTS_LOGGED);
+        write(out, change.offsets());
+        out.writeUInt64NoTag(index.root() + 1);
+        out.writeUInt32NoTag(index.height());
+        out.writeUInt64NoTag(index.endOffset());
+        if (trusts) {
+            out.writeUInt64NoTag(index.trustedFrom());
+        }
+    }
+
+    private static Change resultsLogged(CodedInputStream in, boolean trusts) throws IOException {
+        return new Change.ResultsLogged(
+                offsets(in),
+                new ResultIndex(
+                        in.readUInt64() - 1,
+                        in.readUInt32(),
+                        in.readUInt64(),
+                        trusts ? in.readUInt64() : Long.MAX_VALUE));
+    }
+
+    private static void write(CodedOutputStream out, Change.ResultsDropped change) throws IOException {
+        OffsetRanges offsets = change.offsets();
+        if (offsets.ranges() == 1 && offsets.from(0) == 0) {
+            out.writeUInt32NoTag(RESULTS_DROPPED);
+            out.writeUInt64NoTag(offsets.end());
+        } else {
+            out.writeUInt32NoTag(RESULTS_DROPPED_RANGES);
+            write(out, offsets);
         }
     }
 
@@ -464,10 +503,10 @@ final class ChangeCodec {
             case OUTCOMES -> new Change.Outcomes(spans(in));
             case FORGOTTEN -> new Change.Forgotten(in.readUInt64());
             case RESULTS -> results(in);
-            case RESULTS_LOGGED ->
-                new Change.ResultsLogged(
-                        offsets(in), new ResultIndex(in.readUInt64() - 1, in.readUInt32(), in.readUInt64()));
-            case RESULTS_DROPPED -> new Change.ResultsDropped(in.readUInt64());
+            case RESULTS_LOGGED, RESULTS_LOGGED_TRUSTED -> resultsLogged(in, type == RESULTS_LOGGED_TRUSTED);
+            case RESULTS_DROPPED -> new Change.ResultsDropped(OffsetRanges.range(0, in.readUInt64()));
+            case RESULTS_DROPPED_RANGES -> new Change.ResultsDropped(offsets(in));
+            case RESULTS_LOST -> new Change.ResultsLost(new ResultLoss(in.readUInt64(), CAUSES.get(in.readUInt32())));
             case STAY_SKIPPED -> new Change.StaySkipped(in.readUInt64(), offsets(in));
             case CANCELLED -> new Change.Cancelled(offsets(in));
             case KEYS_DELIVERED -> keysDelivered(in);

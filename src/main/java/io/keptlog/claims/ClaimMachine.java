@@ -12,16 +12,15 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
-import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.JobValue;
 import io.keptlog.domain.claims.LimitUsage;
 import io.keptlog.domain.claims.RateLimit;
+import io.keptlog.domain.claims.ResultLoss;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
-import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -361,14 +360,14 @@ final class ClaimMachine {
     }
 
     int acknowledge(ClaimCall.Acknowledge call) {
-        return acknowledge(call, true);
+        return acknowledge(call, null);
     }
 
     /**
-     * @param keepsResults if false, the jobs that have results in the call show them as gone
+     * @param notKept why the results in the call must be dropped, or null if they are kept
      * @return how many messages the acknowledgement covered, including those that were finished already
      */
-    int acknowledge(ClaimCall.Acknowledge call, boolean keepsResults) {
+    int acknowledge(ClaimCall.Acknowledge call, ResultLoss.@Nullable Cause notKept) {
         Claim claim = find(call.token(), call.userId());
         OffsetRanges named = call.offsets() != null ? named(claim, call.offsets()) : unreleased(claim);
         List<JobValue> results = Objects.requireNonNullElse(call.results(), List.of());
@@ -405,28 +404,11 @@ final class ClaimMachine {
         if (!unfinished.isEmpty()) {
             decisions.removeCopiesOf(unfinished);
             OffsetRanges done = unfinished.size() == offsets.length ? named : OffsetRanges.of(unfinished.stream());
-            ends.done(done, call.worker());
-            if (!results.isEmpty()) {
-                storeResults(results, done, keepsResults);
-            }
+            ends.done(done, call.worker(), results, notKept);
             transitions.resetConsecutiveDead();
             transitions.endIfEmpty(claim);
         }
         return offsets.length;
-    }
-
-    /** Only the jobs that this acknowledgement has finished get a result, so a repeated or late one changes none. */
-    private void storeResults(List<JobValue> results, OffsetRanges done, boolean keepsResults) {
-        var byOffset = new TreeMap<Long, JobResult>();
-        for (JobValue result : results) {
-            if (done.contains(result.offset())) {
-                byOffset.put(result.offset(), new JobResult(now.wallMillis(), result.json()));
-            }
-        }
-        if (!byOffset.isEmpty()) {
-            changes.make(
-                    keepsResults ? new Change.Results(byOffset) : new Change.ResultsDropped(byOffset.lastKey() + 1));
-        }
     }
 
     /**

@@ -305,6 +305,7 @@ final class ClaimState {
             case Change.Results c -> results.add(c);
             case Change.ResultsLogged c -> results.logged(c);
             case Change.ResultsDropped c -> results.dropped(c);
+            case Change.ResultsLost c -> results.lost(c);
             case Change.Cancelled c -> Arrays.stream(c.offsets().toArray()).forEach(cancelled::add);
             case Change.StaySkipped c -> staySkipped(c);
             case Change.Moved c -> move(c);

@@ -57,25 +57,30 @@ final class HistoryCalls {
         if (status.end() != null || status.isCancelled()) {
             executor.await(step, deadline);
         }
-        JobResult result = Boolean.TRUE.equals(call.withResult()) ? resultOf(step) : null;
+        boolean withResult = Boolean.TRUE.equals(call.withResult());
+        JobResult result = withResult || status.end() == JobEnd.FINISHED ? resultOf(step, deadline) : null;
         if (result == null) {
             return status;
         }
         // Only a job that is done has a result, so a result also shows how a job has ended that the history has
         // forgotten.
         return new JobStatus(
-                null, result.wasKept() ? JobEnd.DONE : status.end(), status.wasMoved(), status.historyMillis(), result);
+                null,
+                result.wasKept() ? JobEnd.DONE : status.end(),
+                status.wasMoved(),
+                status.historyMillis(),
+                withResult ? result : null);
     }
 
     private record Found(JobStatus status, ResultStore.Lookup result) {}
 
     /** Returns the job's result, {@link JobResult#GONE} if it may have had one, or null if it has none. */
-    private @Nullable JobResult resultOf(Step<Found> step) {
+    private @Nullable JobResult resultOf(Step<Found> step, Deadline deadline) {
         JobEnd end = step.result().status.end();
         if (end != JobEnd.DONE && end != JobEnd.FINISHED) {
             return null;
         }
-        JobResult result = results.find(step.result().result);
+        JobResult result = results.find(step.result().result, deadline);
         // A group that has forgotten how a job has ended may have lost its result too. Only a group that has never
         // claimed is sure to have had none.
         return result == null && end == JobEnd.FINISHED && step.group().entry().claimed() ? JobResult.GONE : result;

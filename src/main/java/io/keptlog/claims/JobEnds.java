@@ -3,7 +3,10 @@ package io.keptlog.claims;
 
 import io.keptlog.domain.claims.Balance;
 import io.keptlog.domain.claims.JobEnd;
+import io.keptlog.domain.claims.JobValue;
+import io.keptlog.domain.claims.ResultLoss;
 import io.keptlog.domain.claims.Worker;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,6 +37,7 @@ final class JobEnds {
     }
 
     final HistoryWriter history;
+    final ResultRecorder results;
 
     private final ClaimState state;
     private final Window window;
@@ -50,6 +54,7 @@ final class JobEnds {
         this.window = state.window;
         this.changes = changes;
         this.history = new HistoryWriter(state, changes);
+        this.results = new ResultRecorder(state.results, changes);
         openBalance();
     }
 
@@ -64,9 +69,18 @@ final class JobEnds {
         return end(offsets, cause, null);
     }
 
-    /** Ends the jobs at these offsets as done, because this worker has acknowledged them. */
-    void done(OffsetRanges offsets, @Nullable Worker worker) {
+    /**
+     * Ends the jobs at these offsets as done, because this worker has acknowledged them.
+     *
+     * @param notKept why the results must be dropped, or null if they are kept
+     */
+    void done(
+            OffsetRanges offsets,
+            @Nullable Worker worker,
+            List<JobValue> returned,
+            ResultLoss.@Nullable Cause notKept) {
         end(offsets, Cause.DONE, worker);
+        results.record(offsets, returned, notKept);
     }
 
     private long end(OffsetRanges named, Cause cause, @Nullable Worker worker) {

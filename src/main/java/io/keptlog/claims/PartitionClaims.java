@@ -86,6 +86,7 @@ final class PartitionClaims {
                 || call instanceof ClaimCall.IsAtLimit
                 || call instanceof ClaimCall.IsStalled
                 || call instanceof ClaimCall.ListUnfinished
+                || call instanceof ClaimCall.ListResults
                 || call instanceof ClaimCall.ListFinished
                 || call instanceof ClaimCall.OldestNeededCopy)) {
             usedAtMillis = environment.nowMillis();
@@ -120,6 +121,8 @@ final class PartitionClaims {
                     case ClaimCall.AwaitEnd c -> history.awaitEnd(c, deadline);
                     case ClaimCall.ListEnded c -> history.list(c, deadline);
                     case ClaimCall.ListUnfinished c -> operators.listUnfinished(c, deadline);
+                    case ClaimCall.ListResults c -> results.list(c, deadline);
+                    case ClaimCall.NoteResultLoss c -> results.noteLoss(c.cause(), deadline);
                     case ClaimCall.Rewind c -> call(new ClaimCall.Repeat(c.toMicros(), true, false), deadline);
                     case ClaimCall.Repeat c when c.dryRun() -> operators.checkRewind(c, deadline);
                     case ClaimCall.Repeat c ->

@@ -141,7 +141,7 @@ final class QueueRules {
                 .distinct()
                 .toArray();
         if (offsets.length > 0) {
-            ends.done(OffsetRanges.of(offsets), call.worker());
+            ends.done(OffsetRanges.of(offsets), call.worker(), List.of(), null);
             transitions.resetConsecutiveDead();
         }
         return outcomes;

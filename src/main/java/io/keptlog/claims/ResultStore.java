@@ -8,15 +8,21 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
+import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.JobResult;
+import io.keptlog.domain.claims.ResultLoss;
+import io.keptlog.domain.claims.ResultOffsets;
 import io.keptlog.storage.results.ResultIndex;
 import io.keptlog.storage.results.ResultLog;
+import io.keptlog.storage.results.ResultLog.LostNodeException;
 import java.util.Arrays;
-import java.util.EnumSet;
+import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,19 +44,24 @@ final class ResultStore {
     private static final long PENDING_MAX_MILLIS = 10_000;
 
     /** When the pending results take this much heap, an acknowledgement must move them before it can add its own. */
-    private static final int PENDING_MAX_BYTES = 1 << 20;
+    static final int PENDING_MAX_BYTES = 1 << 20;
 
     /** After a move has failed, the next one waits for this time. */
     private static final long AFTER_FAILURE_MILLIS = 1_000;
 
     /** These errors can last until an operator acts. Jobs are then finished without their results, instead of waiting for that. */
-    private static final Set<ErrorCode> LASTING = EnumSet.of(
-            ErrorCode.NO_SPACE,
-            ErrorCode.TOO_MANY_PARTITIONS,
-            ErrorCode.PARTITION_DAMAGED,
-            ErrorCode.PARTITION_FENCED,
-            ErrorCode.CATALOG_FENCED,
-            ErrorCode.SYNC_FAILED);
+    private static final Map<ErrorCode, ResultLoss.Cause> LASTING = Map.of(
+            ErrorCode.NO_SPACE, ResultLoss.Cause.DISK_SPACE,
+            ErrorCode.TOO_MANY_PARTITIONS, ResultLoss.Cause.PARTITION_LIMIT,
+            ErrorCode.PARTITION_DAMAGED, ResultLoss.Cause.DAMAGE,
+            ErrorCode.PARTITION_FENCED, ResultLoss.Cause.DAMAGE,
+            ErrorCode.CATALOG_FENCED, ResultLoss.Cause.DAMAGE,
+            ErrorCode.SYNC_FAILED, ResultLoss.Cause.DAMAGE);
+
+    private static final int LISTED_MAX = 10_000;
+
+    /** Says why results cannot be kept until an operator acts. The reason is a sentence for the worker. */
+    record NotKept(ResultLoss.Cause cause, String reason) {}
 
     private record Failure(KeptlogException cause, long retryAtMillis) {}
 
@@ -106,7 +117,7 @@ final class ResultStore {
      * @throws KeptlogException TRANSIENT_NOT_ACCEPTED if the worker should try again
      */
     @Nullable
-    String makeRoom(Deadline deadline) {
+    NotKept makeRoom(Deadline deadline) {
         try {
             KeptlogException recent = recentFailure();
             if (recent != null) {
@@ -119,9 +130,10 @@ final class ResultStore {
         }
     }
 
-    private static String lastingReason(KeptlogException e) {
-        if (LASTING.contains(e.code())) {
-            return e.reason();
+    private static NotKept lastingReason(KeptlogException e) {
+        ResultLoss.Cause cause = LASTING.get(e.code());
+        if (cause != null) {
+            return new NotKept(cause, e.reason());
         }
         throw KeptlogException.retryable(
                 ErrorCode.TRANSIENT_NOT_ACCEPTED,
@@ -135,35 +147,73 @@ final class ResultStore {
     }
 
     private void move(long minBytes, Deadline deadline) {
-        if (!deadline.tryLock(moving)) {
-            throw KeptlogException.retryable(ErrorCode.TRANSIENT_NOT_ACCEPTED, "The result log is slow.", 1);
-        }
+        lock(deadline);
         try {
             Step<Pending> taken =
                     executor.step(Caller.READ_ONLY, deadline, machine -> Pending.of(machine.state().results, minBytes));
             Pending pending = taken.result();
             if (!pending.results.isEmpty()) {
-                ResultIndex index = write(pending, taken.group().topic().options(), deadline);
-                executor.run(Caller.READ_ONLY, deadline, machine -> pending.replaceBy(index, machine));
-                emptyAtMillis = environment.nowMillis();
+                TopicOptions options = taken.group().topic().options();
+                try {
+                    ResultIndex index = write(log -> log.add(pending.base, pending.results, options, deadline));
+                    executor.run(Caller.READ_ONLY, deadline, machine -> pending.replaceBy(index, machine));
+                    emptyAtMillis = environment.nowMillis();
+                } catch (LostNodeException e) {
+                    // The results stay pending, so the next move follows at once.
+                    repair(pending.base, deadline);
+                }
             }
         } finally {
             moving.unlock();
         }
     }
 
-    private ResultIndex write(Pending pending, TopicOptions options, Deadline deadline) {
+    private void lock(Deadline deadline) {
+        if (!deadline.tryLock(moving)) {
+            throw KeptlogException.retryable(ErrorCode.TRANSIENT_NOT_ACCEPTED, "The result log is slow.", 1);
+        }
+    }
+
+    /**
+     * Repairs an index that has lost a node, unless the group has another one by now. The deadline limits only the wait
+     * for the beginning, because a repair that gave up would have to read the same log again.
+     */
+    private void repair(ResultIndex damaged, Deadline deadline) {
+        lock(deadline);
         try {
-            ResultIndex index = environment
-                    .actions()
-                    .get()
-                    .createResultLog(partition.log().spec(), partition.groupId())
-                    .add(pending.base, pending.results, options, deadline);
+            Step<ResultIndex> present = executor.step(Caller.READ_ONLY, deadline, machine -> machine.state()
+                    .results
+                    .index());
+            if (!present.result().equals(damaged)) {
+                return;
+            }
+            KeptlogException recent = recentFailure();
+            if (recent != null) {
+                throw recent;
+            }
+            ResultIndex repaired =
+                    write(log -> log.repair(damaged, present.group().topic().options(), environment.writeTimeout()));
+            executor.run(Caller.READ_ONLY, Deadline.in(environment.writeTimeout()), machine -> {
+                if (machine.state().results.index().equals(damaged)) {
+                    machine.ends.results.logged(OffsetRanges.NONE, repaired);
+                    machine.ends.results.noteLoss(ResultLoss.Cause.DAMAGE);
+                }
+            });
+            LOG.warn("The index of a damaged result log was rebuilt from the intact results: {}", partition);
+        } finally {
+            moving.unlock();
+        }
+    }
+
+    private ResultIndex write(Function<ResultLog, ResultIndex> writing) {
+        try {
+            ResultIndex index = writing.apply(
+                    environment.actions().get().createResultLog(partition.log().spec(), partition.groupId()));
             failure = null;
             return index;
         } catch (KeptlogException e) {
             Failure last = failure;
-            if (LASTING.contains(e.code()) && (last == null || last.cause.code() != e.code())) {
+            if (LASTING.containsKey(e.code()) && (last == null || last.cause.code() != e.code())) {
                 LOG.warn(
                         "The results of a group cannot be written to their log, so new ones will soon be dropped: {}: {}",
                         partition,
@@ -187,7 +237,7 @@ final class ResultStore {
             NavigableMap<Long, JobResult> present = table.pending();
             if (table.index().equals(base)
                     && results.entrySet().stream().allMatch(one -> isSame(one.getValue(), present.get(one.getKey())))) {
-                machine.changes.make(new Change.ResultsLogged(OffsetRanges.of(Longs.toArray(results.keySet())), index));
+                machine.ends.results.logged(OffsetRanges.of(Longs.toArray(results.keySet())), index);
             }
         }
 
@@ -213,23 +263,104 @@ final class ResultStore {
                     offset,
                     table.pending().get(offset),
                     table.index(),
-                    offset < table.droppedEnd(),
+                    table.mayBeDropped(offset),
                     machine.now().wallMillis() - machine.options().resultExpiryMillis());
         }
     }
 
     /** Returns the result of a finished job, {@link JobResult#GONE} if it may have expired or been dropped, or null if the job had none. */
     @Nullable
-    JobResult find(Lookup lookup) {
+    JobResult find(Lookup lookup, Deadline deadline) {
         JobResult found = lookup.pending;
         if (found == null && lookup.offset < lookup.index.endOffset()) {
-            ResultLog log =
-                    environment.actions().get().resultLog(partition.log().spec(), partition.groupId());
-            found = log == null ? JobResult.GONE : log.find(lookup.index, lookup.offset);
+            ResultLog log = findLog();
+            if (log == null) {
+                return JobResult.GONE;
+            }
+            try {
+                found = log.find(lookup.index, lookup.offset);
+            } catch (LostNodeException e) {
+                found = log.find(repaired(lookup.index, deadline), lookup.offset);
+            }
         }
-        if (found == null) {
+        if (found == null || found.isNothing()) {
             return lookup.mayBeDropped ? JobResult.GONE : null;
         }
         return found.endedMillis() > lookup.expiredUpToMillis ? found : JobResult.GONE;
+    }
+
+    ResultOffsets list(ClaimCall.ListResults call, Deadline deadline) {
+        record Known(ResultIndex index, List<Long> pending) {}
+        Known known = executor.step(Caller.READ_ONLY, deadline, machine -> {
+                    ResultTable table = machine.state().results;
+                    long expiredUpToMillis =
+                            machine.now().wallMillis() - machine.options().resultExpiryMillis();
+                    return new Known(
+                            table.index(),
+                            table.pending().subMap(call.fromOffset(), call.toOffset()).entrySet().stream()
+                                    .filter(one -> one.getValue().wasKept()
+                                            && one.getValue().endedMillis() > expiredUpToMillis)
+                                    .map(Map.Entry::getKey)
+                                    .toList());
+                })
+                .result();
+        List<Long> logged = listLogged(known.index, call, deadline);
+        long end = logged.size() == LISTED_MAX ? logged.getLast() + 1 : call.toOffset();
+        return new ResultOffsets(
+                Stream.concat(logged.stream(), known.pending.stream())
+                        .mapToLong(Long::longValue)
+                        .filter(offset -> offset < end)
+                        .sorted()
+                        .toArray(),
+                end);
+    }
+
+    private List<Long> listLogged(ResultIndex index, ClaimCall.ListResults call, Deadline deadline) {
+        ResultLog log = call.fromOffset() < index.endOffset() ? findLog() : null;
+        if (log == null) {
+            return List.of();
+        }
+        try {
+            return log.list(index, call.fromOffset(), call.toOffset(), LISTED_MAX);
+        } catch (LostNodeException e) {
+            return log.list(repaired(index, deadline), call.fromOffset(), call.toOffset(), LISTED_MAX);
+        }
+    }
+
+    private @Nullable ResultLog findLog() {
+        return environment.actions().get().resultLog(partition.log().spec(), partition.groupId());
+    }
+
+    /**
+     * Repairs the group's index, and returns it. If the log takes no writes for a lasting cause, this returns an index
+     * that takes the results below the lost nodes for gone.
+     */
+    private ResultIndex repaired(ResultIndex damaged, Deadline deadline) {
+        try {
+            repair(damaged, deadline);
+        } catch (KeptlogException e) {
+            if (!LASTING.containsKey(e.code())) {
+                throw e;
+            }
+            return damaged.untrusted();
+        }
+        ResultIndex present = executor.step(Caller.READ_ONLY, deadline, machine -> machine.state()
+                        .results
+                        .index())
+                .result();
+        if (present.endOffset() < damaged.endOffset()) {
+            throw KeptlogException.retryable(ErrorCode.TRANSIENT_NOT_ACCEPTED, "The group has just been reset.", 1);
+        }
+        return present.untrusted();
+    }
+
+    /** Returns once the note is durable. */
+    boolean noteLoss(ResultLoss.Cause cause, Deadline deadline) {
+        Step<Boolean> step = executor.step(Caller.READ_ONLY, deadline, machine -> {
+            machine.ends.results.noteLoss(cause);
+            return true;
+        });
+        executor.awaitLasting(step, deadline);
+        return step.result();
     }
 }

@@ -3,12 +3,17 @@ package io.keptlog.claims;
 
 import com.google.common.collect.ImmutableSortedMap;
 import com.google.common.collect.Iterables;
+import com.google.common.collect.Range;
+import com.google.common.collect.RangeSet;
+import com.google.common.collect.TreeRangeSet;
 import io.keptlog.domain.claims.JobResult;
+import io.keptlog.domain.claims.ResultLoss;
 import io.keptlog.storage.results.ResultIndex;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -16,7 +21,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The part of a {@link ClaimState} that finds the results of done jobs. A result is first <em>pending</em>: it is stored
  * in the record of its acknowledgement, and kept here. {@link ResultStore} later moves it to the group's result log, of
- * which this table has only the index. Not thread-safe.
+ * which this table has only the index. The note that a job has returned {@link JobResult#nothing nothing} takes the same
+ * way. Not thread-safe.
  */
 final class ResultTable {
     /** The heap that a pending result takes besides its JSON. */
@@ -25,10 +31,14 @@ final class ResultTable {
     /** A snapshot puts at most this many results into one change, which so has at most 256 KiB. */
     private static final int RESULTS_PER_CHANGE = 4;
 
+    /** Beyond this number, the first ranges of dropped results are joined, with the jobs between them. */
+    private static final int DROPPED_RANGES_MAX = 100;
+
     private final NavigableMap<Long, JobResult> pending = new TreeMap<>();
     private long jsonBytes;
     private ResultIndex index = ResultIndex.EMPTY;
-    private long droppedEnd;
+    private final RangeSet<Long> dropped = TreeRangeSet.create();
+    private @Nullable ResultLoss lastLoss;
 
     /** Returns the pending results by the offsets of their jobs. */
     NavigableMap<Long, JobResult> pending() {
@@ -44,14 +54,32 @@ final class ResultTable {
         return index;
     }
 
-    /** Returns the offset before which jobs may have had results that were dropped, or 0 if none ever was. */
-    long droppedEnd() {
-        return droppedEnd;
+    /** Returns whether the job may have had a result that was dropped. */
+    boolean mayBeDropped(long offset) {
+        return dropped.contains(offset);
+    }
+
+    /** Returns the offset before which a job without a result might seem to have lost one, unless a note says otherwise. */
+    long doubtfulEnd() {
+        return Math.max(
+                index.endOffset(), dropped.isEmpty() ? 0 : dropped.span().upperEndpoint());
+    }
+
+    @Nullable
+    ResultLoss lastLoss() {
+        return lastLoss;
     }
 
     void add(Change.Results change) {
-        change.byOffset()
-                .forEach((offset, result) -> jsonBytes += result.json().length - bytes(pending.put(offset, result)));
+        change.byOffset().forEach((offset, result) -> {
+            if (dropped.contains(offset)) {
+                dropped.remove(Range.closedOpen(offset, offset + 1));
+            }
+            if (!result.isNothing() || offset < index.endOffset()) {
+                jsonBytes += result.json().length - bytes(pending.put(offset, result));
+            }
+        });
+        limitDropped();
     }
 
     void logged(Change.ResultsLogged change) {
@@ -62,14 +90,27 @@ final class ResultTable {
     }
 
     void dropped(Change.ResultsDropped change) {
-        droppedEnd = Math.max(droppedEnd, change.endOffset());
+        dropped.addAll(change.offsets().toRangeSet());
+        limitDropped();
+    }
+
+    private void limitDropped() {
+        int excess = dropped.asRanges().size() - DROPPED_RANGES_MAX;
+        if (excess > 0) {
+            Range<Long> lastJoined = Objects.requireNonNull(Iterables.get(dropped.asRanges(), excess));
+            dropped.add(Range.closedOpen(dropped.span().lowerEndpoint(), lastJoined.upperEndpoint()));
+        }
+    }
+
+    void lost(Change.ResultsLost change) {
+        lastLoss = change.loss();
     }
 
     /** Forgets the results from this offset on, because a reset repeats those jobs, or a recovery has given their offsets to new messages. */
     void cutAt(long logEnd) {
         remove(pending.tailMap(logEnd));
         index = index.cutAt(logEnd);
-        droppedEnd = Math.min(droppedEnd, logEnd);
+        dropped.remove(Range.atLeast(logEnd));
     }
 
     private void remove(SortedMap<Long, JobResult> some) {
@@ -89,8 +130,11 @@ final class ResultTable {
         if (!index.equals(ResultIndex.EMPTY)) {
             changes.add(new Change.ResultsLogged(OffsetRanges.NONE, index));
         }
-        if (droppedEnd > 0) {
-            changes.add(new Change.ResultsDropped(droppedEnd));
+        if (!dropped.isEmpty()) {
+            changes.add(new Change.ResultsDropped(OffsetRanges.of(dropped)));
+        }
+        if (lastLoss != null) {
+            changes.add(new Change.ResultsLost(lastLoss));
         }
         Iterables.partition(pending.entrySet(), RESULTS_PER_CHANGE)
                 .forEach(some -> changes.add(new Change.Results(ImmutableSortedMap.copyOf(some))));

@@ -11,6 +11,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.Ending;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.storage.ClaimLog;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.carry.CarryLog;
 import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
@@ -126,6 +127,8 @@ final class StepExecutor {
                 try {
                     current.machine.advance(now, group.options(), memory.isShortFor(owner));
                     current.machine.ends.history.beginIfNew();
+                    current.machine.ends.results.useManageJobsFormat(
+                            environment.catalog().uses(Format.MANAGE_JOBS));
                     if (caller == Caller.CLAIMER || caller == Caller.WORKER) {
                         current.machine.beginReplayedLeases();
                     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import io.keptlog.claims.ResultStore.NotKept;
 import io.keptlog.claims.StepExecutor.Caller;
 import io.keptlog.claims.StepExecutor.Step;
 import io.keptlog.domain.Deadline;
@@ -9,6 +10,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.ResultLoss;
 import io.keptlog.domain.claims.Settled;
 import java.util.List;
 import java.util.Objects;
@@ -86,7 +88,9 @@ final class WorkerCalls {
     }
 
     Settled acknowledge(ClaimCall.Acknowledge call, Deadline deadline) {
-        String notKept = call.results() != null && results.isDiskFull() ? "The disk is nearly full." : null;
+        NotKept notKept = call.results() != null && results.isDiskFull()
+                ? new NotKept(ResultLoss.Cause.DISK_SPACE, "The disk is nearly full.")
+                : null;
         while (call.results() != null && notKept == null) {
             if (deadline.passed()) {
                 throw KeptlogException.retryable(
@@ -108,11 +112,12 @@ final class WorkerCalls {
                     throw e;
                 }
                 // The record may fit without the results.
-                notKept = "The disk is full.";
+                notKept = new NotKept(ResultLoss.Cause.DISK_SPACE, "The disk is full.");
             }
         }
-        return receipt(settle(call.token(), deadline, machine -> machine.acknowledge(call, false)), deadline)
-                .withNotKept(notKept);
+        ResultLoss.Cause cause = notKept == null ? null : notKept.cause();
+        return receipt(settle(call.token(), deadline, machine -> machine.acknowledge(call, cause)), deadline)
+                .withNotKept(notKept == null ? null : notKept.reason());
     }
 
     Settled release(ClaimCall.Release call, Deadline deadline) {

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
-import io.keptlog.domain.ClusterView.BookieView.BookieSignals;
-import io.keptlog.cluster.bookies.DiskReserve;
 import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.cluster.ClusterSettings.PeerEndpoint;
 import io.keptlog.cluster.bookies.BookieMonitor;
 import io.keptlog.cluster.bookies.BookieRacks;
+import io.keptlog.cluster.bookies.DiskReserve;
 import io.keptlog.cluster.bookies.LeavingBookies;
 import io.keptlog.cluster.bookies.OwnBookie;
 import io.keptlog.cluster.bookies.RepairRoom;
@@ -57,6 +56,7 @@ import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.cluster.support.MajorityClock;
 import io.keptlog.cluster.support.NodeAddress;
 import io.keptlog.cluster.support.NodeLogin;
+import io.keptlog.domain.ClusterView.BookieView.BookieSignals;
 import io.keptlog.domain.ClusterView.BrokerStatus;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;

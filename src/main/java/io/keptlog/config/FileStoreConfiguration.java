@@ -35,6 +35,7 @@ import io.keptlog.storage.log.Scrubber;
 import io.keptlog.storage.log.StoreEnvironment;
 import io.keptlog.storage.log.recovery.CatalogView;
 import io.keptlog.storage.log.recovery.QuarantineDirectory;
+import io.keptlog.storage.tools.ResultLogRepair;
 import java.io.IOException;
 import java.time.InstantSource;
 import java.util.List;
@@ -143,7 +144,8 @@ public class FileStoreConfiguration {
                                 .flatMap(List::stream)
                                 .toList(),
                         List.copyOf(state.removals()),
-                        catalog.faults().isEmpty()));
+                        catalog.faults().isEmpty()),
+                new ResultLogRepair(data.files(), data.root(), reports, clock));
     }
 
     @Bean

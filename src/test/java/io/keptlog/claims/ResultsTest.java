@@ -30,8 +30,6 @@ import java.util.function.LongFunction;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** A job that is done shows the result of the acknowledgement that finished it, and no other. */
 class ResultsTest {
@@ -184,9 +182,8 @@ class ResultsTest {
         assertThat(results()).containsExactly(null, null, "again");
     }
 
-    @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void aJobThatAResetDoesNotRunAgainSaysThatItsResultIsGone(boolean byStoredOffset) {
+    @Test
+    void aJobThatAResetDoesNotRunAgainKeepsItsResult() {
         node.produce("a");
         ack(node.claim(1), offset -> "logged");
         moveToTheLog();
@@ -197,14 +194,10 @@ class ResultsTest {
         node.produce("c");
         ack(node.claim(1), offset -> "first run");
 
-        if (byStoredOffset) {
-            node.offsets.store(node.spec, ClaimsNode.GROUP, 1);
-        } else {
-            node.call(new ClaimCall.Rewind(resetToMicros, false));
-        }
+        node.call(new ClaimCall.Rewind(resetToMicros, false));
         node.ack(node.claim(1));
 
-        assertThat(results()).containsExactly(GONE, GONE, null);
+        assertThat(results()).containsExactly("logged", "pending", null);
     }
 
     @Test
@@ -239,6 +232,66 @@ class ResultsTest {
         ack(node.claim(2), offset -> offset == 3 ? "new" : null);
         moveToTheLog();
         assertThat(results()).containsExactly(GONE, GONE, null, "new");
+    }
+
+    @Test
+    void aLateJobWithoutAResultHasReturnedNothingUntilItsOwnExpiry() {
+        node.produce("late", "expired", "later");
+        Grant late = node.claim(1);
+        ack(node.claim(1), offset -> "old");
+        moveToTheLog();
+        node.deleteLoggedResults();
+
+        node.ack(late);
+        assertThat(results()).startsWith(null, GONE);
+        node.kill();
+        assertThat(results()).startsWith(null, GONE);
+        moveToTheLog();
+        ack(node.claim(1), offset -> "new");
+        moveToTheLog();
+        node.kill();
+        assertThat(results()).containsExactly(null, GONE, "new");
+    }
+
+    @Test
+    void aDroppedResultSaysNothingAboutOtherJobs() {
+        node.produce(new String[23]);
+        node.ack(node.claim(1));
+        Grant late = node.claim(1);
+        ack(node.claim(20), offset -> "x".repeat(JobValue.RESULT_MAX_BYTES));
+        node.beforeMovingResults = () -> {
+            throw new KeptlogException(ErrorCode.TOO_MANY_PARTITIONS, "There are too many partitions.");
+        };
+        assertThat(ack(node.claim(1), offset -> "dropped").notKept()).isNotNull();
+        node.ack(late);
+        node.kill();
+
+        assertThat(results()).startsWith(null, null).endsWith(GONE);
+    }
+
+    @Test
+    void aFullHistoryForgetsWhatHasEndedFirst() {
+        int jobs = 3 * JobHistory.RANGES_MAX;
+        node.produce(new String[jobs]);
+        Grant runs = node.claim(1);
+        skipEveryOther(10, 2 * JobHistory.RANGES_MAX + 10);
+
+        node.ack(runs);
+        node.call(new ClaimCall.Cancel(2));
+        node.restart(true);
+        skipEveryOther(2 * JobHistory.RANGES_MAX + 10, jobs);
+        node.kill();
+
+        assertThat(LongStream.of(0, 2, 10, jobs - 2)
+                        .mapToObj(offset -> status(offset).end()))
+                .containsExactly(JobEnd.DONE, JobEnd.SKIPPED, JobEnd.FINISHED, JobEnd.SKIPPED);
+    }
+
+    private void skipEveryOther(long from, long to) {
+        node.decide(
+                ClaimCall.Decide.Action.SKIP,
+                ClaimsNode.named(LongStream.iterate(from, offset -> offset < to, offset -> offset + 2)
+                        .toArray()));
     }
 
     @Test

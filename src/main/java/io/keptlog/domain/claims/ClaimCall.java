@@ -323,6 +323,25 @@ public sealed interface ClaimCall<R> {
     }
 
     /**
+     * Lists the jobs in the first part of a range whose results are still kept, because retention must keep their
+     * messages too. Brokers know this call and the next one from the format {@code MANAGE_JOBS} on.
+     */
+    record ListResults(long fromOffset, long toOffset) implements ClaimCall<ResultOffsets> {
+        @Override
+        public Class<ResultOffsets> replyType() {
+            return ResultOffsets.class;
+        }
+    }
+
+    /** Records that some of the group's results are deleted before their expiry. The reply is always true. */
+    record NoteResultLoss(ResultLoss.Cause cause) implements ClaimCall<Boolean> {
+        @Override
+        public Class<Boolean> replyType() {
+            return Boolean.class;
+        }
+    }
+
+    /**
      * Makes the jobs from this time on run again, and ends the group's claims. Older jobs stay as they are. It changes
      * nothing if the reply counts forgotten jobs.
      *

@@ -76,6 +76,38 @@ public final class CarryLog {
                 .anyMatch(entry -> entry.appendMicros() >= appendMicros);
     }
 
+    /**
+     * Returns the offset after the last carried message that was appended before this time, or 0 if there is none. It
+     * reads only a few directories.
+     *
+     * @param toOffset the messages from this offset on do not count
+     */
+    public long offsetAt(long appendMicros, long toOffset) {
+        long low = 0;
+        long high = toOffset;
+        while (low < high) {
+            long middle = (low + high) >>> 1;
+            Entry first = first(middle, high);
+            if (first == null || first.appendMicros() >= appendMicros) {
+                high = middle;
+            } else {
+                low = first.offset() + 1;
+            }
+        }
+        return low;
+    }
+
+    private @Nullable Entry first(long fromOffset, long toOffset) {
+        for (Batch batch = batch(fromOffset, toOffset); batch != null; batch = batch(batch.span.toOffset(), toOffset)) {
+            for (Entry entry : batch.entries) {
+                if (batch.counts(entry)) {
+                    return entry;
+                }
+            }
+        }
+        return null;
+    }
+
     /** When the oldest copy on the disk was carried or last rewritten; {@link Long#MAX_VALUE} if there is none. */
     public long oldestWrittenMicros() {
         return index.oldestWrittenMicros();

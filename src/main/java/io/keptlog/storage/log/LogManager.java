@@ -23,6 +23,7 @@ import io.keptlog.storage.log.format.PartitionPaths;
 import io.keptlog.storage.log.recovery.CatalogView;
 import io.keptlog.storage.log.recovery.LogLoader;
 import io.keptlog.storage.log.recovery.LogRecovery;
+import io.keptlog.storage.log.recovery.LogRepair;
 import io.keptlog.storage.log.recovery.RecoveredLog;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -91,18 +92,29 @@ public final class LogManager implements PartitionLogs {
         this.ticker = environment.threads().newThread(this::runTicker);
     }
 
+    /** Opens the logs as the next method does, but repairs none. */
+    public static LogManager open(StoreEnvironment environment, LogSettings settings, CatalogView catalog)
+            throws IOException {
+        return open(environment, settings, catalog, LogRepair.NONE);
+    }
+
     /**
      * Recovers and opens every partition of the catalog. A damaged partition is reported and opened for reading as far as possible; it does
      * not stop the others.
      *
      * @throws IOException the data directory itself cannot be used
      */
-    public static LogManager open(StoreEnvironment environment, LogSettings settings, CatalogView catalog)
+    public static LogManager open(
+            StoreEnvironment environment, LogSettings settings, CatalogView catalog, LogRepair repair)
             throws IOException {
         LogManager manager = new LogManager(environment, settings);
         try {
             var loader = new LogLoader(
-                    environment.forRecovery(), manager.directories, manager.recovery, settings.recoveryThreads());
+                    environment.forRecovery(),
+                    manager.directories,
+                    manager.recovery,
+                    repair,
+                    settings.recoveryThreads());
             List<RecoveredLog> found = loader.load(catalog);
             manager.epoch = environment
                     .epochs()

@@ -8,12 +8,23 @@ package io.keptlog.storage.results;
  * @param root the position of the root node in the log, or {@link IndexNode#NONE}
  * @param height the level of the root node. Results are at level 0
  * @param endOffset only the jobs before this offset have valid entries in the tree
+ * @param trustedFrom no result from this position on has been withdrawn, so {@link IndexRepair} may use them all. It is
+ *     {@link Long#MAX_VALUE} if there is no such position
  */
-public record ResultIndex(long root, int height, long endOffset) {
+public record ResultIndex(long root, int height, long endOffset, long trustedFrom) {
     public static final ResultIndex EMPTY = new ResultIndex(IndexNode.NONE, 1, 0);
+
+    public ResultIndex(long root, int height, long endOffset) {
+        this(root, height, endOffset, Long.MAX_VALUE);
+    }
 
     /** Returns the index without the jobs from this offset on, whose offsets a recovery has given to new messages. */
     public ResultIndex cutAt(long logEnd) {
         return new ResultIndex(root, height, Math.min(endOffset, logEnd));
+    }
+
+    /** Returns the same index, but no result that is in the log so far may be found except through the tree. */
+    public ResultIndex untrusted() {
+        return new ResultIndex(root, height, endOffset);
     }
 }

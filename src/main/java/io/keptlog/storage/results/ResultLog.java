@@ -13,6 +13,9 @@ import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.PartitionLog;
 import java.lang.foreign.ValueLayout;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.NavigableMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -35,12 +38,23 @@ public final class ResultLog {
         this.pool = pool;
     }
 
-    /** Returns the job's result, {@link JobResult#GONE} if it may have been deleted, or null if the job had none. */
+    /** Damage has taken a node, but results below it may have survived. Call {@link #repair}, and try again. */
+    public static final class LostNodeException extends RuntimeException {
+        LostNodeException() {
+            super(null, null, false, false);
+        }
+    }
+
+    /**
+     * Returns the job's result, {@link JobResult#GONE} if it may have been deleted, or null if the job had none.
+     *
+     * @throws LostNodeException if the index needs a repair
+     */
     public @Nullable JobResult find(ResultIndex index, long offset) {
         long position = offset < index.endOffset() ? index.root() : IndexNode.NONE;
         for (int level = index.height(); level > 0 && position >= 0; level--) {
             long within = offset % IndexNode.span(level);
-            position = slots(position, level, offset - within)[(int) (within / IndexNode.span(level - 1))];
+            position = slots(index, position, level, offset - within)[(int) (within / IndexNode.span(level - 1))];
         }
         if (position == IndexNode.NONE) {
             return null;
@@ -52,32 +66,109 @@ public final class ResultLog {
     }
 
     /**
-     * Adds results, and returns once they are at least as durable as any acknowledgement of the topic.
+     * Returns the first offsets in a range whose jobs have a result that is not deleted, in ascending order. It reads
+     * only nodes.
+     *
+     * @throws LostNodeException if the index needs a repair
+     */
+    public List<Long> list(ResultIndex index, long fromOffset, long toOffset, int max) {
+        var listing = new Listing(index, fromOffset, Math.min(toOffset, index.endOffset()), max);
+        listing.visit(index.root(), index.height(), 0);
+        return listing.found;
+    }
+
+    private final class Listing {
+        private final ResultIndex index;
+        private final long fromOffset;
+        private final long toOffset;
+        private final int max;
+        private final long firstPosition = log.status().firstOffset();
+        private final List<Long> found = new ArrayList<>();
+
+        Listing(ResultIndex index, long fromOffset, long toOffset, int max) {
+            this.index = index;
+            this.fromOffset = fromOffset;
+            this.toOffset = toOffset;
+            this.max = max;
+        }
+
+        void visit(long position, int level, long firstOffset) {
+            if (position < firstPosition
+                    || found.size() == max
+                    || firstOffset >= toOffset
+                    || fromOffset - firstOffset >= IndexNode.span(level)) {
+                return;
+            }
+            if (level == 0) {
+                found.add(firstOffset);
+                return;
+            }
+            long[] slots = slots(index, position, level, firstOffset);
+            for (int i = 0; i < slots.length; i++) {
+                visit(slots[i], level - 1, firstOffset + i * IndexNode.span(level - 1));
+            }
+        }
+    }
+
+    /**
+     * Adds results, and returns once they are at least as durable as any acknowledgement of the topic. For
+     * {@link JobResult#isNothing nothing}, it writes only the nodes, which say so for as long as a result would last.
      *
      * @param results by the offsets of their jobs; not empty
      * @return the index that finds these results, and all that {@code base} finds
      * @throws KeptlogException as {@link PartitionLog#append}. {@code base} stays valid
+     * @throws LostNodeException if the index needs a repair
      */
     public ResultIndex add(
             ResultIndex base, NavigableMap<Long, JobResult> results, TopicOptions options, Deadline deadline) {
         try (var writer = new ResultWriter(this, log, pool, options.storedCompression(), deadline)) {
-            ResultIndex index = writer.write(base, results);
-            // Bookies that do not sync confirm a write as well, which is enough unless acknowledgements are persisted.
-            if (log.status().persistedEnd() <= index.root()
-                    || options.consumerOffsetDurability() == Durability.PERSISTED) {
-                log.syncTarget().awaitPersisted(index.root() + 1, deadline);
-            }
-            return index;
+            return durable(writer.write(base, results), options, deadline);
         }
     }
 
-    /** Returns the slots of the node at this position. If the node is deleted, so are all its children. */
-    long[] slots(long position, int level, long firstOffset) {
+    /**
+     * Returns an index without lost nodes, which finds the results that have survived them. It may read the whole log,
+     * and fails like {@link #add}.
+     *
+     * @param writeTimeout limits each write
+     */
+    public ResultIndex repair(ResultIndex base, TopicOptions options, Duration writeTimeout) {
+        ResultIndex repaired = new IndexRepair(
+                        log,
+                        () -> new ResultWriter(this, log, pool, options.storedCompression(), Deadline.in(writeTimeout)))
+                .run(this, base);
+        return durable(repaired, options, Deadline.in(writeTimeout));
+    }
+
+    private ResultIndex durable(ResultIndex index, TopicOptions options, Deadline deadline) {
+        // Bookies that do not sync confirm a write as well, which is enough unless acknowledgements are persisted.
+        if (log.status().persistedEnd() <= index.root() || options.consumerOffsetDurability() == Durability.PERSISTED) {
+            log.syncTarget().awaitPersisted(index.root() + 1, deadline);
+        }
+        return index;
+    }
+
+    /**
+     * Returns the slots of the node at this position. If the node is deleted, so are all its children.
+     *
+     * @throws LostNodeException if the node is lost in another way, and the index trusts some earlier results
+     */
+    long[] slots(ResultIndex index, long position, int level, long firstOffset) {
         if (position == IndexNode.NONE) {
             return IndexNode.filledWith(IndexNode.NONE);
         }
+        long[] slots = readNode(position, level, firstOffset);
+        if (slots == null
+                && position >= Math.max(index.trustedFrom(), log.status().firstOffset())) {
+            throw new LostNodeException();
+        }
+        return slots == null ? IndexNode.filledWith(IndexNode.GONE) : slots;
+    }
+
+    /** Returns null if the node is deleted or damaged. */
+    long @Nullable [] readNode(long position, int level, long firstOffset) {
         Stored node = read(position, level, firstOffset);
-        return node == null ? IndexNode.filledWith(IndexNode.GONE) : IndexNode.decode(node.payload, position);
+        return node == null ? null : IndexNode.decode(node.payload, position);
     }
 
     private record Stored(long timeMicros, byte[] payload) {}

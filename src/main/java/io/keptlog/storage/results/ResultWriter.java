@@ -10,10 +10,12 @@ import io.keptlog.storage.PartitionLog;
 import java.util.Arrays;
 import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongUnaryOperator;
 
 /**
- * Carries out one {@link ResultLog#add}. It appends each result, and each changed node right after its last changed
+ * Carries out one change of a {@link ResultLog}. It appends each result, and each changed node right after its last changed
  * child. Every append names the position that it expects, because the nodes refer to positions. For one thread.
  */
 final class ResultWriter implements AutoCloseable {
@@ -37,9 +39,24 @@ final class ResultWriter implements AutoCloseable {
     }
 
     ResultIndex write(ResultIndex base, NavigableMap<Long, JobResult> results) {
-        long endOffset = Math.max(base.endOffset(), results.lastKey() + 1);
+        var updates = new TreeMap<Long, LongUnaryOperator>();
+        results.forEach((offset, result) ->
+                updates.put(offset, slot -> result.isNothing() ? IndexNode.NONE : addResult(offset, result)));
+        return update(base, updates);
+    }
+
+    /** @param updates by the offsets of jobs, the function that turns the job's slot into its new one; not empty */
+    ResultIndex update(ResultIndex base, NavigableMap<Long, LongUnaryOperator> updates) {
+        long trustedFrom = Math.min(base.trustedFrom(), batchPosition);
+        long endOffset = Math.max(base.endOffset(), updates.lastKey() + 1);
+        long root = base.root();
         // A repair may have cut the root off the log, and a node can refer only to earlier positions.
-        long root = base.root() < batchPosition ? base.root() : IndexNode.GONE;
+        if (root >= batchPosition) {
+            if (root >= base.trustedFrom()) {
+                throw new ResultLog.LostNodeException();
+            }
+            root = IndexNode.GONE;
+        }
         int height = base.height();
         // The tree grows at its top: the former root becomes the first child of the new one.
         while (IndexNode.span(height) < endOffset) {
@@ -49,39 +66,50 @@ final class ResultWriter implements AutoCloseable {
                 appendBatch();
             }
         }
-        root = rewrite(root, height, 0, base.endOffset(), results);
+        root = rewrite(base, root, height, 0, updates);
         appendBatch();
-        return new ResultIndex(root, height, endOffset);
+        return new ResultIndex(root, height, endOffset, trustedFrom);
     }
 
     /**
-     * Appends a new version of a node and of its changed descendants, and returns the node's new position.
+     * Appends a new version of a node and of its changed descendants, and returns the node's new position. It removes
+     * the old entries of the jobs from the {@link ResultIndex#endOffset end} of {@code base} on.
      *
-     * @param validEnd the old entries of the jobs from this offset on are removed; see {@link ResultIndex#endOffset}
-     * @param results the new results in the node's range
+     * @param updates those in the node's range
      */
     private long rewrite(
-            long position, int level, long firstOffset, long validEnd, NavigableMap<Long, JobResult> results) {
-        long[] slots = tree.slots(position, level, firstOffset);
+            ResultIndex base,
+            long position,
+            int level,
+            long firstOffset,
+            NavigableMap<Long, LongUnaryOperator> updates) {
+        long[] slots = tree.slots(base, position, level, firstOffset);
         long span = IndexNode.span(level - 1);
-        Long next = results.ceilingKey(firstOffset);
+        Long next = updates.ceilingKey(firstOffset);
         for (int i = 0; i < slots.length; i++) {
             long from = firstOffset + i * span;
-            if (from >= validEnd) {
+            if (from >= base.endOffset()) {
                 slots[i] = IndexNode.NONE;
             }
-            boolean hasResults = next != null && next - from < span;
-            boolean isPartlyValid = slots[i] != IndexNode.NONE && validEnd - from < span;
-            if (hasResults || isPartlyValid) {
+            boolean hasUpdates = next != null && next - from < span;
+            boolean isPartlyValid = slots[i] != IndexNode.NONE && base.endOffset() - from < span;
+            if (hasUpdates || isPartlyValid) {
                 slots[i] = level == 1
-                        ? addResult(from, Objects.requireNonNull(results.get(from)))
-                        : rewrite(slots[i], level - 1, from, validEnd, results.subMap(from, true, from + span, false));
-                next = results.higherKey(from + span - 1);
+                        ? Objects.requireNonNull(updates.get(from)).applyAsLong(slots[i])
+                        : rewrite(base, slots[i], level - 1, from, updates.subMap(from, true, from + span, false));
+                next = updates.higherKey(from + span - 1);
             }
         }
         return Arrays.stream(slots).allMatch(slot -> slot == IndexNode.NONE)
                 ? IndexNode.NONE
                 : addNode(level, firstOffset, slots);
+    }
+
+    /** Appends one node, and returns its position. */
+    long writeNode(int level, long firstOffset, long[] slots) {
+        long position = addNode(level, firstOffset, slots);
+        appendBatch();
+        return position;
     }
 
     private long addResult(long offset, JobResult result) {

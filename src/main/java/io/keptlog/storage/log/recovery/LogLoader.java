@@ -10,6 +10,7 @@ import io.keptlog.domain.RecoveryReport.Action;
 import io.keptlog.domain.RecoveryReport.Found;
 import io.keptlog.domain.RecoveryReport.KeptReport;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
+import io.keptlog.storage.PartitionLog.LogStatus.State;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
@@ -46,13 +47,20 @@ public final class LogLoader {
     private final FileLayer files;
     private final PartitionDirectories directories;
     private final LogRecovery recovery;
+    private final LogRepair repair;
     private final int threads;
 
-    public LogLoader(RecoveryContext environment, PartitionDirectories directories, LogRecovery recovery, int threads) {
+    public LogLoader(
+            RecoveryContext environment,
+            PartitionDirectories directories,
+            LogRecovery recovery,
+            LogRepair repair,
+            int threads) {
         this.environment = environment;
         this.files = environment.files();
         this.directories = directories;
         this.recovery = recovery;
+        this.repair = repair;
         this.threads = threads;
     }
 
@@ -85,6 +93,7 @@ public final class LogLoader {
     private RecoveredLog recover(
             PartitionSpec spec, boolean catalogComplete, Set<Tombstone> deleted, CleanShutdownFile marker) {
         try {
+            repair.finish(spec);
             PartitionPaths paths = directories.inPlace(spec.ref());
             boolean taken = files.exists(paths.directory());
             if (taken && catalogComplete) {
@@ -103,7 +112,8 @@ public final class LogLoader {
                 directories.putInPlace(spec);
             }
             // If there are no files now, recovery reports a missing partition. It never creates an empty one.
-            return recovery.recover(spec, marker);
+            RecoveredLog found = recovery.recover(spec, marker);
+            return found.state() == State.DAMAGED && repair.repair(spec) ? recovery.retry(spec) : found;
         } catch (NoDescriptorException e) {
             // Running out of file descriptors says nothing about the partition. So fail the whole start, instead of
             // marking the partition as damaged.
