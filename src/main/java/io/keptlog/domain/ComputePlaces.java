@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * The lines need no limit of their own, because the number of requests in progress has one. Thread-safe.
  */
 public final class ComputePlaces {
-    /** After this time, a computation loses its place if it is blocked, for example in a call to another broker. */
+    /** After this time, a computation loses its place if it is blocked, for example in a read from a slow disk. */
     private static final int BLOCKED_MAX_MILLIS = 250;
 
     private final int count;

@@ -21,10 +21,12 @@ public final class LongComputation {
 
     private static final ScopedValue<Requester> REQUESTER = ScopedValue.newInstance();
     private static final ScopedValue<LongComputation> CURRENT = ScopedValue.newInstance();
+    private static final ScopedValue<Boolean> KEEPS_PLACE = ScopedValue.newInstance();
 
     private final Requester requester;
     private final boolean staysFirst;
     private ComputePlaces.@Nullable TimeSlice slice;
+    private boolean hasHadSlice;
     private long waitedNanos;
 
     private record Requester(ComputePlaces places, int user) {}
@@ -67,17 +69,37 @@ public final class LongComputation {
         var computation = new LongComputation(REQUESTER.get(), staysFirst);
         try {
             T result = ScopedValue.where(CURRENT, computation).call(work::get);
-            if (computation.slice != null) {
+            if (computation.hasHadSlice) {
                 // Check the caller once more. It may have lost access during the last step, and the work may have
                 // caught and ignored the exception of an earlier check.
                 CallerCheck.current().ifOld();
             }
             return result;
         } finally {
-            if (computation.slice != null) {
-                computation.requester.places.leave(computation.slice);
-            }
+            computation.leave();
         }
+    }
+
+    private void leave() {
+        if (slice != null) {
+            requester.places.leave(slice);
+            slice = null;
+        }
+    }
+
+    /**
+     * Frees the place of the current computation until its next {@link #awaitTimeSlice}. Call this before a wait for
+     * another machine. Work of {@link #runToEnd} keeps its place, because its user could otherwise begin many more.
+     */
+    public static void leavePlace() {
+        if (CURRENT.isBound() && !CURRENT.get().staysFirst && !KEEPS_PLACE.isBound()) {
+            CURRENT.get().leave();
+        }
+    }
+
+    /** Runs a call in which {@link #leavePlace} does nothing. Use it for a read whose result is much work. */
+    public static <T> T keepingPlace(Supplier<T> call) {
+        return ScopedValue.where(KEEPS_PLACE, true).call(call::get);
     }
 
     /**
@@ -104,6 +126,7 @@ public final class LongComputation {
             Thread.yield();
         }
         slice = requester.places.await(requester.user, slice, staysFirst && slice != null);
+        hasHadSlice = true;
         waitedNanos += System.nanoTime() - beganNanos;
         CallerCheck.current().ifOld();
     }

@@ -117,6 +117,26 @@ class LongComputationTest {
     }
 
     @Test
+    void aComputationThatHasLeftItsPlaceKeepsNobodyWaitingAndWaitsForItsNextOne() {
+        var answered = new CompletableFuture<Void>();
+        occupy(1, false, () -> {
+            LongComputation.leavePlace();
+            // A thread that spins never loses its place for being blocked.
+            while (!answered.isDone()) {
+                Thread.onSpinWait();
+            }
+            LongComputation.awaitTimeSlice();
+        });
+        var unused = start(1, false, "other", this::computeUntilReleased);
+        Await.until("the other one runs", PATIENCE, () -> order.contains("other"));
+
+        answered.complete(null);
+
+        Await.until("the first one waits", PATIENCE, () -> places.waiting() == 1);
+        finishAll();
+    }
+
+    @Test
     void aWaitThatTakesTooLongIsRefusedAndAFailureFreesThePlace() {
         places = new ComputePlaces(1, Duration.ZERO);
         occupy(1, false, () -> {

@@ -9,6 +9,7 @@ import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CallerCheck;
 import java.time.Duration;
@@ -120,7 +121,11 @@ public final class PartitionRouter {
             }
             try {
                 Broker other = otherOwner(spec);
-                return other == null ? callHere(here) : there.apply(other.peerAddress());
+                if (other == null) {
+                    return callHere(here);
+                }
+                LongComputation.leavePlace();
+                return there.apply(other.peerAddress());
             } catch (KeptlogException e) {
                 if (e.code() != ErrorCode.PRODUCE_TIMEOUT && !ownership.exists(spec)) {
                     throw new KeptlogException(
@@ -133,6 +138,7 @@ public final class PartitionRouter {
                     throw e;
                 }
                 forgetOtherOwner(PartitionStorage.name(spec));
+                LongComputation.leavePlace();
                 pause(retryMillis, deadline, e);
                 if (deadline.remainingNanos() >= ATTEMPT_MIN.toNanos()) {
                     CallerCheck.current().beforeOwnerCall(deadline);

@@ -22,6 +22,7 @@ import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.Micros;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -32,12 +33,12 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
-import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -87,6 +88,7 @@ public final class JobIdSearch {
     private final OpenLogs openLogs;
     private final JobLookup lookup;
     private final InstantSource clock;
+    private final PartitionQuestions.OpenCalls openCalls = new PartitionQuestions.OpenCalls();
 
     public JobIdSearch(Catalog catalog, OpenLogs openLogs, JobLookup lookup, InstantSource clock) {
         this.catalog = catalog;
@@ -154,6 +156,9 @@ public final class JobIdSearch {
 
     private record Original(TopicPartition where, long offset, long appendMicros) {}
 
+    /** @param to exclusive */
+    private record Offsets(long from, long to) {}
+
     /** The state of a search while it builds one page. */
     private final class Search {
         private final StreamEntry stream;
@@ -165,13 +170,23 @@ public final class JobIdSearch {
         /** The partitions whose reads have failed. This page does not wait for them again. */
         private final Set<PartitionSpec> failed = new HashSet<>();
 
-        /** The partition in which the search for the original ran out of time; null if it did not. */
+        /** The partitions that {@link #leaveOutSilent} has asked. */
+        private final Set<PartitionSpec> contacted = new HashSet<>();
+
+        /** Whether the partitions may be on other machines. */
+        private final boolean remote;
+
+        /** A partition that the search for the original had no time to finish; null if there is none. */
         private @Nullable TopicPartition timedOutIn;
 
         Search(StreamEntry stream, MessageSearch wanted, List<TopicPartition> partitions) {
             this.stream = stream;
             this.wanted = wanted;
             this.partitions = partitions;
+            this.remote = partitions.stream()
+                    .flatMap(where -> Stream.ofNullable(openLogs.findNow(where.partition)))
+                    .limit(1)
+                    .anyMatch(PartitionLog::appendsRemotely);
         }
 
         Page firstPage() {
@@ -224,58 +239,108 @@ public final class JobIdSearch {
             if (id == null || !TimedIds.hasTheForm(id) || madeMicros > nowMicros + micros(SKEW_MAX)) {
                 return null;
             }
-            List<TopicPartition> likeliestFirst = partitions.stream()
-                    .sorted(Comparator.comparing(where -> !TimedIds.pointsToTopic(id, where.topic.id())))
-                    .toList();
-            // Time spent waiting behind other searches does not count. Otherwise a busy server would make this search
-            // miss its message.
-            long endNanos = Deadline.inMillis(PAGE_MAX_MILLIS).atNanos();
-            BooleanSupplier isOver = () -> new Deadline(endNanos + LongComputation.waitedNanos()).passed();
-            for (Duration distance : DISTANCES_FROM_ID_TIME) {
-                // With one clock, a message is appended after its id was made. So the first attempt looks only forward.
-                long fromMicros =
-                        distance.equals(DISTANCES_FROM_ID_TIME.getFirst()) ? madeMicros : madeMicros - micros(distance);
-                for (TopicPartition where : likeliestFirst) {
-                    Original original = findOriginalBetween(
-                            where,
-                            fromMicros,
-                            madeMicros + micros(distance),
-                            distance.equals(DISTANCES_FROM_ID_TIME.getLast()),
-                            isOver);
-                    if (original != null) {
-                        return original;
-                    }
-                    if (isOver.getAsBoolean()) {
-                        timedOutIn = where;
-                        return null;
-                    }
-                }
+            try (var questions = new PartitionQuestions(openCalls, remote)) {
+                return new OriginalSearch(id, questions).run();
             }
-            return null;
         }
 
-        /**
-         * Looks for the original among the messages that one partition received between two times.
-         *
-         * @param orCarried whether to include the messages that retention has moved to the carry log, if they may be in
-         *     that range
-         */
-        private @Nullable Original findOriginalBetween(
-                TopicPartition where, long fromMicros, long toMicros, boolean orCarried, BooleanSupplier isOver) {
-            var found = new ArrayList<Original>();
-            readPartition(where, scan -> {
-                long end = scan.offsetAt(toMicros, false);
-                for (long at = scan.offsetAt(fromMicros, orCarried);
-                        at < end && found.isEmpty() && !isOver.getAsBoolean(); ) {
-                    at = scan.visitSome(at, end, message -> {
-                        if (wanted.isIdOf(message) && !isCopy(message, where.topic)) {
-                            found.add(new Original(where, message.offset(), message.timestampMicros()));
+        /** Reads ever wider ranges around the time in an id, each as soon as its partition has named the offsets. */
+        private final class OriginalSearch {
+            private final UUID id;
+            private final PartitionQuestions questions;
+            private final long endNanos = Deadline.inMillis(PAGE_MAX_MILLIS).atNanos();
+
+            /** The partitions that have not been searched at all distances. */
+            private final SequencedMap<PartitionSpec, TopicPartition> unfinished = new LinkedHashMap<>();
+
+            private @Nullable Original found;
+
+            OriginalSearch(UUID id, PartitionQuestions questions) {
+                this.id = id;
+                this.questions = questions;
+            }
+
+            @Nullable
+            Original run() {
+                for (TopicPartition where : partitions) {
+                    unfinished.put(where.partition, where);
+                    ask(where, 0);
+                }
+                boolean more = true;
+                while (more && found == null && !isOver()) {
+                    more = questions.handleNext();
+                }
+                timedOutIn = found != null || unfinished.isEmpty()
+                        ? null
+                        : unfinished.firstEntry().getValue();
+                return found;
+            }
+
+            /** Waiting for places and answers does not count, or a busy server would make this search miss its message. */
+            private boolean isOver() {
+                return new Deadline(endNanos + LongComputation.waitedNanos() + questions.waitedNanos()).passed();
+            }
+
+            /** @param attempt an index of {@link #DISTANCES_FROM_ID_TIME} */
+            private void ask(TopicPartition where, int attempt) {
+                long madeMicros = TimeUnit.MILLISECONDS.toMicros(TimedIds.millis(id));
+                long distanceMicros = micros(DISTANCES_FROM_ID_TIME.get(attempt));
+                // With one clock, a message is appended after its id was made. So the first attempt looks only forward.
+                long fromMicros = attempt == 0 ? madeMicros : madeMicros - distanceMicros;
+                boolean isLast = attempt == DISTANCES_FROM_ID_TIME.size() - 1;
+                questions.add(
+                        where.partition,
+                        2 * attempt + (TimedIds.pointsToTopic(id, where.topic.id()) ? 0 : 1),
+                        () -> {
+                            MessageScan scan = open(where);
+                            long to = scan.offsetAt(madeMicros + distanceMicros, false);
+                            return new Offsets(scan.offsetAt(fromMicros, isLast), to);
+                        },
+                        range -> {
+                            readPartition(where, () -> read(where, range.get()));
+                            if (failed.contains(where.partition) || (isLast && !isOver())) {
+                                unfinished.remove(where.partition);
+                            } else if (!isLast) {
+                                ask(where, attempt + 1);
+                            }
+                        });
+            }
+
+            private @Nullable Long read(TopicPartition where, Offsets range) {
+                for (long at = range.from; at < range.to && found == null && !isOver(); ) {
+                    at = open(where).visitSome(at, range.to, message -> {
+                        if (found == null && wanted.isIdOf(message) && !isCopy(message, where.topic)) {
+                            found = new Original(where, message.offset(), message.timestampMicros());
                         }
                     });
                 }
                 return null;
-            });
-            return found.isEmpty() ? null : found.getFirst();
+            }
+        }
+
+        /**
+         * Asks these partitions all at once whether they answer, so that a scan waits only once for the silent ones.
+         *
+         * @return the time that it has waited, in nanoseconds
+         */
+        private long leaveOutSilent(List<TopicPartition> covered) {
+            if (!remote) {
+                return 0;
+            }
+            try (var questions = new PartitionQuestions(openCalls, true)) {
+                covered.stream()
+                        .filter(where -> !failed.contains(where.partition) && contacted.add(where.partition))
+                        .forEach(where -> questions.add(
+                                where.partition,
+                                0,
+                                () -> lookup.open(where.partition).status().visibleEnd(),
+                                end -> readPartition(where, end)));
+                boolean more = true;
+                while (more) {
+                    more = questions.handleNext();
+                }
+                return questions.waitedNanos();
+            }
         }
 
         /** Scans from the cursor until all periods are done, the page is full, or its time is over. */
@@ -284,13 +349,19 @@ public final class JobIdSearch {
             Set<Integer> deadLetterTopics = deadLetterTopicsOf(start.originalTopicId());
             SearchCursor at = start;
             while (true) {
-                for (TopicPartition where : partitions) {
+                SearchCursor period = at;
+                List<TopicPartition> covered = partitions.stream()
+                        .filter(where -> period.covers(deadLetterTopics.contains(where.topic.id())))
+                        .toList();
+                pageEnd = new Deadline(pageEnd.atNanos() + leaveOutSilent(covered));
+                Deadline end = pageEnd;
+                for (TopicPartition where : covered) {
                     SearchCursor here = at.inPartition(where.topic.id(), where.partitionId());
-                    // An earlier page has done this partition for this period, or its topic is not being read now.
-                    if (here == null || !at.covers(deadLetterTopics.contains(where.topic.id()))) {
+                    // An earlier page has done this partition for this period.
+                    if (here == null) {
                         continue;
                     }
-                    Long stop = readPartition(where, scan -> scanPeriod(where, scan, here, pageEnd));
+                    Long stop = readPartition(where, () -> scanPeriod(where, open(where), here, end));
                     // The page ends here. The next one continues inside this partition, or with the next partition.
                     if (stop != null || pageEnd.passed()) {
                         return unfinishedPage(withOtherTopicsIfNeeded(
@@ -391,18 +462,19 @@ public final class JobIdSearch {
          * Runs a search in one partition. If the partition cannot be read, the page says so, and the others are still
          * searched.
          */
-        private @Nullable Long readPartition(TopicPartition where, Function<MessageScan, @Nullable Long> work) {
+        private @Nullable Long readPartition(TopicPartition where, Supplier<@Nullable Long> work) {
             LongComputation.awaitTimeSlice();
             try {
-                return failed.contains(where.partition)
-                        ? null
-                        : work.apply(new MessageScan(
-                                lookup.open(where.partition), () -> openLogs.carryLog(catalog, where.partition)));
+                return failed.contains(where.partition) ? null : work.get();
             } catch (KeptlogException e) {
                 failed.add(where.partition);
                 unsearched.put(where.partition, where.unsearched(e.reason()));
                 return null;
             }
+        }
+
+        private MessageScan open(TopicPartition where) {
+            return new MessageScan(lookup.open(where.partition), () -> openLogs.carryLog(catalog, where.partition));
         }
     }
 

@@ -19,6 +19,9 @@ final class MessageScan {
     private static final int READ_MESSAGES = 2_048;
     private static final long READ_BYTES = 1 << 20;
 
+    /** A larger read from another broker keeps its place, so that the places limit the memory and the work of scans. */
+    private static final int FEW_MESSAGES = 256;
+
     private final PartitionLog log;
     private final Supplier<@Nullable CarryLog> carryLog;
 
@@ -34,9 +37,9 @@ final class MessageScan {
      * @param micros Unix time, or {@link Long#MAX_VALUE} for the end of the log
      */
     long offsetAt(long micros, boolean orCarried) {
-        PartitionLog.LogStatus status = log.status();
-        long offset =
-                micros == Long.MAX_VALUE ? status.visibleEnd() : log.offsetAt(Math.max(0, micros), Visibility.TOPIC);
+        long offset = micros == Long.MAX_VALUE
+                ? log.status().visibleEnd()
+                : log.offsetAt(Math.max(0, micros), Visibility.TOPIC);
         return orCarried && offset <= log.status().firstOffset() ? 0 : offset;
     }
 
@@ -53,7 +56,9 @@ final class MessageScan {
      */
     long visitSome(long fromOffset, long toOffset, Consumer<RecordReader> visitor) {
         LongComputation.awaitTimeSlice();
-        try (Slice slice = log.scan(fromOffset, (int) Math.min(READ_MESSAGES, toOffset - fromOffset), READ_BYTES)) {
+        int messages = (int) Math.min(READ_MESSAGES, toOffset - fromOffset);
+        Supplier<Slice> read = () -> log.scan(fromOffset, messages, READ_BYTES);
+        try (Slice slice = messages <= FEW_MESSAGES ? read.get() : LongComputation.keepingPlace(read)) {
             Slice.Gap gap = slice.gap();
             CarryLog carry = gap == null ? null : carryLog.get();
             if (gap != null && carry != null) {
