@@ -6,6 +6,7 @@ import io.keptlog.cluster.bookies.RackPolicy;
 import io.keptlog.cluster.ledgers.LedgerClient;
 import io.keptlog.cluster.ledgers.RestoredLedgers;
 import io.keptlog.cluster.metadata.ArchiveLineage;
+import io.keptlog.cluster.metadata.CatalogValues;
 import io.keptlog.cluster.metadata.ClusterCatalog;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.metadata.DefaultQuorums;
@@ -28,6 +29,7 @@ import io.keptlog.domain.catalog.CatalogState.Tombstone;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.storage.ClusterWriter;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -136,6 +138,15 @@ public final class BookKeeperWriter implements ClusterWriter {
     /** Also true if a restore has reserved the cluster. */
     public boolean hasCatalog() {
         return state.hasHead();
+    }
+
+    /** Reads the catalog of a cluster that is not {@link #isNew new}. */
+    public CatalogState storedCatalog(InstantSource clock) {
+        return new ClusterCatalog(metadata, clock, QuorumPolicy.DEFAULT, CatalogValues.FORMAT).state();
+    }
+
+    public boolean hasArchived() {
+        return ArchiveLineage.anyIn(metadata);
     }
 
     /** Gives up the lock at once, from any thread. Whatever is being written fails. */

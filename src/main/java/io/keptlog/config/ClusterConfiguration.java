@@ -82,12 +82,13 @@ public class ClusterConfiguration {
                 node.map(Node::settings).orElse(null),
                 node.map(Node::defaultPolicy).orElse(QuorumPolicy.DEFAULT));
         Supplier<BookKeeperStore> join = () -> {
-            new EmptyCluster(
-                            settings,
-                            properties.archive().url(),
-                            properties.archive().onEmpty(),
-                            clock)
-                    .run();
+            String archive = properties.archive().url();
+            var beforeJoining =
+                    new EmptyCluster(settings, archive, properties.archive().onEmpty(), clock);
+            beforeJoining.run();
+            if (archive != null && properties.sqs().masterSecret() == null) {
+                beforeJoining.requireProtectedKeys(archive);
+            }
             return BookKeeperStore.open(settings, clock);
         };
         // A node has reached its ZooKeeper already, so the address cannot be wrong.

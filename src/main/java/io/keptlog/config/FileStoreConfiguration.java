@@ -10,6 +10,7 @@ import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.lifecycle.ArchiveBesideKeys;
 import io.keptlog.lifecycle.BackgroundWork;
 import io.keptlog.lifecycle.EmptyStart;
 import io.keptlog.lifecycle.Stage;
@@ -68,6 +69,9 @@ public class FileStoreConfiguration {
         KeptlogProperties.Archiving archive = properties.archive();
         if (archive.url() != null) {
             new EmptyStart(files, properties.dataDir(), archive.url(), archive.onEmpty(), clock).run();
+            if (properties.sqs().masterSecret() == null) {
+                ArchiveBesideKeys.check(files, properties.dataDir(), archive.url());
+            }
         }
         return DataDirectory.open(files, properties.dataDir(), clock);
     }

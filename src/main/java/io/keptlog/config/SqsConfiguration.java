@@ -7,6 +7,7 @@ import io.keptlog.domain.message.BufferPool;
 import io.keptlog.lifecycle.BackgroundWork;
 import io.keptlog.lifecycle.Stage;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.groups.DeadLetterService;
 import io.keptlog.service.groups.GroupService;
 import io.keptlog.service.groups.QueueService;
@@ -32,8 +33,14 @@ import org.springframework.context.annotation.Import;
 @Import({SignatureCheck.class, QueueAdmin.class, QueueViews.class, QueueLifecycle.class, SendBackService.class})
 class SqsConfiguration {
     @Bean(initMethod = "logMismatches")
-    AccessKeyService accessKeyService(Catalog catalog, InstantSource clock, KeptlogProperties properties) {
-        return new AccessKeyService(catalog, clock, properties.sqs().masterSecret());
+    AccessKeyService accessKeyService(
+            Catalog catalog, InstantSource clock, ArchiveService archive, KeptlogProperties properties) {
+        // Other brokers may have an archive although this one has none.
+        return new AccessKeyService(
+                catalog,
+                clock,
+                properties.sqs().masterSecret(),
+                () -> properties.archive().url() != null || archive.status() != null);
     }
 
     @Bean

@@ -31,6 +31,7 @@ public record Finding(Reason reason, Severity severity, String text, @Nullable S
         SUBSCRIPTION_BROKEN,
         PUBLISH_FAILING,
         CREDENTIAL_EXPIRES,
+        ACCESS_KEYS_UNPROTECTED,
         CERTIFICATE_EXPIRES,
         CERTIFICATE_INVALID,
         ISSUER_UNREACHABLE,

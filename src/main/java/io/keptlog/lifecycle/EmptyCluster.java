@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.lifecycle;
 
+import io.keptlog.archive.NewArchive;
 import io.keptlog.archive.restore.Restore;
 import io.keptlog.archive.restore.RestoreRequest;
+import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.cluster.BookKeeperWriter;
 import io.keptlog.cluster.ClusterSettings;
 import io.keptlog.cluster.support.NodeAddress;
@@ -53,6 +55,16 @@ public final class EmptyCluster {
                 decide(cluster);
             }
         });
+    }
+
+    /** Applies the rule of {@link NewArchive} to a broker that starts with this archive and without a master secret. */
+    public void requireProtectedKeys(String archiveUrl) {
+        try (var cluster = new BookKeeperWriter(BookKeeperWriter.Settings.of(settings), Deadline.in(CONNECT_MAX))) {
+            if (!cluster.isNew()) {
+                NewArchive.requireProtectedKeys(
+                        cluster.storedCatalog(clock), ArchiveUrl.parse(archiveUrl), cluster.hasArchived());
+            }
+        }
     }
 
     private void decide(BookKeeperWriter cluster) {

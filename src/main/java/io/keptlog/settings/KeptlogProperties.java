@@ -12,6 +12,7 @@ import io.keptlog.http.edge.ConnectionMemory;
 import io.keptlog.http.edge.RequestBudget;
 import io.keptlog.http.edge.TrustedProxies;
 import io.keptlog.service.identity.IssuerClient;
+import io.keptlog.service.users.AccessKeyService;
 import io.keptlog.service.users.UserService;
 import io.keptlog.storage.ConsumerLimit;
 import java.nio.file.Path;
@@ -336,6 +337,7 @@ public record KeptlogProperties(
      *
      * @param masterSecret A random text of at least 32 characters, the same on all brokers. It goes into the secrets of new access keys and is
      *     never stored, so that nobody can compute them from the data directory or the archive. Those keys stop working without it.
+     *     A server with an archive needs it for access keys, or else the value {@code none}, which leaves them unprotected.
      * @param acceptUnenforcedAttributes Lets queues store and report {@code Policy} and the attributes for encryption, as Terraform modules
      *     expect. They have no effect: nothing is encrypted, and no policy is checked.
      */
@@ -343,11 +345,13 @@ public record KeptlogProperties(
         private static final int MASTER_SECRET_MIN_CHARS = 32;
 
         public Sqs {
-            if (masterSecret != null && masterSecret.length() < MASTER_SECRET_MIN_CHARS) {
+            if (masterSecret != null
+                    && !masterSecret.equals(AccessKeyService.NO_MASTER_SECRET)
+                    && masterSecret.length() < MASTER_SECRET_MIN_CHARS) {
                 throw refused(
                         "sqs.master-secret",
                         "must have at least " + MASTER_SECRET_MIN_CHARS
-                                + " characters; 'openssl rand -hex 32' makes one");
+                                + " characters, or be none; 'openssl rand -hex 32' makes one");
             }
         }
 

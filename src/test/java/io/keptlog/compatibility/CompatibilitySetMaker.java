@@ -148,8 +148,11 @@ public final class CompatibilitySetMaker {
     private void archive(SampleData sample, Path data) throws IOException {
         Path archive = work.resolve("archive");
         Shell.run(ServerProcess.java(), "-jar", jar.toString(), "archive", "init", "file://" + archive);
-        try (ServerProcess server =
-                start(data, "--keptlog.archive.url=file://" + archive, "--keptlog.archive.write-timeout=50s")) {
+        try (ServerProcess server = start(
+                data,
+                "--keptlog.archive.url=file://" + archive,
+                "--keptlog.archive.write-timeout=50s",
+                "--keptlog.sqs.master-secret=none")) {
             server.client()
                     .send("POST", Client.topic("first", "epochs") + "/events", "last", "Keptlog-Durability", "archived")
                     .expect(201);

@@ -205,6 +205,8 @@ class InboxTest extends EventsFixture {
         root.put("/users/" + name + "/permissions", "{'permissions': {'global': {'send_messages': true}}}")
                 .expect(204);
         post(path, "3").expect(201);
+        assertThat(root.delete("/users/" + name).refused(409).text("/reason")).contains("inbox ", "/hook");
+        root.put("/users/" + name, "{'status': 'inactive'}").expect(204);
         root.delete("/users/" + name).expect(204);
         post(path, "4").refused(403);
         listed().has("/0/created_by", null);

@@ -99,7 +99,16 @@ class ScheduleTest {
         root.login(user, "a word").put(path, settings).expect(200);
         root.put(path, "{'cron': '@yearly', 'payload': 'go', 'paused': true}").has("/set_by", user);
         root.post(path + "/resume", "{}").has("/set_by", user);
-        assertThat(root.delete("/users/" + user).header("Keptlog-Warning")).contains(name);
+        assertThat(root.delete("/users/" + user)
+                        .refused(409, 409, "user_still_sends")
+                        .text("/reason"))
+                .contains(name, "deactivate");
+        root.get(path).has("/set_by", user).has("/problem", null);
+        assertThat(root.put("/users/" + user, "{'status': 'inactive'}")
+                        .expect(204)
+                        .header("Keptlog-Warning"))
+                .contains(name);
+        root.delete("/users/" + user).expect(204);
         assertThat(root.get(path).text("/problem")).contains("Its user was deleted");
         assertThat(root.get("/attention").text()).contains(name + " cannot send");
         root.put(path, settings).has("/set_by", "root").has("/problem", null);

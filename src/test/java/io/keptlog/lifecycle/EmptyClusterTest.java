@@ -44,6 +44,10 @@ class EmptyClusterTest {
     private String url;
 
     private void start(OnEmpty onEmpty) {
+        beforeJoining(onEmpty).run();
+    }
+
+    private EmptyCluster beforeJoining(OnEmpty onEmpty) {
         var settings = new ClusterSettings(
                 cluster.metadataUri(),
                 cluster.bookKeeperUri(),
@@ -60,7 +64,7 @@ class EmptyClusterTest {
                 RackPolicy.DEFAULT,
                 ConsumerLimit.DEFAULT,
                 List.of());
-        new EmptyCluster(settings, url, onEmpty, InstantSource.system()).run();
+        return new EmptyCluster(settings, url, onEmpty, InstantSource.system());
     }
 
     @Test
@@ -100,7 +104,16 @@ class EmptyClusterTest {
             try (BookKeeperStore broker = cluster.openBroker("first")) {
                 assertThat(StoreNode.readAll(broker.logs().find(new PartitionRef(0, 0, 0)), new ArrayList<>()))
                         .isEqualTo(written);
+                ArchiveBesideKeysTest.addOwner(broker.catalog());
+                ArchiveBesideKeysTest.addKey(broker.catalog(), null);
             }
+
+            // The cluster has a key without a master secret, so it keeps its archive but gets no new one.
+            beforeJoining(OnEmpty.REFUSE).requireProtectedKeys(url);
+            String other = "file://" + directory.resolve("other");
+            assertThat(Commands.run("archive", "init", other)).hasValue(0);
+            assertThatThrownBy(() -> beforeJoining(OnEmpty.REFUSE).requireProtectedKeys(other))
+                    .hasMessageContaining("master-secret");
         }
     }
 }

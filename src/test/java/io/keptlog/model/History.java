@@ -55,6 +55,7 @@ final class History {
         if (archives) {
             settings.put("keptlog.archive.url", "file:///archive");
             settings.put("keptlog.archive.on-empty", "restore");
+            settings.put("keptlog.sqs.master-secret", "a made-up master secret for the model");
         }
         trace.step("START " + settings);
         settings.putAll(Identities.settings(swarm));

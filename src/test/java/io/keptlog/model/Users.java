@@ -66,7 +66,13 @@ final class Users {
     }
 
     static void delete(Model model, String user) {
-        model.api.http("DELETE", "/users/" + user, "").insist();
+        String path = "/users/" + user;
+        if (model.api.http("DELETE", path, "").insist(409).status() == 409) {
+            // Something sends with this user's permissions. A deactivation is never refused, and a deletion after it
+            // isn't either.
+            model.api.http("PUT", path, Map.of("status", "inactive")).insist();
+            model.api.http("DELETE", path, "").insist();
+        }
         model.users.remove(user);
     }
 }

@@ -107,7 +107,9 @@ class ArchiveIT {
         Path nas = directory.resolve("nas");
         String url = "file://" + nas;
         keptlog("archive init " + url);
-        String[] settings = {"--keptlog.archive.url=" + url, "--keptlog.archive.interval=100ms"};
+        String[] settings = {
+            "--keptlog.archive.url=" + url, "--keptlog.archive.interval=100ms", "--keptlog.sqs.master-secret=none"
+        };
         String jobs;
         String results;
         SqsClient sqs;

@@ -71,6 +71,12 @@ public final class LineageFile implements LineageStore {
         this.path = dataDir.resolve("archive-" + archive.id());
     }
 
+    /** Whether a server or a backup has ever sent a commit of this directory to an archive. */
+    public static boolean anyIn(FileLayer files, Path dataDir) throws IOException {
+        return files.list(dataDir).stream()
+                .anyMatch(entry -> String.valueOf(entry.getFileName()).matches("archive-[^.]+"));
+    }
+
     /** Returns the path of the lock file that keeps a server and a backup from using this file at the same time. */
     public Path lockPath() {
         return path.resolveSibling(path.getFileName() + ".lock");

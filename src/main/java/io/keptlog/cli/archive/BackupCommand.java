@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.archive;
 
+import io.keptlog.archive.NewArchive;
 import io.keptlog.archive.commit.Committer;
 import io.keptlog.archive.commit.DirectorySource;
 import io.keptlog.archive.commit.Throttle;
@@ -11,9 +12,12 @@ import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.Progress;
 import io.keptlog.cli.terminal.Time;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import io.keptlog.storage.file.DataDirectorySnapshot;
 import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.journal.JournalImages;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -70,6 +74,7 @@ public final class BackupCommand implements Callable<Integer> {
             throw new IOException(e.getMessage(), e);
         }
         data.requireOwner();
+        requireProtectedKeys(files);
         var uploaded = new AtomicLong();
         Result result;
         try (ObjectStore store = Objects.requireNonNull(to).open();
@@ -112,5 +117,18 @@ public final class BackupCommand implements Callable<Integer> {
                         + Output.count(result.messages, "message") + ". Uploaded " + Output.size(result.uploadedBytes)
                         + ".");
         return result.problems.isEmpty() ? 0 : 1;
+    }
+
+    /** The command does not read the server's settings, so only the variable tells it about the master secret. */
+    private void requireProtectedKeys(FileLayer files) throws IOException {
+        if (System.getenv().getOrDefault("KEPTLOG_SQS_MASTER_SECRET", "").isBlank()) {
+            CatalogState catalog = JournalImages.catalog(JournalImages.readCatalog(files, data.directory()));
+            try {
+                // If the store does not answer, the backup fails next, and says why.
+                NewArchive.requireProtectedKeys(catalog, Objects.requireNonNull(to), true);
+            } catch (KeptlogException e) {
+                throw new IOException(e.reason() + " This command reads only the variable.", e);
+            }
+        }
     }
 }

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * {@link #open} stores a new id, which makes the next write of any earlier writer fail.
  */
 public final class ArchiveLineage implements ArchivedCluster.Lineage {
-    private static final String PATH = ClusterMetadata.ROOT + "/archive-lineages/";
+    private static final String DIRECTORY = ClusterMetadata.ROOT + "/archive-lineages";
 
     private final ClusterMetadata metadata;
     private final String path;
@@ -27,7 +27,7 @@ public final class ArchiveLineage implements ArchivedCluster.Lineage {
 
     private ArchiveLineage(ClusterMetadata metadata, String archiveId) {
         this.metadata = metadata;
-        this.path = PATH + archiveId;
+        this.path = DIRECTORY + "/" + archiveId;
         ClusterMetadata.Value value = metadata.getLatest(path);
         this.content = value == null ? "" : contentOf(value);
         this.version = value == null ? -1 : value.version();
@@ -35,6 +35,11 @@ public final class ArchiveLineage implements ArchivedCluster.Lineage {
 
     private static String contentOf(ClusterMetadata.Value value) {
         return value.text().substring(value.text().indexOf('\n') + 1);
+    }
+
+    /** Whether a broker has ever begun to write to an archive. */
+    public static boolean anyIn(ClusterMetadata metadata) {
+        return !metadata.children(DIRECTORY).isEmpty();
     }
 
     /** @return null when the cluster has never written to this archive */

@@ -121,6 +121,14 @@ public final class CatalogState {
         return known;
     }
 
+    /** Counts the access keys whose secrets can be computed from this state alone. A key ends with its stream. */
+    public long keysWithoutMasterSecret() {
+        return users.values().stream()
+                .flatMap(user -> user.accessKeys().values().stream())
+                .filter(key -> key.masterSecretCheck() == null && streams.containsKey(key.streamId()))
+                .count();
+    }
+
     public @Nullable StreamEntry findStream(Identifier identifier) {
         return identifier.find(streams, streamsByName);
     }

@@ -156,7 +156,8 @@ class DefinitionsController {
             List<String> warnings) {}
 
     record DefinitionChange(
-            @Schema(description = "create or update.") String action,
+            @Schema(description = "create, update, or delete for a token or an access key that a list has dropped.")
+                    String action,
             @Schema(
                             description =
                                     "stream, topic, group, queue, sns_topic, subscription, inbox, schedule, user, access_key or token.")

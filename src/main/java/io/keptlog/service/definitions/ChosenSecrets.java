@@ -40,6 +40,7 @@ public final class ChosenSecrets {
     private final int applicantId;
     private final Consumer<String> warnings;
     private final Set<String> taken = new HashSet<>();
+    private final Set<String> released = new HashSet<>();
 
     /** The notes of this draft that are true even if its changes are not made. */
     private final List<Note> observed = new ArrayList<>();
@@ -141,9 +142,14 @@ public final class ChosenSecrets {
                 "The " + resource + " does not exist in this form, so it needs a secret. Add secret: \"${VARIABLE}\".");
     }
 
+    /** Lets another entry of the file have the id or the digest of one that the file drops. */
+    void release(String value) {
+        released.add(value);
+    }
+
     /** @param inUse whether something else in the catalog has this value */
     void requireUnique(Entry at, String value, boolean inUse) {
-        if (inUse || !taken.add(value)) {
+        if ((inUse && !released.contains(value)) || !taken.add(value)) {
             throw at.invalid("This " + at.name()
                     + " is already in use under another name. Choose a new one, or keep that name.");
         }
@@ -157,6 +163,11 @@ public final class ChosenSecrets {
     /** Whether the secret of a key was revoked, with this id or another. */
     boolean isRevokedWithAnyId(Secret secret) {
         return revoked.contains(secret.marks.getLast());
+    }
+
+    /** Whether a file has declared this secret. */
+    boolean wasDeclared(Secret secret) {
+        return known.contains(secret.marks.getFirst());
     }
 
     /** For an identity, which other users can still get. */

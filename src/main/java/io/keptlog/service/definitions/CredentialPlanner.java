@@ -26,7 +26,10 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/** Drafts the access keys and the personal access tokens of a user. */
+/**
+ * Drafts the access keys and the personal access tokens of a user. A list that the file contains replaces those whose
+ * secrets a file has declared, and leaves the others. Dropping one does not revoke its secret, so a rollback restores it.
+ */
 final class CredentialPlanner {
     private final AccessKeyService keys;
     private final TokenService tokens;
@@ -40,7 +43,7 @@ final class CredentialPlanner {
 
     /** Returns the user with them. */
     UserEntry plan(Entry declared, UserEntry owner, CatalogState state, Draft draft) {
-        UserEntry user = owner;
+        UserEntry user = withoutDroppedKeys(declared, withoutDroppedTokens(declared, owner, draft), state, draft);
         for (Entry key : declared.each(Shape.ACCESS_KEYS)) {
             user = withKey(key, user, state, draft);
             checkKey(key.name(), user, state, draft);
@@ -50,6 +53,44 @@ final class CredentialPlanner {
             checkToken(token, user, draft);
         }
         return user;
+    }
+
+    private static boolean drops(Entry declared, String list, String name) {
+        return declared.has(list) && !declared.get(list).members().containsKey(name);
+    }
+
+    private static UserEntry withoutDroppedTokens(Entry declared, UserEntry owner, Draft draft) {
+        UserEntry user = owner;
+        for (TokenEntry token : owner.tokens().values()) {
+            if (drops(declared, Shape.TOKENS, token.name())
+                    && draft.secrets.wasDeclared(Secret.ofToken(owner, token.name(), token.sha256Hex()))) {
+                draft.reportDeletion(Resource.user(owner.username()).token(token.name()));
+                draft.secrets.release(token.sha256Hex());
+                user = user.withoutToken(token.name());
+            }
+        }
+        return user;
+    }
+
+    private UserEntry withoutDroppedKeys(Entry declared, UserEntry owner, CatalogState state, Draft draft) {
+        UserEntry user = owner;
+        for (AccessKeyEntry key : Exporter.keys(state, owner).toList()) {
+            if (drops(declared, Shape.ACCESS_KEYS, key.name()) && wasDeclared(owner, key, draft)) {
+                draft.reportDeletion(Resource.user(owner.username()).key(key.name()));
+                draft.secrets.release(key.id());
+                user = user.withoutAccessKey(key.name());
+            }
+        }
+        return user;
+    }
+
+    private boolean wasDeclared(UserEntry owner, AccessKeyEntry key, Draft draft) {
+        if (key.chosenSecret() != null) {
+            return true;
+        }
+        String secret = keys.secret(key);
+        return secret != null
+                && draft.secrets.wasDeclared(Secret.ofKey(owner, key.name(), key.streamId(), key.id(), secret));
     }
 
     private UserEntry withKey(Entry declared, UserEntry user, CatalogState state, Draft draft) {

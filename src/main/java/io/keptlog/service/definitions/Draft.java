@@ -122,6 +122,11 @@ final class Draft {
         return changed;
     }
 
+    /** Reports a resource that the file deletes. It is therefore not listed as undeclared. */
+    void reportDeletion(Resource resource) {
+        changes.put(declare(resource), new Outcome.Change("delete", resource, List.of()));
+    }
+
     static List<String> differences(Map<String, String> old, Map<String, String> now) {
         var differences = new ArrayList<String>();
         for (String key : new TreeSet<>(Sets.union(old.keySet(), now.keySet()))) {

@@ -317,7 +317,7 @@ final class FileParser {
         }
         return Flags.parse(text)
                 .map(String::valueOf)
-                .orElseThrow(() -> key.invalid("A permission must be true or false."));
+                .orElseThrow(() -> key.invalid("The value must be true or false."));
     }
 
     private String resolve(Entry key, MatchResult reference, Shape.Value kind) {

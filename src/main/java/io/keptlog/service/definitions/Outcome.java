@@ -72,7 +72,7 @@ public record Outcome(List<Change> changes, List<Resource> undeclared, List<Stri
         }
     }
 
-    /** @param action create or update */
+    /** @param action create, update or delete */
     public record Change(String action, Resource resource, List<String> details) {
         Change and(Change more) {
             return new Change(

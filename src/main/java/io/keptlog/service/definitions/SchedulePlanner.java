@@ -92,7 +92,7 @@ public final class SchedulePlanner {
 
     private void drop(Entry list, Resource resource, TopicEntry topic, ScheduleEntry old, Draft draft) {
         var held = draft.held.on(topic.streamId(), topic.id());
-        list.requirePermission(held.manageTopic(), "manage_topic");
+        list.requirePermission(held.manageJobs(), "manage_jobs");
         list.requirePermission(held.sendMessages(), "send_messages");
         draft.put(topic.with(rules.drop(draft.before, topic, old, Declarer.FILE, draft.userId())));
         draft.report(resource, false, List.of("paused, because the file does not declare it"));
@@ -117,7 +117,7 @@ public final class SchedulePlanner {
 
     private void schedule(Entry declared, Resource resource, TopicEntry topic, Draft draft) {
         var held = draft.held.on(topic.streamId(), topic.id());
-        declared.requirePermission(held.manageTopic(), "manage_topic");
+        declared.requirePermission(held.manageJobs(), "manage_jobs");
         ScheduleEntry old = topic.schedules().get(declared.name());
         Map<String, String> present = old == null ? Map.of() : texts(old.settings());
         Map<String, String> headers = old == null ? Map.of() : old.settings().headers();

@@ -12,6 +12,7 @@ import io.keptlog.service.groups.LagService;
 import io.keptlog.service.identity.IdentityService;
 import io.keptlog.service.schedules.ScheduleAttention;
 import io.keptlog.service.sns.SnsAttention;
+import io.keptlog.service.users.AccessKeyService;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -24,6 +25,7 @@ public final class AttentionService {
 
     private final ServerAttention server;
     private final UserAttention users;
+    private final AccessKeyService keys;
     private final SnsAttention sns;
     private final ScheduleAttention schedules;
     private final Certificates certificates;
@@ -36,6 +38,7 @@ public final class AttentionService {
     public AttentionService(
             ServerAttention server,
             UserAttention users,
+            AccessKeyService keys,
             SnsAttention sns,
             ScheduleAttention schedules,
             Certificates certificates,
@@ -46,6 +49,7 @@ public final class AttentionService {
             Stall.Source watchdog) {
         this.server = server;
         this.users = users;
+        this.keys = keys;
         this.sns = sns;
         this.schedules = schedules;
         this.certificates = certificates;
@@ -66,6 +70,7 @@ public final class AttentionService {
                         certificates.findings(),
                         identities.findings(),
                         users.expiring(),
+                        keys.findings(),
                         sns.known(),
                         schedules.known())
                 .flatMap(List::stream)
@@ -80,6 +85,7 @@ public final class AttentionService {
         certificates.allFindings().forEach(finding -> items.add(new Item(finding, null)));
         identities.findings().forEach(finding -> items.add(new Item(finding, null)));
         users.list(userId).forEach(finding -> items.add(new Item(finding, null)));
+        keys.findings().forEach(finding -> items.add(new Item(finding, null)));
         sns.list(userId).forEach(finding -> items.add(new Item(finding, null)));
         schedules.list(userId).forEach(finding -> items.add(new Item(finding, null)));
         // Looking at a group can store its expired leases, and would then wait for the disk.

@@ -2,6 +2,7 @@
 package io.keptlog.service.users;
 
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Finding;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.AccessKeyEntry;
@@ -20,6 +21,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.crypto.Cipher;
@@ -42,6 +44,9 @@ public final class AccessKeyService {
     public static final int KEYS_PER_USER_MAX = 100;
     public static final String MASTER_SECRET_SETTING = "keptlog.sqs.master-secret";
 
+    /** The value of that setting which accepts that an archive reveals the keys. */
+    public static final String NO_MASTER_SECRET = "none";
+
     private static final Logger LOG = LoggerFactory.getLogger(AccessKeyService.class);
     private static final int NAME_MAX_BYTES = 64;
     private static final int SALT_BYTES = 32;
@@ -55,12 +60,23 @@ public final class AccessKeyService {
     private final Catalog catalog;
     private final InstantSource clock;
     private final @Nullable String masterSecret;
+    private final boolean acceptsUnprotected;
+    private final BooleanSupplier hasArchive;
     private final SecureRandom random = new SecureRandom();
 
+    /** For a server without an archive. */
     public AccessKeyService(Catalog catalog, InstantSource clock, @Nullable String masterSecret) {
+        this(catalog, clock, masterSecret, () -> false);
+    }
+
+    /** @param masterSecret the value of the setting */
+    public AccessKeyService(
+            Catalog catalog, InstantSource clock, @Nullable String masterSecret, BooleanSupplier hasArchive) {
         this.catalog = catalog;
         this.clock = clock;
-        this.masterSecret = masterSecret;
+        this.acceptsUnprotected = NO_MASTER_SECRET.equals(masterSecret);
+        this.masterSecret = acceptsUnprotected ? null : masterSecret;
+        this.hasArchive = hasArchive;
     }
 
     /** A key with its user and its stream. */
@@ -103,6 +119,7 @@ public final class AccessKeyService {
     /** The key expires with the actor's personal access token, if there is one. */
     public AccessKey create(int userId, Identifier stream, String name, Actor actor) {
         requireName(name);
+        requireProtection();
         String salt = newSalt();
         String id = ID_PREFIX + HEX.toHexDigits(userId) + HEX.toHexDigits(random.nextLong());
         catalog.change(state -> {
@@ -127,6 +144,7 @@ public final class AccessKeyService {
     public AccessKeyEntry chosen(
             CatalogState state, UserEntry user, int streamId, String name, String id, String secret, Actor actor) {
         requireName(name);
+        requireProtection();
         requireRoom(user, keysOf(state, user), name);
         if (!ID.matcher(id).matches()) {
             throw new KeptlogException(
@@ -160,6 +178,15 @@ public final class AccessKeyService {
                 key.createdAtMicros(),
                 actor.extended(key.expiryAtMicros(), state),
                 key.chosenSecret());
+    }
+
+    private void requireProtection() {
+        if (masterSecret == null && !acceptsUnprotected && hasArchive.getAsBoolean()) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "Anybody who can read the server's archive could use this access key. Start the server with "
+                            + MASTER_SECRET_SETTING + " set to a random text, or to none to accept that.");
+        }
     }
 
     private static void requireName(String name) {
@@ -270,6 +297,22 @@ public final class AccessKeyService {
 
     private static String hmac(String salt, String text) {
         return new HmacUtils(HmacAlgorithms.HMAC_SHA_256, HEX.parseHex(salt)).hmacHex(text);
+    }
+
+    /** Reports the keys that an archive reveals, unless the operator has accepted that. */
+    public List<Finding> findings() {
+        long keys = acceptsUnprotected ? 0 : catalog.state().keysWithoutMasterSecret();
+        if (keys == 0 || !hasArchive.getAsBoolean()) {
+            return List.of();
+        }
+        return List.of(Finding.warning(
+                Finding.Reason.ACCESS_KEYS_UNPROTECTED,
+                "Anybody who can read the archive can use the access keys that no master secret protects (" + keys
+                        + "). "
+                        + (masterSecret == null
+                                ? "Set " + MASTER_SECRET_SETTING
+                                        + " and replace them, or set it to none to accept that."
+                                : "They are older than " + MASTER_SECRET_SETTING + ", so replace them.")));
     }
 
     /** Tells the operator about keys that do not fit this server's master secret. */

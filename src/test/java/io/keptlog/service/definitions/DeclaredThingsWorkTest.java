@@ -278,7 +278,7 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
         applyAsOperator();
         Reply change =
                 switch (how) {
-                    case "deleted" -> root.delete("/users/" + web);
+                    case "deleted" -> deactivateAndDelete();
                     case "deactivated" -> root.put("/users/" + web, "{'status': 'inactive'}");
                     default -> root.put("/users/" + web + "/permissions", "{'permissions': null}");
                 };
@@ -296,6 +296,15 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
         assertThat(apply(HOOKED).at("/changes")).isEmpty();
         Awaitility.await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> root.get(Client.topic(shop, "failed"))
                 .has("/messages_count", 1));
+    }
+
+    /** Returns the reply to the deactivation. */
+    private Reply deactivateAndDelete() {
+        assertThat(root.delete("/users/" + web).refused(409).text("/reason"))
+                .contains("inbox " + shop + "/orders/hook", "group " + shop + "/orders/billing");
+        Reply deactivated = root.put("/users/" + web, "{'status': 'inactive'}");
+        root.delete("/users/" + web).expect(204);
+        return deactivated;
     }
 
     @Test
@@ -317,7 +326,7 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
     @Test
     void anotherSettingDoesNotReopenTheInboxOfADeletedUser() {
         applyAsOperator();
-        root.delete("/users/" + web).expect(204);
+        deactivateAndDelete();
         Reply reply = apply("streams: {shop: {topics: {orders: {inboxes: {hook: {keep_headers: X-Event}}}}}}");
         assertThat(reply.at("/changes")).hasSize(1);
         hook().expect(403);

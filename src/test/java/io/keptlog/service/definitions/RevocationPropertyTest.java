@@ -41,6 +41,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Compares random histories with a model of the rule: deleting a key, token, inbox or user revokes every secret that a
  * file has declared for it or under its name. A file must install every other secret.
+ * Its list of keys or tokens drops the others that a file has declared, and revokes none of them.
  */
 @Tag("long")
 class RevocationPropertyTest {
@@ -175,6 +176,15 @@ class RevocationPropertyTest {
                         : !shared || one.declared.id.equals(wanted.id));
     }
 
+    private boolean isDropped(Credential other, Credential wanted) {
+        return List.of(KEY, TOKEN).contains(wanted.kind)
+                && other.isUnder(wanted.path.subList(0, 2))
+                && !other.path.equals(wanted.path)
+                && declarations.stream()
+                        .anyMatch(one -> one.declared.secret.equals(other.secret)
+                                && (wanted.kind.equals(TOKEN) || one.declared.id.equals(other.id)));
+    }
+
     private void revoke(List<String> prefix) {
         declarations.stream().filter(one -> one.isUnder(prefix)).forEach(one -> one.revoked = true);
         working.values().removeIf(one -> one.isUnder(prefix));
@@ -190,9 +200,13 @@ class RevocationPropertyTest {
         history.add("apply " + wanted);
         files.add(wanted);
         createParents(wanted);
+        List<Credential> dropped = working.values().stream()
+                .filter(other -> isDropped(other, wanted))
+                .toList();
         boolean taken = !wanted.kind.equals(PASSWORD)
                 && working.values().stream()
-                        .filter(other -> !other.equals(present) && other.kind.equals(wanted.kind))
+                        .filter(other ->
+                                !other.equals(present) && !dropped.contains(other) && other.kind.equals(wanted.kind))
                         .anyMatch(other -> wanted.kind.equals(KEY)
                                 ? other.id.equals(wanted.id)
                                 : other.secret.equals(wanted.secret));
@@ -207,6 +221,7 @@ class RevocationPropertyTest {
         assertThat(applyFile(wanted).stream().anyMatch(warning -> warning.contains("was revoked")))
                 .as(this::story)
                 .isEqualTo(barred);
+        working.values().removeAll(dropped);
         if (barred) {
             refused++;
         } else {

@@ -70,6 +70,36 @@ class AccessKeyServiceTest {
                 .doesNotContain(MASTER, with(MASTER).secret(key));
     }
 
+    private AccessKeyService besideAnArchive(@Nullable String masterSecret) {
+        return new AccessKeyService(server.catalogStore, server.clock, masterSecret, () -> true);
+    }
+
+    @Test
+    void aNewKeyBesideAnArchiveNeedsTheMasterSecretOrNone() {
+        AccessKeyService keys = besideAnArchive(null);
+        CatalogState state = server.catalogStore.state();
+        assertThatThrownBy(() -> create(keys, "bare", null)).hasMessageContaining("master-secret");
+        assertThatThrownBy(() -> keys.chosen(state, state.users().get(0), 0, "chosen", "KEY", MASTER, Actor.SERVER))
+                .hasMessageContaining("master-secret");
+        assertThat(keys.list(0)).isEmpty();
+
+        assertThat(keys.secret(create(besideAnArchive(MASTER), "protected", null)))
+                .isNull();
+        assertThat(keys.secret(create(besideAnArchive("none"), "accepted", null)))
+                .isNotNull();
+    }
+
+    @Test
+    void aKeyThatAnArchiveRevealsIsAFindingUnlessThatIsAccepted() {
+        create(with(MASTER), "protected", null);
+        assertThat(besideAnArchive(MASTER).findings()).isEmpty();
+        create(with(null), "older", null);
+        assertThat(besideAnArchive(null).findings()).hasSize(1);
+        assertThat(besideAnArchive(MASTER).findings()).hasSize(1);
+        assertThat(besideAnArchive("none").findings()).isEmpty();
+        assertThat(with(null).findings()).isEmpty();
+    }
+
     @Test
     void aKeyEndsWhenItsTokenWouldHaveExpired() {
         AccessKeyService keys = with(null);
