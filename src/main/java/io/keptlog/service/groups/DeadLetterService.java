@@ -3,6 +3,7 @@ package io.keptlog.service.groups;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.protobuf.ByteString;
 import io.keptlog.claims.CopyState;
 import io.keptlog.claims.DeadLetterActions;
 import io.keptlog.claims.LetterOwner;
@@ -43,7 +44,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -54,6 +54,7 @@ public final class DeadLetterService implements DeadLetterActions {
     private static final int COPYING_MAX_MILLIS = 1_000;
 
     private static final int OPENING_MAX_MILLIS = 5_000;
+    private static final int CONFIRMING_MAX_MILLIS = 5_000;
     /** For at least so long, a copy whose outcome was unknown is recognised when it is made again. */
     private static final int REPEATS_KNOWN_SECONDS = 3_600;
 
@@ -160,7 +161,9 @@ public final class DeadLetterService implements DeadLetterActions {
         private final TopicEntry target;
         private final int partitionId;
         /** As in {@link DeadLetterCopy.Partition}. */
-        private final @Nullable Integer owner;
+        private final int owner;
+
+        private final Copier copier = newCopier();
         /** By the offset of the original. */
         private final Map<Long, Pending> appended = new HashMap<>();
 
@@ -206,19 +209,17 @@ public final class DeadLetterService implements DeadLetterActions {
         private void append(DeadLetter letter, RecordReader message, EventAttributes original) {
             EventAttributes attributes = attributes(letter, original);
             long incarnation = source.spec().incarnation();
-            if (owner != null) {
-                attributes = attributes.withRouting(new Routing.Origin(
-                        topic.id(),
-                        partitionId,
-                        incarnation,
-                        group.id(),
-                        group.createdAtMicros(),
-                        letter.offset(),
-                        owner));
-            }
+            attributes = attributes.withRouting(new Routing.Origin(
+                    topic.id(),
+                    partitionId,
+                    incarnation,
+                    group.id(),
+                    group.createdAtMicros(),
+                    letter.offset(),
+                    owner));
             String death = "keptlog-dead-letter " + incarnation + " " + group.id() + " " + letter.offset() + " "
                     + letter.mark() + " " + owner;
-            appended.put(letter.offset(), appendCopy(message, attributes, partitionId, target, death));
+            appended.put(letter.offset(), copier.append(message, attributes, partitionId, target, death));
         }
 
         /** A message whose own headers leave no room must not hold up all later dead letters. */
@@ -237,13 +238,43 @@ public final class DeadLetterService implements DeadLetterActions {
         }
     }
 
-    /**
-     * Appends a message to another topic with its id, and with these attributes. It is persisted when {@link #await} returns.
-     *
-     * @param partitionId where it is now, which chooses its partition unless it has a key
-     * @param identity a repetition with the same one finds the first copy, and appends nothing
-     */
-    public Pending appendCopy(
+    public Copier newCopier() {
+        return new Copier();
+    }
+
+    /** Appends a batch of messages to other topics, and keeps the order of each key. For one thread. */
+    public final class Copier {
+        private record Key(int topicId, ByteString key) {}
+
+        private final Map<Key, Pending> newestByKey = new HashMap<>();
+
+        private Copier() {}
+
+        /**
+         * Appends a message with its id, and with these attributes. It is persisted when {@link DeadLetterService#await} returns.
+         *
+         * @param partitionId where it is now, which chooses its partition unless it has a key
+         * @param identity a repetition with the same one finds the first copy, and appends nothing
+         */
+        public Pending append(
+                RecordReader message, EventAttributes attributes, int partitionId, TopicEntry target, String identity) {
+            byte[] bytes = attributes.key();
+            Key key = bytes == null ? null : new Key(target.id(), ByteString.copyFrom(bytes));
+            Pending earlier = newestByKey.get(key);
+            if (earlier != null) {
+                // A failover can lose an unconfirmed copy and store the next one. The repetition of the lost copy would
+                // then come after it. On one node, this returns at once.
+                var unused = earlier.appended().awaitReplicated(Deadline.inMillis(CONFIRMING_MAX_MILLIS));
+            }
+            Pending pending = appendCopy(message, attributes, partitionId, target, identity);
+            if (key != null) {
+                newestByKey.put(key, pending);
+            }
+            return pending;
+        }
+    }
+
+    private Pending appendCopy(
             RecordReader message, EventAttributes attributes, int partitionId, TopicEntry target, String identity) {
         // A partition forgets all of its keys after the window of the newest one.
         int windowSeconds = Math.max(REPEATS_KNOWN_SECONDS, IdempotencyWindow.seconds(target.options()));

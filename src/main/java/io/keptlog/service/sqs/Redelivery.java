@@ -226,6 +226,7 @@ final class Redelivery {
         long[] offsets = Longs.toArray(destinations.keySet());
         List<Destination> targets = List.copyOf(destinations.values());
         int partitionId = log.spec().ref().partitionId();
+        DeadLetterService.Copier copier = letters.newCopier();
         var appended = new LinkedHashMap<Long, Pending>();
         try {
             read(log, offsets, (index, message, attributes) -> {
@@ -235,7 +236,7 @@ final class Redelivery {
                 // After a repair, another message can have this offset.
                 String move = "keptlog-move " + task.id() + " " + log.spec().incarnation() + " " + offsets[index] + " "
                         + message.timestampMicros() + " " + target.groupId;
-                appended.put(offsets[index], letters.appendCopy(message, moved, partitionId, target.topic, move));
+                appended.put(offsets[index], copier.append(message, moved, partitionId, target.topic, move));
             });
         } finally {
             appended.forEach((offset, pending) -> {

@@ -5,6 +5,9 @@ import static io.keptlog.service.ServiceFixture.id;
 import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.service.Refusal;
+import io.keptlog.service.LostAppend;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.catalog.CatalogChange;
@@ -73,6 +76,31 @@ class DeadLetterServiceTest {
         fixture.produce("kept");
         fixture.log(0).deleteSegments(1, Gap.Reason.DELETION);
         assertThat(move(0, 1)).singleElement().matches(copy -> DeadLetterHeaders.comeFrom(copy, "events"));
+    }
+
+    @Test
+    void theCopiesOfAKeyKeepTheirOrderIfAFailoverLosesOneOfThem() {
+        try (var batch = new BatchBuilder(pool, 1_000)) {
+            for (int id = 1; id <= 2; id++) {
+                batch.attributes(EventAttributes.NONE.withKey(new byte[] {'k'}));
+                batch.begin();
+                batch.payload(new byte[1], 0, 1);
+                batch.end(0, id, 0);
+            }
+            fixture.log(0).append(batch.build(), soon());
+        }
+        GroupView group = fixture.groups.create(id(0), id(0), "billing", Map.of("dead_letter_topic", "dead"), 0);
+        var service = new DeadLetterService(fixture.catalogStore, fixture.openLogs, LostAppend.first(fixture.produce), pool);
+        List<DeadLetter> letters =
+                List.of(new DeadLetter(0, 1, "rejected", null, 2), new DeadLetter(1, 1, "rejected", null, 2));
+
+        Refusal.expect(
+                ErrorCode.PRODUCE_TIMEOUT,
+                () -> service.copyDeadLetters(group.topic(), group.entry(), fixture.log(0), letters));
+
+        assertThat(service.copyDeadLetters(group.topic(), group.entry(), fixture.log(0), letters))
+                .extracting(copy -> copy.orElseThrow().offset())
+                .containsExactly(0L, 1L);
     }
 
     @Test

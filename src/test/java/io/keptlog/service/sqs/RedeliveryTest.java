@@ -3,6 +3,12 @@ package io.keptlog.service.sqs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.service.Refusal;
+import io.keptlog.service.LostAppend;
+import org.junit.jupiter.api.BeforeEach;
+import io.keptlog.service.send.ProduceService;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.http.ServerTest;
@@ -37,10 +43,16 @@ class RedeliveryTest {
     @Autowired
     DeadLetterService letters;
 
-    @Test
-    void aTaskAppendsEachMessageOnceHoweverOftenItRepeatsTheBatch() {
-        var root = new Client("http://127.0.0.1:" + port);
-        String stream = root.newStream();
+    @Autowired
+    ProduceService produce;
+
+    private Client root;
+    private String stream;
+
+    @BeforeEach
+    void twoQueues() {
+        root = new Client("http://127.0.0.1:" + port);
+        stream = root.newStream();
         for (String name : List.of("dead", "other")) {
             root.post(stream + "/topics", "{'name': '%s', 'partitions_count': 1}", name)
                     .expect(200, 201);
@@ -50,9 +62,29 @@ class RedeliveryTest {
                             name)
                     .expect(200, 201);
         }
+    }
+
+    private Queue deadLetterQueue() {
+        return Objects.requireNonNull(Queue.find(catalog.state(), root.get(stream).at("/id").asInt(), "dead"));
+    }
+
+    @Test
+    void theMessagesOfAKeyKeepTheirOrderIfAFailoverLosesOneOfThem() {
+        for (String body : List.of("first", "second")) {
+            root.send("POST", stream + "/topics/dead/events", body, "Keptlog-Key", "anna").expect(201);
+        }
+        letters = new DeadLetterService(catalog, openLogs, LostAppend.first(produce), new BufferPool());
+
+        Refusal.expect(ErrorCode.PRODUCE_TIMEOUT, () -> deliver("task", deadLetterQueue(), 0, 1));
+        assertThat(deliver("task", deadLetterQueue(), 0, 1)).containsExactly(0L, 1L);
+
+        assertThat(root.readAll(stream + "/topics/other", 0)).containsExactly("first", "second");
+    }
+
+    @Test
+    void aTaskAppendsEachMessageOnceHoweverOftenItRepeatsTheBatch() {
         root.produce(stream + "/topics/dead", 0, "a", "b");
-        int streamId = root.get(stream).at("/id").asInt();
-        Queue dead = Objects.requireNonNull(Queue.find(catalog.state(), streamId, "dead"));
+        Queue dead = deadLetterQueue();
 
         assertThat(deliver("first", dead, 0)).containsExactly(0L);
         assertThat(deliver("first", dead, 0, 1)).containsExactly(0L, 1L);
