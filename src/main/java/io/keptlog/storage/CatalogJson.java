@@ -3,20 +3,16 @@ package io.keptlog.storage;
 
 import com.fasterxml.jackson.annotation.JsonAutoDetect.Visibility;
 import com.fasterxml.jackson.annotation.JsonCreator;
-import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.annotation.JsonPropertyOrder;
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
-import io.keptlog.domain.catalog.AccessKeyEntry;
 import io.keptlog.domain.catalog.AppliedDefinitions;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
 import io.keptlog.domain.catalog.IssuerKeys;
-import io.keptlog.domain.catalog.ScheduleEntry;
+import io.keptlog.domain.catalog.SnsTopicEntry;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
-import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.UserEntry;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -24,7 +20,6 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.json.JsonMapper;
@@ -34,38 +29,15 @@ public final class CatalogJson {
     private CatalogJson() {}
 
     /** The stored part of a state; the rest is derived from it. */
-    @JsonPropertyOrder({"nextStreamId", "streams", "nextUserId", "users", "removals", "revokedSessions"})
-    static final class Snapshot {
-        private final int nextStreamId;
-        private final List<StreamEntry> streams;
-        private final int nextUserId;
-        private final List<UserEntry> users;
-        private final List<Tombstone> removals;
-        private final Map<String, Long> revokedSessions;
-
-        /** Left out until there are some, so that earlier formats stay as they are. */
-        @JsonInclude(JsonInclude.Include.NON_NULL)
-        private @Nullable AppliedDefinitions definitions;
-
-        @JsonInclude(JsonInclude.Include.NON_EMPTY)
-        private Map<String, IssuerKeys> issuerKeys = Map.of();
-
-        @JsonCreator
-        Snapshot(
-                int nextStreamId,
-                List<StreamEntry> streams,
-                int nextUserId,
-                List<UserEntry> users,
-                List<Tombstone> removals,
-                Map<String, Long> revokedSessions) {
-            this.nextStreamId = nextStreamId;
-            this.streams = streams;
-            this.nextUserId = nextUserId;
-            this.users = users;
-            this.removals = removals;
-            this.revokedSessions = revokedSessions;
-        }
-    }
+    record Snapshot(
+            int nextStreamId,
+            List<StreamEntry> streams,
+            int nextUserId,
+            List<UserEntry> users,
+            List<Tombstone> removals,
+            Map<String, Long> revokedSessions,
+            AppliedDefinitions definitions,
+            Map<String, IssuerKeys> issuerKeys) {}
 
     public static byte[] encode(CatalogChange change) {
         return Mapper.MAPPER.writerFor(CatalogChange.class).writeValueAsBytes(change);
@@ -86,9 +58,9 @@ public final class CatalogJson {
                 state.nextUserId(),
                 List.copyOf(state.users().values()),
                 List.copyOf(state.removals()),
-                state.revokedSessions());
-        snapshot.definitions = state.definitions().equals(AppliedDefinitions.NONE) ? null : state.definitions();
-        snapshot.issuerKeys = state.issuerKeys();
+                state.revokedSessions(),
+                state.definitions(),
+                state.issuerKeys());
         return Mapper.MAPPER.writeValueAsBytes(snapshot);
     }
 
@@ -102,7 +74,7 @@ public final class CatalogJson {
                     byId(s.users, UserEntry::id),
                     new LinkedHashSet<>(s.removals),
                     s.revokedSessions,
-                    s.definitions == null ? AppliedDefinitions.NONE : s.definitions,
+                    s.definitions,
                     s.issuerKeys);
         } catch (JacksonException e) {
             throw new IllegalArgumentException("not a catalog: " + e.getOriginalMessage(), e);
@@ -157,7 +129,20 @@ public final class CatalogJson {
     })
     interface CatalogTypes {}
 
-    /** Maps Java records to JSON by their components. Unknown and missing members are errors. */
+    /** A stream is no record, so this names the constructor that takes its stored members. */
+    abstract static class StreamMembers {
+        @JsonCreator
+        StreamMembers(
+                int id,
+                long createdAtMicros,
+                String name,
+                Map<String, String> options,
+                int nextTopicId,
+                SortedMap<Integer, TopicEntry> topics,
+                SortedMap<String, SnsTopicEntry> snsTopics) {}
+    }
+
+    /** Maps Java records to JSON by their components. Unknown members are errors, and so are missing ones, except {@link OptionalMembers}. */
     public static final class Mapper {
         static final JsonMapper MAPPER = JsonMapper.builder()
                 .changeDefaultVisibility(v -> v.withFieldVisibility(Visibility.ANY)
@@ -167,17 +152,11 @@ public final class CatalogJson {
                 .enable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
                 .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
                 .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+                .addModule(OptionalMembers.module())
                 .addMixIn(CatalogChange.class, CatalogTypes.class)
-                .addMixIn(CatalogChange.DefinitionsApplied.class, StoredDefinitions.Converted.class)
                 .addMixIn(CatalogChange.PermissionsChanged.class, StoredPermissions.ConvertedChange.class)
-                .addMixIn(StreamEntry.class, StoredStream.Converted.class)
-                .addMixIn(TopicEntry.class, StoredTopic.Converted.class)
-                .addMixIn(TopicEntry.PartitionEntry.class, StoredPartition.Converted.class)
-                .addMixIn(AccessKeyEntry.class, StoredAccessKey.Converted.class)
-                .addMixIn(ScheduleEntry.class, StoredSchedule.Converted.class)
-                .addMixIn(ScheduleEntry.Settings.class, StoredScheduleSettings.Converted.class)
+                .addMixIn(StreamEntry.class, StreamMembers.class)
                 .addMixIn(UserEntry.class, StoredUser.Converted.class)
-                .addMixIn(GroupEntry.class, StoredGroup.Converted.class)
                 .build();
 
         private Mapper() {}

@@ -21,7 +21,8 @@ public final class LostAppend {
         });
         var lost = new Appended(0, 1, 0, false, unconfirmed);
         ProduceService losing = Mockito.spy(produce);
-        Mockito.doAnswer(call -> new ProduceService.Pending(call.getArgument(0), lost, 1, 1, 0, ProduceService.Content.SAME))
+        Mockito.doAnswer(call ->
+                        new ProduceService.Pending(call.getArgument(0), lost, 1, 1, 0, ProduceService.Content.SAME))
                 .doCallRealMethod()
                 .when(losing)
                 .append(any(), any());

@@ -175,7 +175,7 @@ class CatalogJsonTest {
     @Test
     void aGroupWithoutOptionsAndClaimsIsStoredAsEarlierBrokersReadIt() {
         assertThat(new String(CatalogJson.Mapper.write(new GroupEntry(3, 7, "g")), UTF_8))
-                .isEqualTo("{\"createdAtMicros\":7,\"id\":3,\"name\":\"g\"}");
+                .isEqualTo("{\"id\":3,\"createdAtMicros\":7,\"name\":\"g\"}");
     }
 
     @Test

@@ -210,13 +210,7 @@ public final class DeadLetterService implements DeadLetterActions {
             EventAttributes attributes = attributes(letter, original);
             long incarnation = source.spec().incarnation();
             attributes = attributes.withRouting(new Routing.Origin(
-                    topic.id(),
-                    partitionId,
-                    incarnation,
-                    group.id(),
-                    group.createdAtMicros(),
-                    letter.offset(),
-                    owner));
+                    topic.id(), partitionId, incarnation, group.id(), group.createdAtMicros(), letter.offset(), owner));
             String death = "keptlog-dead-letter " + incarnation + " " + group.id() + " " + letter.offset() + " "
                     + letter.mark() + " " + owner;
             appended.put(letter.offset(), copier.append(message, attributes, partitionId, target, death));

@@ -5,10 +5,8 @@ import static io.keptlog.service.ServiceFixture.id;
 import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.keptlog.domain.ErrorCode;
-import io.keptlog.service.Refusal;
-import io.keptlog.service.LostAppend;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.Permissions;
@@ -22,6 +20,8 @@ import io.keptlog.domain.message.EventAttributes.Header;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.service.LostAppend;
+import io.keptlog.service.Refusal;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.send.ProduceService;
@@ -90,7 +90,8 @@ class DeadLetterServiceTest {
             fixture.log(0).append(batch.build(), soon());
         }
         GroupView group = fixture.groups.create(id(0), id(0), "billing", Map.of("dead_letter_topic", "dead"), 0);
-        var service = new DeadLetterService(fixture.catalogStore, fixture.openLogs, LostAppend.first(fixture.produce), pool);
+        var service =
+                new DeadLetterService(fixture.catalogStore, fixture.openLogs, LostAppend.first(fixture.produce), pool);
         List<DeadLetter> letters =
                 List.of(new DeadLetter(0, 1, "rejected", null, 2), new DeadLetter(1, 1, "rejected", null, 2));
 

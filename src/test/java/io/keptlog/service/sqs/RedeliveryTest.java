@@ -3,24 +3,24 @@ package io.keptlog.service.sqs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.keptlog.domain.message.BufferPool;
-import io.keptlog.domain.ErrorCode;
-import io.keptlog.service.Refusal;
-import io.keptlog.service.LostAppend;
-import org.junit.jupiter.api.BeforeEach;
-import io.keptlog.service.send.ProduceService;
 import io.keptlog.claims.ClaimRouter;
+import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.domain.message.BufferPool;
 import io.keptlog.http.ServerTest;
+import io.keptlog.service.LostAppend;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.service.Refusal;
 import io.keptlog.service.groups.DeadLetterService;
 import io.keptlog.service.groups.Queue;
+import io.keptlog.service.send.ProduceService;
 import io.keptlog.storage.Catalog;
 import io.keptlog.system.harness.Client;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.web.server.LocalServerPort;
@@ -65,13 +65,15 @@ class RedeliveryTest {
     }
 
     private Queue deadLetterQueue() {
-        return Objects.requireNonNull(Queue.find(catalog.state(), root.get(stream).at("/id").asInt(), "dead"));
+        return Objects.requireNonNull(
+                Queue.find(catalog.state(), root.get(stream).at("/id").asInt(), "dead"));
     }
 
     @Test
     void theMessagesOfAKeyKeepTheirOrderIfAFailoverLosesOneOfThem() {
         for (String body : List.of("first", "second")) {
-            root.send("POST", stream + "/topics/dead/events", body, "Keptlog-Key", "anna").expect(201);
+            root.send("POST", stream + "/topics/dead/events", body, "Keptlog-Key", "anna")
+                    .expect(201);
         }
         letters = new DeadLetterService(catalog, openLogs, LostAppend.first(produce), new BufferPool());
 
