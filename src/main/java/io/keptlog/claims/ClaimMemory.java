@@ -16,6 +16,14 @@ final class ClaimMemory {
     private static final double LARGEST_STOP_AT = 0.8;
     private static final double LARGEST_EVICT_AT = 0.9;
 
+    /**
+     * The keys that have limits may take these parts of the budget. Nothing can evict such keys, and a group needs the
+     * rest to read past the jobs of the keys that wait.
+     */
+    private static final double LARGEST_KEYS_STOP_AT = 0.6;
+
+    private static final double ALL_KEYS_STOP_AT = 0.65;
+
     /** Identifies a group. Its memory is summed over all of its partitions on this server. */
     record Owner(int streamId, int topicId, int groupId) {
         private long topic() {
@@ -28,6 +36,9 @@ final class ClaimMemory {
     private final Map<Owner, Long> byOwner = new ConcurrentHashMap<>();
     /** How many groups of each topic are in memory. A group counts once for each partition in which it is loaded. */
     private final Map<Long, Long> groupsByTopic = new ConcurrentHashMap<>();
+
+    private final AtomicLong keyBytes = new AtomicLong();
+    private final Map<Owner, Long> keyBytesByOwner = new ConcurrentHashMap<>();
 
     ClaimMemory(long maxBytes) {
         this.maxBytes = maxBytes;
@@ -49,6 +60,24 @@ final class ClaimMemory {
                 add(groupsByTopic, owner.topic(), bytes == 0 ? -1 : 1);
             }
         }
+    }
+
+    /** Records a change of {@link KeyLines#keyBytes} in one partition. Those bytes are part of the group's memory too. */
+    void chargeKeys(Owner owner, long bytesBefore, long bytes) {
+        if (bytes != bytesBefore) {
+            keyBytes.addAndGet(bytes - bytesBefore);
+            add(keyBytesByOwner, owner, bytes - bytesBefore);
+        }
+    }
+
+    /** Returns whether this group's new keys must wait, and its known keys must not grow. The groups with the most keys stop first. */
+    boolean isShortForKeys(Owner owner) {
+        long used = keyBytes.get();
+        if (used < maxBytes * LARGEST_KEYS_STOP_AT) {
+            return false;
+        }
+        long most = keyBytesByOwner.values().stream().max(Long::compare).orElse(0L);
+        return used >= maxBytes * ALL_KEYS_STOP_AT || keyBytesByOwner.getOrDefault(owner, 0L) >= most / 2;
     }
 
     private static <K> void add(Map<K, Long> sums, K key, long amount) {

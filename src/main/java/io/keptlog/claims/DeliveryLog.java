@@ -3,9 +3,9 @@ package io.keptlog.claims;
 
 import io.keptlog.claims.Change.Delivered;
 import io.keptlog.domain.claims.RateLimit;
+import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
+import java.util.stream.IntStream;
 
 /**
  * The sliding window of a rate limit. It sums the deliveries in a fixed number of time slices, so its size does not
@@ -13,9 +13,17 @@ import java.util.TreeMap;
  */
 final class DeliveryLog {
     private static final int SLICES = 100;
-    private static final int SLICE_BYTES = 100;
 
-    private final TreeMap<Long, Delivered> byFirstMillis = new TreeMap<>();
+    /** The numbers of one slice in {@link #slices}: the times of its first and last delivery, and its count. */
+    private static final int WIDTH = 3;
+
+    static final int SLICE_BYTES = WIDTH * Long.BYTES;
+
+    private static final long[] EMPTY = {};
+
+    /** Sorted by the time of the first delivery. A group can have a log for each of its keys, so slices are no objects. */
+    private long[] slices = EMPTY;
+
     private long total;
 
     /**
@@ -28,52 +36,87 @@ final class DeliveryLog {
 
     /** The same, with slices of the given length. */
     Delivered sliceWith(long atMillis, long count, long sliceMillis) {
-        Map.Entry<Long, Delivered> before = byFirstMillis.floorEntry(atMillis);
-        if (before == null || atMillis - before.getKey() >= sliceMillis) {
+        int index = lastBegunBy(atMillis);
+        Delivered slice = index < 0 ? null : get(index);
+        if (slice == null || atMillis - slice.firstMillis() >= sliceMillis) {
             return new Delivered(atMillis, atMillis, count);
         }
-        Delivered slice = before.getValue();
         return new Delivered(slice.firstMillis(), Math.max(slice.lastMillis(), atMillis), slice.count() + count);
     }
 
+    /** Returns the index of the last slice that began at this time or earlier, or -1. */
+    private int lastBegunBy(long millis) {
+        int index = size() - 1;
+        while (index >= 0 && slices[index * WIDTH] > millis) {
+            index--;
+        }
+        return index;
+    }
+
+    private Delivered get(int index) {
+        int at = index * WIDTH;
+        return new Delivered(slices[at], slices[at + 1], slices[at + 2]);
+    }
+
+    /** Adds the slice, or replaces the one that began at the same time. */
     void put(Delivered slice) {
-        Delivered replaced = byFirstMillis.put(slice.firstMillis(), slice);
-        total += slice.count() - (replaced == null ? 0 : replaced.count());
+        int at = lastBegunBy(slice.firstMillis()) * WIDTH;
+        if (at >= 0 && slices[at] == slice.firstMillis()) {
+            total -= slices[at + 2];
+        } else {
+            at += WIDTH;
+            long[] before = slices;
+            slices = Arrays.copyOf(before, before.length + WIDTH);
+            System.arraycopy(before, at, slices, at + WIDTH, before.length - at);
+        }
+        slices[at] = slice.firstMillis();
+        slices[at + 1] = slice.lastMillis();
+        slices[at + 2] = slice.count();
+        total += slice.count();
     }
 
     void forgetUpTo(long millis) {
-        while (total > 0 && oldestMillis() <= millis) {
-            total -= byFirstMillis.pollFirstEntry().getValue().count();
+        int forgotten = 0;
+        while (forgotten < size() && get(forgotten).lastMillis() <= millis) {
+            total -= get(forgotten++).count();
+        }
+        if (forgotten > 0) {
+            slices = Arrays.copyOfRange(slices, forgotten * WIDTH, slices.length);
         }
     }
 
     /** Moves the times of all deliveries by this amount. Call it after the wall clock was set. */
     void shift(long millis) {
-        List<Delivered> before = slices();
-        forgetUpTo(Long.MAX_VALUE);
-        before.forEach(
-                slice -> put(new Delivered(slice.firstMillis() + millis, slice.lastMillis() + millis, slice.count())));
+        for (int at = 0; at < slices.length; at += WIDTH) {
+            slices[at] += millis;
+            slices[at + 1] += millis;
+        }
     }
 
     long total() {
         return total;
     }
 
+    /** Returns the number of slices. */
+    int size() {
+        return slices.length / WIDTH;
+    }
+
     /** Returns the time of the last delivery in the oldest slice. The log must not be empty. */
     long oldestMillis() {
-        return byFirstMillis.firstEntry().getValue().lastMillis();
+        return get(0).lastMillis();
     }
 
     /** Returns the time of the newest delivery. The log must not be empty. */
     long newestMillis() {
-        return byFirstMillis.lastEntry().getValue().lastMillis();
+        return get(size() - 1).lastMillis();
     }
 
     List<Delivered> slices() {
-        return List.copyOf(byFirstMillis.values());
+        return IntStream.range(0, size()).mapToObj(this::get).toList();
     }
 
     long heapBytes() {
-        return (long) SLICE_BYTES * byFirstMillis.size();
+        return (long) SLICE_BYTES * size();
     }
 }

@@ -26,7 +26,7 @@ import java.util.function.LongToIntFunction;
  * costs the other keys no time. For that purpose, a group that is not fair uses this queue too, but without rounds.
  */
 final class FairQueue {
-    private static final int KEY_BYTES = 184;
+    static final int KEY_BYTES = 184;
     private static final int JOB_BYTES = 12;
 
     private static final class Key {

@@ -20,6 +20,8 @@ import org.jspecify.annotations.Nullable;
  *     topic, which it remembers so that an operator can retry them
  * @param takesTurns whether several keys are waiting to be served round robin. Their order is not stored, so a group
  *     that was unloaded between its claims would always serve the same key
+ * @param hasLimitedRunningJobs whether jobs count against {@code max_in_flight_per_key}. The times at which they began are
+ *     not stored, so a group that was unloaded meanwhile would never report them as hung
  * @param deliveriesAgedAt the time of the last step if deliveries still count against a rate limit, and otherwise null
  * @param pendingResultBytes the heap of the results that have not moved to the result log yet
  */
@@ -34,10 +36,11 @@ record GroupStatus(
         boolean canEvict,
         boolean fullOfMoved,
         boolean takesTurns,
+        boolean hasLimitedRunningJobs,
         @Nullable Now deliveriesAgedAt,
         long pendingResultBytes) {
     static final GroupStatus NOT_LOADED =
-            new GroupStatus(Long.MAX_VALUE, 0, false, false, false, false, false, false, false, false, null, 0);
+            new GroupStatus(Long.MAX_VALUE, 0, false, false, false, false, false, false, false, false, false, null, 0);
 
     private static final int LARGE_RECORDS_BYTES = 128 << 10;
 
@@ -57,6 +60,7 @@ record GroupStatus(
                 mostlyMoved || (manyJobs && machine.intake.rereadable() > 2 * JobIntake.JOBS_MIN),
                 mostlyMoved && machine.intake.limit() == JobIntake.Limit.JOBS,
                 window.lines.takesTurns(),
+                window.lines.limits.hasRunningJobs(),
                 machine.state().delivered.total() > 0 || window.lines.limits.hasDeliveries() ? machine.now() : null,
                 machine.state().results.heapBytes());
     }

@@ -150,7 +150,7 @@ final class JobIntake {
     boolean readingCanHelp() {
         // Memory that has become free is kept for the keys that wait for it. Reading would use it up again, and those
         // keys would wait for as long as the other keys have a backlog.
-        boolean keepsMemoryFree = !memoryShort && window.lines.hasLeftOutKeys();
+        boolean keepsMemoryFree = !memoryShort && window.lines.admitsWaitingKeysSoon();
         return !restIsDelayed()
                 && !keepsMemoryFree
                 && (options.order() != GroupOptions.Order.PARTITION

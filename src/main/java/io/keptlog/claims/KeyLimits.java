@@ -20,11 +20,23 @@ import org.jspecify.annotations.Nullable;
 /**
  * Counts what each key uses of {@code max_in_flight_per_key} and {@code rate_limit_per_key} in one partition. It knows only
  * the keys that have a running job, or a delivery within the rate's span. The running jobs are derived from the {@link Window}, and
- * the deliveries are stored as {@link Change.KeysDelivered}. All times are Unix times. Not thread-safe.
+ * the deliveries are stored as {@link Change.KeysDelivered}. Times are Unix times, unless they say otherwise. Not thread-safe.
  */
 final class KeyLimits {
     /** The span of the rate is divided into this many time slices. All deliveries in a slice count until its last one is too old, so a busy key can get up to 5 % less than its rate. */
     private static final int SLICES = 20;
+
+    /**
+     * Each key's memory for this many slices counts from its first delivery on. While memory is short, a key gets no
+     * further ones, and its newest slice takes the deliveries instead. A busy key then gets as little as half its rate.
+     */
+    private static final int RESERVED_SLICES = 2;
+
+    /** The size of a slice in the group's records, which are in memory too. */
+    private static final int STORED_SLICE_BYTES = 20;
+
+    /** A key is stalled when running jobs fill its limit, and none of its jobs has been handed out for this long. */
+    private static final long STALLED_MILLIS = 5 * 60_000;
 
     private static final int SLICES_PER_CHANGE = 4_096;
 
@@ -35,11 +47,14 @@ final class KeyLimits {
     private static final int KEY_BYTES = 96;
 
     /** The heap of a key's empty {@link DeliveryLog}, and of its entry in {@link #byOldestDelivery}. */
-    private static final int LOG_BYTES = 120;
+    private static final int LOG_BYTES = 88;
 
     private static final class Usage {
         final long key;
         int running;
+
+        /** The monotonic time at which a job of the key last began to run, or was found running. */
+        long startedMillis;
 
         /** Null while the key has no delivery within the rate's span. */
         @Nullable
@@ -66,10 +81,22 @@ final class KeyLimits {
     private long nowMillis;
     private long newestMillis;
     private long logBytes;
+    private long monotonicMillis;
+    private boolean memoryShort;
+    private int runningJobs;
+
+    /** The slices of all keys, where each key has at least {@link #RESERVED_SLICES}. */
+    private long countedSlices;
 
     /** @param roomChanged is told each key whose {@link #room} may have changed, except by {@link #setLimits} */
     KeyLimits(LongConsumer roomChanged) {
         this.roomChanged = roomChanged;
+    }
+
+    /** Call this in each step, before jobs are counted. */
+    void beginStep(Now now, boolean shortOfMemory) {
+        monotonicMillis = now.millis();
+        memoryShort = shortOfMemory;
     }
 
     boolean areOn() {
@@ -85,6 +112,7 @@ final class KeyLimits {
         rate = options.rateLimitPerKey();
         keys.values().removeIf(usage -> usage.delivered == null);
         keys.values().forEach(usage -> usage.running = 0);
+        runningJobs = 0;
         freedMillis.clear();
         return true;
     }
@@ -122,6 +150,10 @@ final class KeyLimits {
         if (key != Job.NO_KEY) {
             Usage usage = keys.computeIfAbsent(key, Usage::new);
             usage.running += change;
+            runningJobs += change;
+            if (change > 0) {
+                usage.startedMillis = monotonicMillis;
+            }
             changed(usage);
         }
     }
@@ -142,7 +174,7 @@ final class KeyLimits {
         }
         var counts = new LinkedHashMap<Long, Long>();
         jobs.stream().filter(job -> job.key != Job.NO_KEY).forEach(job -> counts.merge(job.key, 1L, Long::sum));
-        long sliceMillis = rate.spanMillis() / SLICES;
+        long spanMillis = rate.spanMillis();
         var slices = new ArrayList<KeySlice>(counts.size());
         counts.forEach((key, count) -> {
             Usage usage = keys.get(key);
@@ -151,9 +183,16 @@ final class KeyLimits {
                     key,
                     earlier == null
                             ? new Change.Delivered(nowMillis, nowMillis, count)
-                            : earlier.sliceWith(nowMillis, count, sliceMillis)));
+                            : earlier.sliceWith(nowMillis, count, sliceMillis(earlier, spanMillis))));
         });
         return slices.isEmpty() ? null : new Change.KeysDelivered(slices);
+    }
+
+    private long sliceMillis(DeliveryLog log, long spanMillis) {
+        if (!memoryShort) {
+            return spanMillis / SLICES;
+        }
+        return log.size() < RESERVED_SLICES ? spanMillis / RESERVED_SLICES : Long.MAX_VALUE;
     }
 
     void apply(Change.KeysDelivered change) {
@@ -170,16 +209,21 @@ final class KeyLimits {
             log = new DeliveryLog();
         } else {
             byOldestDelivery.remove(usage);
-            logBytes -= LOG_BYTES + log.heapBytes();
+            count(log, -1);
         }
         change.accept(log);
         usage.delivered = log.total() == 0 ? null : log;
         if (usage.delivered != null) {
             usage.oldestMillis = log.oldestMillis();
             byOldestDelivery.add(usage);
-            logBytes += LOG_BYTES + log.heapBytes();
+            count(log, 1);
         }
         changed(usage);
+    }
+
+    private void count(DeliveryLog log, int sign) {
+        logBytes += sign * (LOG_BYTES + log.heapBytes());
+        countedSlices += (long) sign * Math.max(RESERVED_SLICES, log.size());
     }
 
     boolean hasDeliveries() {
@@ -247,6 +291,24 @@ final class KeyLimits {
     /** Returns whether the key has no room, or its jobs have waited for room in the last seconds. */
     boolean isOrWasAtLimit(long key) {
         return room(key) == 0 || freedMillis.containsKey(key);
+    }
+
+    /** Returns whether the key's running jobs seem to hang; see {@link #STALLED_MILLIS}. */
+    boolean isStalled(long key) {
+        Usage usage = maxInFlight == 0 ? null : keys.get(key);
+        return usage != null && usage.running >= maxInFlight && monotonicMillis - usage.startedMillis >= STALLED_MILLIS;
+    }
+
+    /** Returns whether any job counts against {@code max_in_flight_per_key}. */
+    boolean hasRunningJobs() {
+        return runningJobs > 0;
+    }
+
+    /** Returns the memory that the keys can take while it is short, including their part of the group's records. */
+    long reservedBytes() {
+        return (long) KEY_BYTES * keys.size()
+                + (long) LOG_BYTES * byOldestDelivery.size()
+                + (DeliveryLog.SLICE_BYTES + STORED_SLICE_BYTES) * countedSlices;
     }
 
     long heapBytes() {

@@ -33,6 +33,9 @@ final class KeyLines {
 
     private boolean admitsNewKeys = true;
 
+    /** See {@link ClaimMemory#isShortForKeys}. */
+    private boolean keyMemoryShort;
+
     /** Whether ready jobs were not added to their queue, because their keys were new and memory was short. Only rebuilding the queues adds them. */
     private boolean hasLeftOutKeys;
 
@@ -48,10 +51,11 @@ final class KeyLines {
     boolean advance(GroupOptions options, Now now, long clockSetByMillis, boolean memoryIsShort) {
         boolean isFair = isFair(options);
         boolean hasNewLimits = limits.setLimits(options);
-        if (memoryIsShort && limits.keysAtWork() >= JobIntake.JOBS_MIN) {
+        if ((memoryIsShort || keyMemoryShort) && limits.keysAtWork() >= JobIntake.JOBS_MIN) {
             newKeysWaitUntilMillis = now.millis() + AFTER_SHORTAGE_MILLIS;
         }
         admitsNewKeys = !limits.areOn() || now.millis() >= newKeysWaitUntilMillis;
+        limits.beginStep(now, !admitsNewKeys);
         if (hasNewLimits || isFair != fair || (hasLeftOutKeys && admitsNewKeys)) {
             fair = isFair;
             hasLeftOutKeys = false;
@@ -63,6 +67,11 @@ final class KeyLines {
             window.all(JobCategory.RUNNING, 0).forEach(job -> limits.addRunning(limits.runningKey(job), 1));
         }
         return limits.advance(now.wallMillis(), clockSetByMillis);
+    }
+
+    /** Call this before {@link #advance}. */
+    void setKeyMemoryShort(boolean isShort) {
+        keyMemoryShort = isShort;
     }
 
     private static boolean isFair(GroupOptions options) {
@@ -120,6 +129,11 @@ final class KeyLines {
     /** Returns whether there are ready jobs that wait because memory is short for their keys. */
     boolean hasLeftOutKeys() {
         return hasLeftOutKeys;
+    }
+
+    /** Returns whether keys have waited for memory, and will be admitted within a second unless memory gets short again. */
+    boolean admitsWaitingKeysSoon() {
+        return hasLeftOutKeys && !keyMemoryShort;
     }
 
     /** Returns how many of the jobs in the queues belong to keys that are at their limit. */
@@ -198,6 +212,13 @@ final class KeyLines {
                 failing.clear();
             }
         }
+    }
+
+    /** Returns the memory of the keys that have limits. A key in a queue counts too, because it will be served without asking again. */
+    long keyBytes() {
+        return limits.areOn()
+                ? limits.reservedBytes() + (long) FairQueue.KEY_BYTES * (fresh.keys() + failing.keys())
+                : 0;
     }
 
     long heapBytes() {

@@ -19,8 +19,10 @@ final class LimitedKeys {
     /** The oldest job and the number of waiting jobs of each limited key. */
     private final Map<Long, Progress.Blocking> limited = new HashMap<>();
 
-    /** The offset of the oldest job in line whose key is not limited. */
+    /** The offset of the oldest job in line whose key is not limited, or is stalled. */
     private long oldestOther = Long.MAX_VALUE;
+
+    private long stalledJobs;
 
     LimitedKeys(Window window) {
         this.window = window;
@@ -39,6 +41,10 @@ final class LimitedKeys {
         // instead.
         Job first = window.isOrdered() ? window.get(oldestOffset) : null;
         int waiting = jobs + (first == null || first.blocksItsKey() ? 0 : first.followers);
+        if (window.lines.limits.isStalled(key)) {
+            oldestOther = Math.min(oldestOther, oldestOffset);
+            stalledJobs += waiting;
+        }
         limited.merge(
                 key,
                 new Progress.Blocking(oldestOffset, waiting),
@@ -50,14 +56,21 @@ final class LimitedKeys {
         return limited.values().stream().mapToLong(Progress.Blocking::waiting).sum();
     }
 
+    /** Returns how many of the {@link #jobs} have a key that {@link KeyLimits#isStalled is stalled}. */
+    long stalledJobs() {
+        return stalledJobs;
+    }
+
     /** Returns the limited keys with the most waiting jobs, each as its oldest job. */
     List<Progress.Blocking> largest(int max) {
         return limited.values().stream()
                 .collect(Comparators.greatest(max, Comparator.comparingInt(Progress.Blocking::waiting)));
     }
 
+    /** Returns whether the job is meant to wait, so that its age needs no attention. */
     boolean waitsForLimit(Job job) {
-        return window.lines.limits.areOn() && window.lines.limits.isOrWasAtLimit(job.key);
+        KeyLimits limits = window.lines.limits;
+        return limits.areOn() && limits.isOrWasAtLimit(job.key) && !limits.isStalled(job.key);
     }
 
     /** Returns the oldest ready job that waits for a worker, which may lie far behind the jobs of limited keys. It is empty if no key is limited. */

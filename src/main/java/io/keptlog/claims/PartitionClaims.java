@@ -218,6 +218,7 @@ final class PartitionClaims {
                 && !status.large()
                 && !status.hasRemovals()
                 && !status.takesTurns()
+                && !status.hasLimitedRunningJobs()
                 && status.pendingResultBytes() == 0
                 && status.deliveriesAgedAt() == null
                 && limits.isIdle()

@@ -68,7 +68,7 @@ final class StepExecutor {
     private final ClaimMemory.Owner owner;
     private final Ending.Listener endings;
 
-    // The lock guards the fields loaded and chargedBytes.
+    // The lock guards the fields loaded, chargedBytes and chargedKeyBytes.
     private final ReentrantLock lock = new ReentrantLock();
     /**
      * The group's machine. It is null if none is loaded, and is set to null whenever the machine may have changes that
@@ -77,6 +77,7 @@ final class StepExecutor {
     private @Nullable PersistentMachine loaded;
 
     private long chargedBytes;
+    private long chargedKeyBytes;
 
     // The next two fields are written under the lock, and read without it.
     private volatile GroupStatus status = GroupStatus.NOT_LOADED;
@@ -125,6 +126,7 @@ final class StepExecutor {
                 long deadLetters = current.machine.state().counts().deadLetters();
                 T result;
                 try {
+                    current.machine.state().window.lines.setKeyMemoryShort(memory.isShortForKeys(owner));
                     current.machine.advance(now, group.options(), memory.isShortFor(owner));
                     current.machine.ends.history.beginIfNew();
                     current.machine.ends.results.useManageJobsFormat(
@@ -266,6 +268,9 @@ final class StepExecutor {
         long bytes = loaded == null ? 0 : ClaimMemory.GROUP_BYTES + loaded.heapBytes();
         memory.charge(owner, chargedBytes, bytes);
         chargedBytes = bytes;
+        long keyBytes = loaded == null ? 0 : loaded.machine.state().window.lines.keyBytes();
+        memory.chargeKeys(owner, chargedKeyBytes, keyBytes);
+        chargedKeyBytes = keyBytes;
         status = loaded == null ? GroupStatus.NOT_LOADED : GroupStatus.of(loaded);
     }
 

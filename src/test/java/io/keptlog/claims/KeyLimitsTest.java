@@ -2,6 +2,7 @@
 package io.keptlog.claims;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.springframework.test.util.ReflectionTestUtils.getField;
 
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
@@ -14,11 +15,14 @@ import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.claims.RateLimit;
 import io.keptlog.domain.message.Slice.Gap;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
+import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -177,6 +181,63 @@ class KeyLimitsTest {
             }
         }
         assertThat(served).isEqualTo(3_000);
+    }
+
+    /** Acknowledges every job that the group hands out now, and returns their offsets. */
+    private List<Long> drain() {
+        var served = new ArrayList<Long>();
+        for (Grant claim = node.claim(100); !claim.isEmpty(); claim = node.claim(100)) {
+            Arrays.stream(claim.offsets()).forEach(served::add);
+            node.ack(claim);
+        }
+        return served;
+    }
+
+    private ClaimMemory memory() {
+        return (ClaimMemory) getField(getField(node, "coordinator"), "memory");
+    }
+
+    private void produceKeys(int count) {
+        node.produce(IntStream.range(0, count).mapToObj(Integer::toString).toArray(String[]::new));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"NONE,false", "KEY,false", "KEY,true"})
+    void knownKeysAndJobsWithoutAKeyGoOnBehindTheNewKeysThatWait(Order order, boolean fair) {
+        start("order", order, "fair", fair, "rateLimitPerKey", new RateLimit(2, SPAN));
+        node.memoryBytes = 4 << 20;
+        node.restart(false);
+        produceKeys(20_000);
+        assertThat(drain()).hasSizeBetween(5_000, 19_000);
+
+        node.produce("0", "0", null, "new");
+        assertThat(drain()).containsExactlyInAnyOrder(20_000L, 20_002L);
+        assertThat(node.progress().hindrance()).contains("new keys wait");
+
+        node.kill();
+        node.produce("1", "1", null);
+        assertThat(drain()).contains(20_004L, 20_006L).doesNotContain(20_001L, 20_005L);
+    }
+
+    @Test
+    void keysThatAreDeliveredThroughoutTheirSpanStayWithinTheMemoryAndTheirRate() {
+        int rate = 15;
+        start("order", Order.NONE, "rateLimitPerKey", new RateLimit(rate, SPAN));
+        node.memoryBytes = 1 << 20;
+        node.restart(false);
+        int keys = 1_500;
+        var times = new ArrayList<Long>();
+        for (int round = 0; round < 45; round++) {
+            produceKeys(keys);
+            drain().stream().filter(offset -> offset % keys == 0).forEach(offset -> times.add(node.millis));
+            assertThat(times.stream().filter(time -> time > node.millis - SPAN)).hasSizeLessThanOrEqualTo(rate);
+            assertThat(memory().hasRoomForAGroup(new ClaimMemory.Owner(0, 1, 0)))
+                    .as("another queue can be loaded in round %s", round)
+                    .isTrue();
+            node.passes(SPAN / rate + 10);
+        }
+
+        assertThat(times).hasSizeGreaterThanOrEqualTo(45 / 2);
     }
 
     @ParameterizedTest

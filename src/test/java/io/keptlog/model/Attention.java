@@ -2,6 +2,7 @@
 package io.keptlog.model;
 
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -24,14 +25,20 @@ final class Attention {
         model.groups().forEach(group -> waiting.put(group, Checks.ready(group, null)));
         // Jobs are meant to wait for a rate that is still used up.
         waiting.keySet().removeIf(group -> group.rateSpanMillis() >= PATIENCE.toMillis());
-        // So are the jobs of a key that is at its limit.
-        waiting.values().forEach(ready -> ready.removeIf(KeyLimits::mayWaitLong));
         // A message that is dated ahead ages from the first look, which the gauges take unless the seed turns them off.
         Set<Group> unused = reported(model);
         model.idle(PATIENCE);
+        // So are the jobs of a key whose rate is still used up.
+        waiting.values().forEach(ready -> ready.removeIf(job -> KeyLimits.mayBeAtItsRate(job, PATIENCE.toMillis())));
+        var reported = new HashSet<>(reported(model));
+        if (model.groups().anyMatch(group -> KeyLimits.OPTIONS.stream().anyMatch(group.options::containsKey))) {
+            // A key that has only just got room is still shown as limited.
+            model.idle(Duration.ofMillis(KeyLimits.SLACK_MILLIS));
+            reported.addAll(reported(model));
+        }
         waiting.forEach((group, ready) -> {
             Set<Job> dead = group.list("&state=dead").keySet();
-            Set<Group> reported = reported(model);
+            reported.addAll(reported(model));
             Rule.STUCK_NEEDS_ATTENTION.require(
                     dead.isEmpty() || reported.contains(group), "nothing reports the dead letters %s", dead);
             // A source may report the letters in its dead letter queue.

@@ -11,6 +11,9 @@ final class KeyLimits {
     private static final String IN_FLIGHT = "max_in_flight_per_key";
     static final List<String> OPTIONS = List.of(RATE, IN_FLIGHT);
 
+    /** A key is still shown as limited for 10 s after it has got room. */
+    static final long SLACK_MILLIS = 15_000;
+
     private KeyLimits() {}
 
     /** A group with {@code order=partition} does not look at keys, so the server refuses these options for it. */
@@ -71,14 +74,29 @@ final class KeyLimits {
         return !job.message.copy && job.appends() == 1 && job.message.partition != Message.UNKNOWN;
     }
 
-    /** Returns whether another job of its key has run, so that a lease or the rate may keep this job waiting for minutes. */
-    static boolean mayWaitLong(Job job) {
-        return OPTIONS.stream().anyMatch(job.group.options::containsKey)
-                && job.message.key != null
-                && job.group
-                        .jobs()
-                        .anyMatch(other ->
-                                other.deliveries + other.unsent > 0 && job.message.key.equals(other.message.key));
+    /**
+     * Returns whether the job's key may have used up its rate right now. Running jobs are no such excuse, because a key
+     * that has had no delivery for minutes must be reported.
+     *
+     * @param quietMillis no job was delivered in this time before now
+     */
+    static boolean mayBeAtItsRate(Job job, long quietMillis) {
+        if (!job.group.options.containsKey(RATE) || job.message.key == null) {
+            return false;
+        }
+        String[] rate = job.group.options.get(RATE).split("/", 2);
+        long spanMillis = Options.millis(rate[1]);
+        // A delivery counts for as long as the later ones in its slice, which is a twentieth of the span.
+        long expiredMillis = job.group.topic.model.now() - spanMillis - spanMillis / 20 - SLACK_MILLIS;
+        long counting = job.group
+                .jobs()
+                .filter(other -> job.message.key.equals(other.message.key))
+                .mapToLong(other -> Math.max(other.deliveries + other.unsent, other.deliveriesOfKey.size())
+                        - other.deliveriesOfKey.stream()
+                                .filter(millis -> millis < expiredMillis)
+                                .count())
+                .sum();
+        return spanMillis + SLACK_MILLIS >= quietMillis && counting >= Integer.parseInt(rate[0]);
     }
 
     /** A key is kept at its limit, also across a restart. The next request must still get the job of another key behind its backlog. */

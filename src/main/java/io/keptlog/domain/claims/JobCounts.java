@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param atLimit whether jobs wait for the {@code rate_limit} or {@code max_in_flight} of the group. Null means no, as from a broker of an earlier release
  * @param balance null from such a broker
  * @param limited ready jobs and due retries that wait for the limit of their key; null from a broker before 0.8.0
+ * @param stalled those of them whose key has long been full of running jobs, which may hang; null from a broker before 0.9.0
  */
 public record JobCounts(
         long scheduled,
@@ -24,8 +25,9 @@ public record JobCounts(
         int hinderedPartitions,
         @Nullable Boolean atLimit,
         @Nullable Balance balance,
-        @Nullable Long limited) {
-    public static final JobCounts NONE = new JobCounts(0, 0, 0, 0, 0, 0, false, null, 0L);
+        @Nullable Long limited,
+        @Nullable Long stalled) {
+    public static final JobCounts NONE = new JobCounts(0, 0, 0, 0, 0, 0, false, null, 0L, 0L);
 
     public boolean waitsForLimit() {
         return Boolean.TRUE.equals(atLimit);
@@ -35,13 +37,17 @@ public record JobCounts(
         return Objects.requireNonNullElse(limited, 0L);
     }
 
+    public long stalledJobs() {
+        return Objects.requireNonNullElse(stalled, 0L);
+    }
+
     /** Returns whether jobs wait for a limit of the group, or of their key. */
     public boolean waitsForAnyLimit() {
         return waitsForLimit() || limitedJobs() > 0;
     }
 
     public JobCounts waitingForLimit() {
-        return new JobCounts(scheduled, held, dead, done, failed, hinderedPartitions, true, balance, limited);
+        return new JobCounts(scheduled, held, dead, done, failed, hinderedPartitions, true, balance, limited, stalled);
     }
 
     public Balance balanceOrNone() {
@@ -61,7 +67,8 @@ public record JobCounts(
                         hinderedPartitions,
                         atLimit,
                         Balance.of(done, lost, lagBesidesDead + scheduled + dead),
-                        limited);
+                        limited,
+                        stalled);
     }
 
     public JobCounts plus(JobCounts other) {
@@ -74,6 +81,7 @@ public record JobCounts(
                 hinderedPartitions + other.hinderedPartitions,
                 waitsForLimit() || other.waitsForLimit(),
                 balanceOrNone().plus(other.balanceOrNone()),
-                limitedJobs() + other.limitedJobs());
+                limitedJobs() + other.limitedJobs(),
+                stalledJobs() + other.stalledJobs());
     }
 }

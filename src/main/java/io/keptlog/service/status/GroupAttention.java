@@ -148,7 +148,10 @@ public final class GroupAttention {
         }
 
         private Optional<Finding> ofBacklog(TopicEntry topic, GroupEntry group, Lag lag, int partitions) {
-            long waiting = lag.ready() + lag.dueRetries() - lag.jobs().limitedJobs();
+            long waiting = lag.ready()
+                    + lag.dueRetries()
+                    - lag.jobs().limitedJobs()
+                    + lag.jobs().stalledJobs();
             if (waiting <= 0 || lag.readyAgeMillis() < WITHOUT_WORKER_MAX.toMillis()) {
                 return Optional.empty();
             }
@@ -158,6 +161,10 @@ public final class GroupAttention {
                 return ofDeadLetterQueue(lag.messages() + lag.jobs().scheduled(), itsSources);
             }
             String jobs = count(waiting, "job") + " waiting for up to " + span(lag.readyAgeMillis());
+            if (lag.jobs().stalledJobs() > 0 && lag.readyAgeMillis() >= WAIT_MAX.toMillis()) {
+                return Optional.of(
+                        warning(Reason.BEHIND, jobs + ", because unfinished jobs fill max_in_flight_per_key"));
+            }
             if (lag.jobs().waitsForLimit()) {
                 // A limit is the operator's choice, as long as jobs get through it.
                 return lag.readyAgeMillis() >= WAIT_MAX.toMillis() && lags.isStalled(topic, group, WAIT_MAX)

@@ -246,6 +246,20 @@ class GroupAttentionTest {
         assertThat(findingsAfter(2)).containsExactly("1 job held behind retries for up to 6 min");
     }
 
+    @Test
+    void hungJobsThatFillTheLimitOfTheirKeyAreReportedAndSlowOnesAreNot() {
+        groups.update(GROUP, Map.of("max_in_flight_per_key", "1", "order", "none"), Set.of(), 0);
+        produceWithKeys("a", "a", "a", "a");
+        String slow = claim();
+        assertThat(findingsAfter(4)).isEmpty();
+        claims.settle(GROUP, slow, token -> new ClaimCall.Acknowledge(0, token, null));
+        claim();
+        assertThat(findingsAfter(4)).isEmpty();
+
+        assertThat(findingsAfter(2))
+                .containsExactly("2 jobs waiting for up to 10 min, because unfinished jobs fill max_in_flight_per_key");
+    }
+
     private void produceWithKeys(String... keys) {
         try (var batch = new BatchBuilder(new BufferPool(), 1024)) {
             for (String key : keys) {
