@@ -43,6 +43,7 @@ services:
       KEPTLOG_CLUSTER_SECRET: ${KEPTLOG_CLUSTER_SECRET:-}
       # For a backup (docs/backup.md), run 'keptlog archive init' once, and remove the comment signs. All nodes must reach the same archive.
       # KEPTLOG_ARCHIVE_URL: s3://bucket/keptlog?region=eu-central-1
+      # KEPTLOG_SQS_MASTER_SECRET: ${KEPTLOG_SQS_MASTER_SECRET:?set it}
       # AWS_ACCESS_KEY_ID: ${AWS_ACCESS_KEY_ID:?set it}
       # AWS_SECRET_ACCESS_KEY: ${AWS_SECRET_ACCESS_KEY:?set it}
     stop_grace_period: 30s

@@ -73,7 +73,7 @@ case $kind in
         ;;
     deb)
         if [ -e /var/lib/keptlog ] || [ -e /etc/keptlog ]; then
-            echo "This machine has Keptlog's data or settings, and the check would purge them." >&2
+            echo "This machine has Keptlog's data or settings, and the check would delete them." >&2
             exit 2
         fi
         keptlog=(/usr/bin/keptlog)
@@ -85,7 +85,7 @@ case $kind in
         start() { [ -e /usr/bin/keptlog ] || dpkg --install "$package"; }
         runs() { systemctl is-enabled --quiet keptlog; }
         crash() { systemctl kill --signal KILL keptlog; }
-        remove() { journalctl --no-pager --unit keptlog; rm -r "$unit"; dpkg --purge keptlog; }
+        remove() { journalctl --no-pager --unit keptlog; rm -r "$unit"; dpkg --purge keptlog; rm -rf /var/lib/keptlog; }
         ;;
     *)
         echo "There is no kind of package named $kind. Use jar, tarball, directory, image or deb." >&2

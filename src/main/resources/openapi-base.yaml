@@ -184,7 +184,7 @@ paths:
       tags: [Claims]
       summary: List a group's jobs
       description: >-
-        Needs poll_messages. Unfinished jobs come by partition and offset. Ready jobs are listed only with state=ready, id or task.
+        Needs read_topic, poll_messages or manage_jobs. Unfinished jobs come by partition and offset. Ready jobs are listed only with state=ready, id or task.
         Finished jobs are listed only with their state, such as done, and begin with the newest message.
       parameters:
         - {name: state, in: query, example: dead, description: By default all unfinished jobs except the ready ones., schema: {$ref: "#/components/schemas/AnyJobState"}}
@@ -205,7 +205,7 @@ paths:
       tags: [Claims]
       summary: Show what has become of one job
       description: >-
-        Needs poll_messages. The job can be finished or not. If the message is not a job of this group, or no longer exists, the reply is a 404 with the reason.
+        Needs read_topic, poll_messages or manage_jobs. The job can be finished or not. If the message is not a job of this group, or no longer exists, the reply is a 404 with the reason.
       parameters:
         - {name: offset, in: path, required: true, example: 0, schema: {type: integer, format: int64, minimum: 0}}
         - {name: wait, in: query, description: "Waits up to this long, and at most 60s, until the job has ended or has become a dead letter. If the time runs out, the reply shows the job as it is.", schema: {type: string}}
@@ -221,7 +221,7 @@ paths:
       tags: [Claims]
       summary: Find the jobs that have an id or a key
       description: >-
-        Needs any permission on the stream, and searches the topics that you may poll. The reply has one job for each group that was given the message,
+        Needs any permission on the stream, and searches the topics whose jobs you may see. The reply has one job for each group that was given the message,
         including dead letters and the copies of SNS. An id that the server has made is usually found at once. For a key or any other id, the server reads the messages
         in pages of about two seconds, beginning with the most recent ones.
       parameters:
@@ -240,7 +240,7 @@ paths:
       tags: [Claims]
       summary: Run jobs now
       description: >-
-        Needs manage_topic. Dead, retrying and scheduled jobs come now, to this group alone. Dead ones begin their count of deliveries anew.
+        Needs manage_jobs. Dead, retrying and scheduled jobs come now, to this group alone. Dead ones begin their count of deliveries anew.
       requestBody:
         required: true
         description: JSON whatever its content type says.
@@ -257,7 +257,7 @@ paths:
       tags: [Claims]
       summary: Finish jobs without running them
       description: >-
-        Needs manage_topic; for scheduled jobs, poll_messages is enough. Running jobs are left alone.
+        Needs manage_jobs; for scheduled jobs, poll_messages is enough. Running jobs are left alone.
       requestBody:
         required: true
         description: JSON whatever its content type says.
@@ -274,7 +274,7 @@ paths:
       tags: [Claims]
       summary: Cancel a job
       description: >-
-        Needs poll_messages. The job is never handed out again. A waiting job ends as skipped. A running job is marked as cancelled, and ends as skipped unless its worker
+        Needs poll_messages or manage_jobs. The job is never handed out again. A waiting job ends as skipped. A running job is marked as cancelled, and ends as skipped unless its worker
         acknowledges it. A finished job and a dead letter stay as they are. It is safe to repeat.
       parameters:
         - {name: offset, in: path, required: true, example: 0, schema: {type: integer, format: int64, minimum: 0}}
@@ -289,7 +289,7 @@ paths:
       tags: [Claims]
       summary: Deliver a blocked message again
       description: >-
-        Needs manage_topic. Its count starts anew. In the example, replace partition and offset by one of the group's blocked_messages.
+        Needs manage_jobs. Its count starts anew. In the example, replace partition and offset by one of the group's blocked_messages.
       parameters:
         - {name: offset, in: path, required: true, example: 0, schema: {type: integer, format: uint64, minimum: 0}}
         - {name: id, in: query, description: "The id of the job's message. If the offset now holds another message, the reply is a 404.", schema: {type: string}}
@@ -303,7 +303,7 @@ paths:
       tags: [Claims]
       summary: Pass a blocked message
       description: >-
-        Needs manage_topic. The group goes on without it. In the example, replace partition and offset by one of the group's blocked_messages.
+        Needs manage_jobs. The group goes on without it. In the example, replace partition and offset by one of the group's blocked_messages.
       parameters:
         - {name: offset, in: path, required: true, example: 0, schema: {type: integer, format: uint64, minimum: 0}}
         - {name: id, in: query, description: "The id of the job's message. If the offset now holds another message, the reply is a 404.", schema: {type: string}}
@@ -317,7 +317,7 @@ paths:
       tags: [Events]
       summary: Read events
       description: >-
-        Needs poll_messages. Reads all partitions, each in its own order. Send the reply's cursor with the next read. With Accept:
+        Needs read_topic or poll_messages. Reads all partitions, each in its own order. Send the reply's cursor with the next read. With Accept:
         application/x-ndjson, each line is an event or {"gap": …}. With Accept: text/event-stream, the reply follows the topic, and its ids are cursors;
         its named events are cursor, gap, heartbeat and end. Long replies are compressed if Accept-Encoding allows gzip.
         Unknown parameters are refused; an event stream and a read link ignore those that resemble no known one.
@@ -465,7 +465,7 @@ paths:
       operationId: readEventPayload
       tags: [Events]
       summary: Download one payload
-      description: Needs poll_messages. The exact bytes of one event, as an attachment.
+      description: Needs read_topic or poll_messages. The exact bytes of one event, as an attachment.
       parameters:
         - {name: offset, in: path, required: true, example: 0, schema: {type: integer, format: int64, minimum: 0}}
         - {name: visibility, in: query, description: As in a read of events., schema: {type: string, enum: [topic, persisted]}}
@@ -480,7 +480,7 @@ paths:
       tags: [Messages]
       summary: Poll messages
       description: >-
-        Needs poll_messages. With Accept: application/octet-stream, the reply contains only the payloads, each followed by LF. With
+        Needs read_topic or poll_messages. With Accept: application/octet-stream, the reply contains only the payloads, each followed by LF. With
         Accept: text/event-stream, it is a stream of server-sent events that continues as messages are appended: each message is an event
         whose id is its offset and whose data is an element of messages. The other events are gap, heartbeat and end.
       parameters:
@@ -644,7 +644,7 @@ paths:
       tags: [Messages]
       summary: Poll and wait (clients of Iggy 0.10)
       description: >-
-        Needs poll_messages. Answers when there are min_count messages or max_bytes, or when the wait ends.
+        Needs read_topic or poll_messages. Answers when there are min_count messages or max_bytes, or when the wait ends.
       parameters:
         - {name: consumer_id, in: query, example: billing, description: Number or name. Default 1., schema: {type: string}}
         - name: partition_id
@@ -699,7 +699,7 @@ paths:
       tags: [Messages]
       summary: Poll, wait and store the offset (clients of Iggy 0.10)
       description: >-
-        Needs poll_messages. The same as GET, with an empty body; can store the offset of the last message returned.
+        Needs read_topic or poll_messages. The same as GET, with an empty body; can store the offset of the last message returned.
       parameters:
         - {name: consumer_id, in: query, example: billing, description: Number or name. Default 1., schema: {type: string}}
         - name: partition_id

@@ -30,7 +30,7 @@ export function jobActions(current, changed) {
   const skips = job.state === 'dead' || isLetter;
   const verbs = hasEnded(job.state)
     ? []
-    : verbsFor(job.state, allows('manage_topics')).filter((verb) => skips || verb.route !== 'skip');
+    : verbsFor(job.state, allows).filter((verb) => skips || verb.route !== 'skip');
   const decide = (verb) =>
     button(verb.text, () => decideSelected(at, isLetter ? forLetters(verb) : verb, [job], changed), {
       kind: verb.danger ? 'danger-quiet' : 'primary',
@@ -40,6 +40,7 @@ export function jobActions(current, changed) {
     !hasEnded(job.state) &&
       !skips &&
       !job.cancelled &&
+      (allows('poll_messages') || allows('manage_jobs')) &&
       button('Cancel job', () => cancel(at, current(), changed), {kind: 'danger-quiet'}),
     isLetter && sourceLink(job),
     !isLetter &&

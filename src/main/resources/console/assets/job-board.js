@@ -71,7 +71,7 @@ export function jobBoard({frame, at, group, query, signal, hasLetters}, changed)
   const searching = choice.key !== undefined || choice.task !== undefined || choice.reason !== undefined;
   const address = (other) => `${location.hash.split('?')[0]}?${queryOf({...choice, id: undefined, ...other})}`;
   const finished = hasEnded(choice.state);
-  const verbs = finished ? [] : verbsFor(choice.state, frame.allows('manage_topics'));
+  const verbs = finished ? [] : verbsFor(choice.state, frame.allows);
   const explained = (verb) => (hasLetters() ? forLetters(verb) : verb);
   const isQueue = Boolean(group.options.queue?.value);
   const hint = h('p', {class: 'hint'});

@@ -37,10 +37,10 @@ const OF_STATE = {
   dead: ['retry', 'skip'],
 };
 
-/** What the user may do with jobs in this state. Whoever may read them may cancel scheduled ones. */
-export function verbsFor(state, manages) {
+/** What the user may do with jobs in this state. Whoever may poll them may cancel scheduled ones. */
+export function verbsFor(state, allows) {
   return OF_STATE[state]
-    .filter((verb) => manages || (state === 'scheduled' && verb === 'skip'))
+    .filter((verb) => allows('manage_jobs') || (allows('poll_messages') && state === 'scheduled' && verb === 'skip'))
     .map((verb) => ({route: verb, ...VERBS[verb]}));
 }
 

@@ -67,7 +67,7 @@ async function visibleStreams(signal) {
   groups.forEach((group) => names.set(String(group.stream_id), group.stream_name));
   return {
     streams: [...names].map(([id, name]) => ({id, name})),
-    all: !may('poll_messages') || (may('read_topics') && !more),
+    all: may('read_topics') || may('manage_jobs') ? !more : !may('poll_messages'),
   };
 }
 

@@ -22,11 +22,13 @@ function rankOf({state}) {
 }
 
 /**
- * A job's own page needs read_topic, so other users get the search for its ID.
+ * A job's own page needs read_topic or manage_jobs, so other users get the search for its ID.
  * @param {object} job
  */
 const addressOf = (job) =>
-  may('read_topics', job.stream.id, job.topic_id) ? jobAddress(groupPathOf(job), job) : searchAddress(job.message_id);
+  ['read_topics', 'manage_jobs'].some((name) => may(name, job.stream.id, job.topic_id))
+    ? jobAddress(groupPathOf(job), job)
+    : searchAddress(job.message_id);
 
 /** @param {object[]} jobs the finds of a search, each with its `stream` */
 export function keyJobsCard(jobs) {

@@ -106,8 +106,8 @@ function navigation() {
   const links = [
     ['Overview', '', () => may('read_servers')],
     ['Streams', 'streams', seesStreams],
-    ['Queues', 'groups', () => seesStreams() || may('read_topics')],
-    ['Schedules', 'schedules', () => mayAnywhere('manage_topics')],
+    ['Queues', 'groups', () => seesStreams() || may('read_topics') || may('manage_jobs')],
+    ['Schedules', 'schedules', () => mayAnywhere('manage_jobs') && mayAnywhere('send_messages')],
     ['Recovery', 'recovery', () => may('read_servers')],
     ['Archive', 'archive', () => may('read_servers')],
     ['Users', 'users', () => may('read_users')],

@@ -12,7 +12,8 @@ const INCLUDED_IN = {
   read_streams: ['manage_streams'],
   manage_topics: ['manage_streams'],
   read_topics: ['read_streams', 'manage_topics'],
-  poll_messages: ['read_topics'],
+  poll_messages: ['manage_topics'],
+  manage_jobs: ['manage_topics'],
   send_messages: ['manage_topics'],
 };
 
@@ -57,10 +58,11 @@ export const EVERYWHERE = [
   ['read_users', 'Read users', 'see users and their permissions'],
   ['manage_streams', 'Manage streams', 'create and delete streams; includes Read streams and Manage topics'],
   ['read_streams', 'Read streams', 'see streams; includes Read topics'],
-  ['manage_topics', 'Manage topics', 'create and delete topics; includes Read topics and Send messages'],
-  ['read_topics', 'Read topics', 'see topics; includes Poll messages'],
-  ['poll_messages', 'Poll messages', 'read messages and store consumer offsets'],
+  ['manage_topics', 'Manage topics', 'create and delete topics; includes the four permissions below'],
+  ['read_topics', 'Read topics', 'see topics, messages and jobs, and store consumer offsets'],
+  ['poll_messages', 'Poll messages', 'read messages, and take, finish and cancel jobs'],
   ['send_messages', 'Send messages', 'produce messages'],
+  ['manage_jobs', 'Manage jobs', 'see, retry, skip and cancel jobs, and pause queues; with Send messages, manage schedules'],
 ];
 
 /** Check boxes, one for each permission that the current user has and can therefore grant. */
@@ -93,6 +95,8 @@ export async function inWords(permissions, signal) {
     granted(name(id), stream),
     ...Object.entries(stream.topics ?? {}).map(([topic, rights]) => granted(name(id, topic), rights)),
   ]);
-  const parts = [everywhere.length === EVERYWHERE.length ? 'all' : everywhere.join(', '), ...single];
+  // Manage topics includes Manage jobs.
+  const hasAll = EVERYWHERE.every(([key]) => key === 'manage_jobs' || permissions?.global?.[key] === true);
+  const parts = [hasAll ? 'all' : everywhere.join(', '), ...single];
   return parts.filter((p) => p !== '').join('; ') || 'none';
 }

@@ -11,7 +11,7 @@ const TABS = [
   ['', 'Messages'],
   ['/produce', 'Produce', 'send_messages'],
   ['/inboxes', 'Inboxes', 'manage_topics'],
-  ['/schedules', 'Schedules', 'manage_topics'],
+  ['/schedules', 'Schedules', 'manage_jobs', 'send_messages'],
   ['/consumers', 'Consumers'],
   ['/durability', 'Durability'],
   ['/settings', 'Settings'],
@@ -33,7 +33,7 @@ export async function readTopic(params, signal) {
 /** The head and tabs, and below them the page. */
 export function topicFrame({stream, topic, inCluster, allows, at}, tab, content) {
   const level = topic.options.durability?.value;
-  const tabs = (inCluster ? [...TABS, ['/replication', 'Copies']] : TABS).filter(([, , needed]) => !needed || allows(needed));
+  const tabs = (inCluster ? [...TABS, ['/replication', 'Copies']] : TABS).filter(([, , ...needed]) => needed.every(allows));
   return h(
     'div',
     {},

@@ -62,7 +62,7 @@ import org.springframework.util.unit.DataSize;
  * @param trustedProxies The addresses or CIDR blocks of reverse proxies whose {@code X-Forwarded} headers are used, separated by commas.
  * @param rootUsername The name of the first user of a new data directory or cluster. Set it together with {@code root-password}; both
  *     have no effect once users exist. {@code IGGY_ROOT_USERNAME} works too. Default: {@code iggy}.
- * @param rootPassword The password of that user. {@code IGGY_ROOT_PASSWORD} works too. Default: a random one, which the log shows once.
+ * @param rootPassword The password of that user. {@code IGGY_ROOT_PASSWORD} works too. Default: a random one, which is written to {@code secret/root-password} in the data directory.
  * @param definitions A file in YAML or JSON with streams, topics, queues and users. The server applies it before it accepts requests, if
  *     it has changed since the last start.
  * @param live Event streams, waiting polls and waiting claims

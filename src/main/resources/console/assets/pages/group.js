@@ -53,6 +53,7 @@ export async function groupPage({params, query, signal}) {
   ]);
   const at = `${frame.at}/consumer-groups/${first.id}`;
   const manages = frame.allows('manage_topics');
+  const managesJobs = frame.allows('manage_jobs');
   const [actions, note] = [h('span', {class: 'actions'}), h('span', {})];
   const [stale, trouble, letters, sum, keys, partitions, feeders, queue, options] = Array.from({length: 9}, () =>
     h('div', {}),
@@ -76,10 +77,8 @@ export async function groupPage({params, query, signal}) {
     update(
       actions,
       frame.allows('send_messages') && !hasLetters() && button('Send a job', () => sendJob(at), {picture: ICONS.send}),
-      manages && [
-        pauseButton(group, at, refresh),
-        button('Reset', () => reset(group, at, refresh), {kind: 'danger-quiet'}),
-      ],
+      managesJobs && pauseButton(group, at, refresh),
+      manages && button('Reset', () => reset(group, at, refresh), {kind: 'danger-quiet'}),
     );
     update(
       note,
@@ -142,7 +141,7 @@ export async function groupPage({params, query, signal}) {
       const streamId = frame.stream.id;
       queueReply = name && (await readQueue(streamId, name, signal));
       letterCard = queueReply?.gets_dead_letters
-        ? deadLetterCard({streamId, queue: queueReply, manages, signal}, refresh)
+        ? deadLetterCard({streamId, queue: queueReply, manages: managesJobs, signal}, refresh)
         : null;
       fill(letters, letterCard?.node);
       fill(queue, queueReply && queueCard(streamId, queueReply, manages));
@@ -189,7 +188,7 @@ export async function groupPage({params, query, signal}) {
     workersCard(at, signal),
     partitions,
     feeders,
-    manages && schedulesCard(frame.at, signal),
+    managesJobs && frame.allows('send_messages') && schedulesCard(frame.at, signal),
     queue,
     options,
   );

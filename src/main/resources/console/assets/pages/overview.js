@@ -54,7 +54,7 @@ async function showJobs(place, signal) {
       }
     }
   };
-  const scope = !may('read_topics') && h('p', {class: 'hint'}, 'These figures count only the queues that you may read. The permission “Read topics” covers all of them.');
+  const scope = !may('read_topics') && !may('manage_jobs') && h('p', {class: 'hint'}, 'These figures count only the queues that you may read. The permission “Read topics” covers all of them.');
   fill(place, h('h2', {class: 'section'}, 'Jobs'), scope, figures.node, busiest);
   await refresh();
   repeat(signal, COUNTS_EVERY_MILLIS, refresh);

@@ -113,6 +113,10 @@ final class Api {
         });
     }
 
+    void withLogin(String otherLogin, Runnable action) {
+        as(otherLogin, key, action);
+    }
+
     void as(String otherLogin, JsonNode otherKey, Runnable action) {
         String ownLogin = login;
         JsonNode ownKey = key;

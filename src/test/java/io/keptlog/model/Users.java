@@ -35,12 +35,16 @@ final class Users {
     }
 
     static String create(Model model) {
+        return create(model, EVERYTHING);
+    }
+
+    static String create(Model model, Map<String, ?> permissions) {
         String user = "user-" + model.stream.replace("/streams/", "") + "-" + model.step;
         model.api
                 .http(
                         "POST",
                         "/users",
-                        Map.of("username", user, "password", Client.PASSWORD, "permissions", EVERYTHING))
+                        Map.of("username", user, "password", Client.PASSWORD, "permissions", permissions))
                 .insist();
         model.users.add(user);
         return user;

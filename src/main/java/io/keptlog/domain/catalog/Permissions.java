@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.catalog;
 
-import com.google.common.collect.Maps;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import java.util.Collections;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -157,9 +157,7 @@ public record Permissions(GlobalPermissions global, @Nullable Map<Integer, Strea
             if (readStream || readTopics) {
                 return with(true, manageJobs, topics);
             }
-            return topics == null
-                    ? this
-                    : with(false, manageJobs, Maps.transformValues(topics, TopicPermissions::withPollForReaders));
+            return with(false, manageJobs, changeEach(topics, TopicPermissions::withPollForReaders));
         }
 
         private StreamPermissions withManageJobsOf(StreamPermissions other) {
@@ -239,9 +237,16 @@ public record Permissions(GlobalPermissions global, @Nullable Map<Integer, Strea
         boolean pollsEverywhere = held.pollMessages || held.readTopics;
         return new Permissions(
                 pollsEverywhere && !held.pollMessages ? global.with(true, global.manageJobs) : global,
-                streams == null
-                        ? null
-                        : Maps.transformValues(streams, stream -> stream.withPollForReaders(pollsEverywhere)));
+                changeEach(streams, stream -> stream.withPollForReaders(pollsEverywhere)));
+    }
+
+    private static <T> @Nullable Map<Integer, T> changeEach(@Nullable Map<Integer, T> byId, UnaryOperator<T> change) {
+        if (byId == null) {
+            return null;
+        }
+        var changed = new TreeMap<>(byId);
+        changed.replaceAll((id, permissions) -> change.apply(permissions));
+        return changed;
     }
 
     /** Whether a release that lacks manage_jobs, and in which reading includes poll_messages, gives them the same meaning. */

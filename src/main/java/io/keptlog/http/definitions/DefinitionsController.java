@@ -78,7 +78,7 @@ class DefinitionsController {
     @Operation(
             summary = "Apply a definitions file",
             description =
-                    "Needs the permissions for each change. Makes all changes or none, and never deletes. An error names the line.",
+                    "Needs the permissions for each change. Makes all changes or none. It deletes only the declared tokens and keys that a list has dropped. An error names the line.",
             requestBody =
                     @RequestBody(
                             required = true,

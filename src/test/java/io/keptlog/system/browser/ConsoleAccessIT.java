@@ -51,6 +51,10 @@ class ConsoleAccessIT extends ConsoleFixture {
         browser.button("Save permissions");
         browser.awaitText(".facts", "read users, read streams");
         own.get("/users").expect(200);
+        browser.click("input[name='may.manage_jobs']");
+        browser.button("Save permissions");
+        browser.awaitText(".facts", "read streams, manage jobs");
+        client.get("/users/reader").has("/permissions/global/manage_jobs", true);
         browser.button("Change password");
         browser.type("current", "not it");
         browser.type("next", "second password");
@@ -264,7 +268,7 @@ class ConsoleAccessIT extends ConsoleFixture {
         browser.page("/users");
         browser.button("Create user");
         browser.find("dialog input[name='may.read_users']");
-        assertThat(browser.all("dialog input[type=checkbox]")).hasSize(2);
+        assertThat(browser.all("dialog input[name^='may.']")).hasSize(2);
     }
 
     @Test

@@ -142,7 +142,17 @@ class ConsoleSupportIT extends ConsoleFixture {
         browser.find("h1", "Streams");
         browser.page(boardOf(group) + "/jobs/0/3");
         browser.find("h1", "Job for bob");
+        assertThat(browser.all(".job-actions button")).isEmpty();
+
+        browser.openAsAStranger();
+        browser.logIn(client.newUser("{'global': {'manage_jobs': true}}"), "a word");
+        browser.find("nav[aria-label=Main] a", "Queues");
+        browser.page(boardOf(group) + "/jobs/0/3");
+        browser.find("h1", "Job for bob");
         assertThat(actions()).isEqualTo("Cancel job");
+        browser.page(boardOf(group));
+        browser.find("main button", "Pause");
+        assertThat(browser.all("main button")).noneMatch(button -> button.getText().equals("Reset"));
     }
 
     @Test
