@@ -28,7 +28,8 @@ import tools.jackson.databind.JsonNode;
 
 @Command(
         name = "apply",
-        description = "Creates and updates what a definitions file declares, and prints each change. It deletes only the declared tokens and keys that a list has dropped.",
+        description =
+                "Creates and updates what a definitions file declares, and prints each change. It deletes only the declared tokens and keys that a list has dropped.",
         footer = ServerCommand.EXIT_CODES)
 public final class ApplyCommand extends ServerCommand {
     @Parameters(paramLabel = "FILE", description = "The definitions in YAML or JSON, or - for standard input.")

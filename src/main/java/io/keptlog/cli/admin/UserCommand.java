@@ -297,7 +297,9 @@ public final class UserCommand {
         }
     }
 
-    @Command(description = "Deletes a user with its tokens. An active user whose schedules, inboxes or dead letters would stop is refused.")
+    @Command(
+            description =
+                    "Deletes a user with its tokens. An active user whose schedules, inboxes or dead letters would stop is refused.")
     void delete(
             @Mixin ServerOptions server,
             @Mixin OutputOption output,

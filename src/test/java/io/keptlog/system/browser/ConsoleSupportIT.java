@@ -152,7 +152,8 @@ class ConsoleSupportIT extends ConsoleFixture {
         assertThat(actions()).isEqualTo("Cancel job");
         browser.page(boardOf(group));
         browser.find("main button", "Pause");
-        assertThat(browser.all("main button")).noneMatch(button -> button.getText().equals("Reset"));
+        assertThat(browser.all("main button"))
+                .noneMatch(button -> button.getText().equals("Reset"));
     }
 
     @Test
