@@ -4,6 +4,7 @@
 import asyncio
 import threading
 import uuid
+from datetime import datetime, timezone
 
 import pytest
 from support import PATIENCE, eventually, in_state, working
@@ -66,13 +67,12 @@ def test_an_unknown_id_does_not_scan_the_stream(proxy):
     assert ["scan=false" in path for path in proxy.paths("/jobs?")] == [True, True]
 
 
-def test_a_job_that_ended_before_a_reset_is_not_called_failed(keptlog_server, api, queue):
+def test_a_job_that_ended_before_the_time_of_a_reset_keeps_its_result(keptlog_server, api, queue):
     job = queue.task(name="t")(lambda: 1).send()
     keptlog_server.drain(queue)
-    api.call("POST", "topics/jobs/consumer-groups/jobs/reset", {"to": "now"})
+    api.call("POST", "topics/jobs/consumer-groups/jobs/reset", {"to": datetime.now(timezone.utc).isoformat()})
 
-    with pytest.raises(keptlog.ResultGone):
-        job.result()
+    assert job.result() == 1
 
 
 def test_a_result_that_has_expired_is_gone(keptlog_server):

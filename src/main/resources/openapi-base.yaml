@@ -925,7 +925,7 @@ components:
           result: {description: Any JSON of up to 64 KiB and 100 levels.}
     JobChoice:
       type: object
-      description: Either jobs, or state with key and reason if wanted.
+      description: Either jobs, or a filter. A filter has a state, or for a skip, before or before_offset. The other members narrow it.
       example: {"state": "dead", "dry_run": true}
       properties:
         jobs:
@@ -935,8 +935,14 @@ components:
           items:
             type: object
             required: [partition_id, offset]
-            properties: {partition_id: {type: integer, format: int32}, offset: {type: integer, format: int64}}
+            properties:
+              partition_id: {type: integer, format: int32}
+              offset: {type: integer, format: int64}
+              id: {type: string, description: "The id of the job's message. If the offset now holds another message, the reply is a 404, and no job is changed."}
         state: {$ref: "#/components/schemas/JobState"}
+        before: {type: string, description: "The jobs that were sent before now, an RFC 3339 time, or a duration ago. Without a state, jobs for later are left out."}
+        before_offset: {type: integer, format: int64, description: "Like before, but the jobs of one partition before this offset."}
+        partition_id: {type: integer, format: int32, description: "Limits before to one partition. before_offset needs it if the topic has several."}
         key: {$ref: "#/components/schemas/EventValue"}
         reason: {type: string, description: "A part of the reason, in any case."}
         dry_run: {type: boolean, description: Only counts.}
@@ -946,6 +952,7 @@ components:
       properties:
         count: {type: integer, format: int64}
         more: {type: boolean, description: "The call has ended after 10 s, before the last job. Call again."}
+        before: {type: string, description: "The time that the request's before stood for. Send it when you call again."}
     ClaimReceipt:
       type: object
       required: [partition_id, messages, durability, stored_in, copies]

@@ -3,7 +3,6 @@
 import * as format from './format.js';
 import {call, post} from './api.js';
 import {h} from './dom.js';
-import {readJob} from './job-reading.js';
 import {attempt, button, dialog, field, form, input, notice} from './ui.js';
 
 const VERBS = {
@@ -75,18 +74,10 @@ async function decide(at, verb, choice, goOn) {
 }
 
 /**
- * Throws unless each job's offset still has the message that the page shows. The routes that retry and skip take only
- * offsets, which a purge, a restore or a recovery can give to other messages.
- * @param {string} at the group's path
- * @param {import('./job-names.js').Job[]} jobs
+ * With the id, the server refuses the call if a purge, a restore or a recovery has given the offset to another message.
+ * @param {import('./job-names.js').Job} job
  */
-async function requireSameMessages(at, jobs) {
-  try {
-    await Promise.all(jobs.filter((job) => job.message_id).map((job) => readJob(at, job)));
-  } catch (e) {
-    throw new Error(`Nothing was changed. ${e.message}`, {cause: e});
-  }
-}
+const named = (job) => ({partition_id: job.partition_id, offset: BigInt(job.offset), id: job.message_id});
 
 /** @param after runs when jobs may have changed, also after an error */
 export async function decideSelected(at, verb, jobs, after) {
@@ -96,13 +87,7 @@ export async function decideSelected(at, verb, jobs, after) {
   }
   const act = async () => {
     try {
-      await requireSameMessages(at, jobs);
-      await decide(
-        at,
-        verb,
-        {jobs: jobs.map((job) => ({partition_id: job.partition_id, offset: BigInt(job.offset)}))},
-        (sum) => sum < jobs.length,
-      );
+      await decide(at, verb, {jobs: jobs.map(named)}, (sum) => sum < jobs.length);
     } finally {
       after();
     }
@@ -141,7 +126,7 @@ export async function decideAll(at, group, verb, choice, after) {
     progress,
   ];
   confirm(
-    `${verb.text} ${counted.more ? 'at least ' : ''}${format.plural(counted.count, `${choice.state} job`)}`,
+    `${verb.text} ${counted.more ? 'at least ' : ''}${format.plural(counted.count, choice.state ? `${choice.state} job` : 'job')}`,
     verb,
     fields,
     async () => {
@@ -149,7 +134,7 @@ export async function decideAll(at, group, verb, choice, after) {
         throw new Error('The name doesn’t match.');
       }
       try {
-        await decide(at, verb, choice, (sum) => {
+        await decide(at, verb, {...choice, before: counted.before}, (sum) => {
           progress.textContent = `${format.plural(sum, 'job')} so far. Cancel stops here.`;
           // Jobs that fail again as fast as they are retried must not keep this going.
           return progress.isConnected && (counted.more || sum < counted.count);
@@ -160,6 +145,10 @@ export async function decideAll(at, group, verb, choice, after) {
     },
   );
 }
+
+/** Counts the jobs that were sent before a time, and asks whether to skip them. */
+export const skipBefore = (at, group, before, after) =>
+  decideAll(at, group, {route: 'skip', ...VERBS.skip}, {before}, after);
 
 function confirm(title, verb, fields, act) {
   dialog(title, (close) =>

@@ -123,7 +123,6 @@ final class PartitionClaims {
                     case ClaimCall.ListUnfinished c -> operators.listUnfinished(c, deadline);
                     case ClaimCall.ListResults c -> results.list(c, deadline);
                     case ClaimCall.NoteResultLoss c -> results.noteLoss(c.cause(), deadline);
-                    case ClaimCall.Rewind c -> call(new ClaimCall.Repeat(c.toMicros(), true, false), deadline);
                     case ClaimCall.Repeat c when c.dryRun() -> operators.checkRewind(c, deadline);
                     case ClaimCall.Repeat c ->
                         environment

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // One consumer group: its jobs, what holds them up, its figures, its workers and its options. The page refreshes itself.
 import * as format from '../format.js';
-import {call, get, path, put} from '../api.js';
+import {get, path, post, put} from '../api.js';
 import {deadLetterCard} from '../dead-letters.js';
 import {fill, h, update} from '../dom.js';
 import {optionsCard} from '../group-options.js';
 import {balance, FIGURES, hasJobs, lag, nameOf, nounOf, state} from '../groups.js';
 import {ICONS} from '../icons.js';
 import {jobBoard} from '../job-board.js';
+import {skipBefore} from '../job-decisions.js';
 import {jobFigures} from '../job-figures.js';
 import {sendJob} from '../job-send.js';
 import {keyCards} from '../key-cards.js';
@@ -35,15 +36,13 @@ import {
 import {workersCard} from '../workers.js';
 
 const REFRESH_EVERY_MILLIS = 2_000;
-const SCHEDULED = {
-  drop: {title: 'Skip them', text: 'Those that were sent before that point never run.'},
-  keep: {title: 'Keep them', text: 'They still run at their time.'},
-};
-
 const RESETS = {
-  first: {title: 'The oldest message', text: 'The workers get every message again.'},
-  time: {title: 'A time', text: 'The workers get every message since then, and none from before.'},
-  now: {title: 'Now', text: 'The workers never get the messages that are waiting.'},
+  first: {title: 'The oldest message', text: 'The workers get all jobs again.'},
+  time: {title: 'A time', text: 'The workers get the jobs since then again. Older jobs stay as they are.'},
+};
+const SKIPPED = {
+  leave: {title: 'Leave them', text: 'They do not run.'},
+  run: {title: 'Run them too', text: 'This includes the jobs whose end the group has forgotten.'},
 };
 
 export async function groupPage({params, query, signal}) {
@@ -78,6 +77,7 @@ export async function groupPage({params, query, signal}) {
       actions,
       frame.allows('send_messages') && !hasLetters() && button('Send a job', () => sendJob(at), {picture: ICONS.send}),
       managesJobs && pauseButton(group, at, refresh),
+      managesJobs && !hasLetters() && button('Skip backlog', () => skipBacklog(group, at, refresh), {kind: 'danger-quiet'}),
       manages && button('Reset', () => reset(group, at, refresh), {kind: 'danger-quiet'}),
     );
     update(
@@ -227,13 +227,7 @@ function pauseButton(group, at, again) {
 
 function reset(group, at, again) {
   const time = field('Time (UTC)', input('time', {placeholder: '2026-12-31 10:00 or 15m ago'}));
-  const to = choice('Continue from', 'from', RESETS, 'first');
-  const keep = choice(
-    'Events that are scheduled for later',
-    'scheduled',
-    SCHEDULED,
-    group.options.keep_scheduled?.value === 'true' ? 'keep' : 'drop',
-  );
+  const to = choice('Repeat from', 'from', RESETS, 'first');
   time.hidden = true;
   to.addEventListener('change', ({target}) => {
     time.hidden = target.value !== 'time';
@@ -241,10 +235,10 @@ function reset(group, at, again) {
   dialog('Reset the group', (close) =>
     form(
       [
-        h('p', {}, 'This moves the group in every partition and ends its open claims. It cannot be undone.'),
+        h('p', {}, 'This runs finished jobs again, and ends the group’s open claims. It cannot be undone.'),
         to,
         time,
-        keep,
+        choice('Skipped and cancelled jobs', 'skipped', SKIPPED, 'leave'),
         field(
           ['Type ', h('strong', {class: 'verbatim'}, group.name), ' to confirm'],
           input('confirm', {required: true}),
@@ -257,15 +251,33 @@ function reset(group, at, again) {
         }
         const body = {
           to: values.from === 'time' ? rfc3339(values.time.trim()) : values.from,
-          keep_scheduled: values.scheduled === 'keep',
+          include_skipped: values.skipped === 'run',
         };
-        const {headers} = await call('POST', `${at}/reset`, {body});
-        const dropped = /scheduled_dropped; reason="([^"]*)"/.exec(headers.get('Keptlog-Warning') ?? '');
+        await post(`${at}/reset`, body);
         close();
-        notice(dropped ? `The group was reset. ${dropped[1]}` : 'The group was reset.', dropped ? 'bad' : 'good');
+        notice('The group was reset.');
         again();
       },
       {kind: 'danger', extra: [button('Cancel', close)], label: 'Reset the group'},
+    ),
+  );
+}
+
+function skipBacklog(group, at, again) {
+  dialog('Skip the backlog', (close) =>
+    form(
+      [
+        h('p', {}, 'This ends the waiting jobs and dead letters without running them. Jobs for later stay.'),
+        field('Sent before (UTC)', input('time', {placeholder: 'Now, or 2026-12-31 10:00, or 15m ago'})),
+      ],
+      'Count the jobs',
+      async (values) => {
+        const typed = values.time.trim();
+        const before = /^(now)?$/i.test(typed) ? 'now' : rfc3339(typed);
+        close();
+        await skipBefore(at, group, before, again);
+      },
+      {extra: [button('Cancel', close)], label: 'Skip the backlog'},
     ),
   );
 }

@@ -8,6 +8,7 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
 import io.keptlog.domain.claims.Decided;
 import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.JobStatus;
@@ -134,7 +135,7 @@ class CancelledJobsTest {
     }
 
     @Test
-    void aResetBringsBackOnlyTheCancelledJobsSinceItsTime() {
+    void aResetThatIsAskedToBringsBackOnlyTheCancelledJobsSinceItsTime() {
         node.set(QueueClient.options(false));
         node.produce("older");
         node.passes(1_000);
@@ -143,10 +144,23 @@ class CancelledJobsTest {
         node.claim(2);
         cancel(0);
         cancel(1);
-        node.call(new ClaimCall.Rewind(resetToMicros, false));
+        node.call(new ClaimCall.Repeat(resetToMicros, true, false));
 
         Grant again = node.claim(2);
         assertThat(again.offsets()).containsExactly(1);
         assertThat(extend(again).cancelled()).isNull();
+    }
+
+    @Test
+    void aResetEndsARunningJobThatIsCancelled() {
+        node.produce("a", "b");
+        node.claim(2);
+        cancel(1);
+
+        node.call(new ClaimCall.Repeat(GroupOptions.FIRST, false, false));
+        node.kill();
+
+        assertThat(node.claim(2).offsets()).containsExactly(0);
+        assertThat(status(1).end()).isEqualTo(JobEnd.SKIPPED);
     }
 }

@@ -16,6 +16,7 @@ import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.message.Slice.Gap;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.LongStream;
@@ -75,11 +76,11 @@ class JobEndsTest {
     }
 
     @Test
-    void aRewindBeginsANewHistory() {
+    void aRewindThatIncludesSkippedJobsForgetsTheirEnds() {
         node.produce("a", "b");
         skip(0, 1);
 
-        node.call(new ClaimCall.Rewind(GroupOptions.FIRST, false));
+        node.call(new ClaimCall.Repeat(GroupOptions.FIRST, true, false));
         node.ack(node.claim(1));
         node.kill();
 
@@ -119,5 +120,42 @@ class JobEndsTest {
         node.call(new ClaimCall.Inspect());
 
         assertThat(ends()).containsExactly(FINISHED, LOST, LOST, SKIPPED);
+    }
+
+    @Test
+    void skippedJobsStaySkippedThroughRewindsAndCrashes() {
+        node.produce("a", "b", "c", "d", "e", "f");
+        skip(0, 2, 3, 5);
+        node.ack(node.claim(2));
+
+        for (int i = 0; i < 2; i++) {
+            node.call(new ClaimCall.Repeat(GroupOptions.FIRST, false, false));
+            node.cutPower(6);
+            assertThat(ends()).containsExactly(SKIPPED, null, SKIPPED, SKIPPED, null, SKIPPED);
+        }
+        // After a power failure, a group hands out nothing until its longest lease could have ended.
+        node.passes(Duration.ofDays(1).toMillis());
+        node.produce("g");
+
+        Grant again = node.claim(9);
+        assertThat(again.offsets()).containsExactly(1, 4, 6);
+        node.ack(again);
+        node.kill();
+        assertThat(ends()).containsExactly(SKIPPED, DONE, SKIPPED, SKIPPED, DONE, SKIPPED, DONE);
+    }
+
+    @Test
+    void aRewindRunsNothingWhileItCountsForgottenEnds() {
+        int jobs = 2 * JobHistory.RANGES_MAX + 4;
+        node.produce(new String[jobs]);
+        skip(LongStream.iterate(1, offset -> offset < jobs, offset -> offset + 2)
+                .toArray());
+        long forgotten = ends().stream().filter(JobEnd.FINISHED::equals).count();
+
+        assertThat(node.call(new ClaimCall.Repeat(GroupOptions.FIRST, false, false))
+                        .forgotten())
+                .isPositive()
+                .isEqualTo(forgotten);
+        assertThat(node.claim(2).offsets()).containsExactly(0, 2);
     }
 }

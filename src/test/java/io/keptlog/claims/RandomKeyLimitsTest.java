@@ -76,7 +76,7 @@ class RandomKeyLimitsTest {
             node.passes(ClaimMachine.LEASES_BEGIN_MILLIS + 2 * ClaimsNode.LEASE);
         } else {
             open.clear();
-            node.call(new ClaimCall.Rewind(GroupOptions.FIRST, false));
+            node.call(new ClaimCall.Repeat(GroupOptions.FIRST, true, false));
         }
     }
 

@@ -171,7 +171,7 @@ class ResultsTest {
         ack(node.claim(1), offset -> "logged");
         moveToTheLog();
         ack(node.claim(2), offset -> "being moved");
-        node.beforeMovingResults = () -> node.call(new ClaimCall.Rewind(GroupOptions.FIRST, false));
+        node.beforeMovingResults = () -> node.call(new ClaimCall.Repeat(GroupOptions.FIRST, false, false));
         moveToTheLog();
         node.beforeMovingResults = () -> {};
 
@@ -194,7 +194,7 @@ class ResultsTest {
         node.produce("c");
         ack(node.claim(1), offset -> "first run");
 
-        node.call(new ClaimCall.Rewind(resetToMicros, false));
+        node.call(new ClaimCall.Repeat(resetToMicros, false, false));
         node.ack(node.claim(1));
 
         assertThat(results()).containsExactly("logged", "pending", null);

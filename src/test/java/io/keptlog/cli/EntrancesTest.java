@@ -75,7 +75,6 @@ class EntrancesTest {
             paused on 2
             pause_after 5 1.5
             queue of-a-group a.b
-            keep_scheduled True 1
             rate_limit 0.5/s 10/M
             max_in_flight 2 many
             max_in_flight_per_key 1 -1

@@ -15,6 +15,7 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
@@ -101,8 +102,8 @@ class FindJobCommandTest {
         assertThat(user.run(job).out()).contains("Its result is: [1.10,", "It waits for a worker");
         assertThat(user.run(job + " -o json").out()).contains("\"result\":[1.10,");
         assertThat(user.run(ofFirst + " --cancel").err()).contains("was not stopped", "done");
-        root.post(first.path() + "/reset", "{'to': 'now'}").expect(204);
-        assertThat(user.run(ofFirst).out()).contains("finished", "If it had a result");
+        root.post(first.path() + "/reset", "{'to': '%s'}", Instant.now()).expect(204);
+        assertThat(user.run(ofFirst).out()).contains("Its result is: [1.10,");
 
         CommandRun skipped = user.run(ofSecond + " --cancel --wait 1m -o json");
         assertThat(skipped.exitCode()).isZero();

@@ -102,6 +102,55 @@ class GroupCommandTest {
     }
 
     @Test
+    void skipsABacklogButNoJobForLater() {
+        group.fill("a", "b", "c");
+        root.send("POST", group.topic() + "/events?deliver_after=1h", "x").expect(201);
+
+        for (String misuse : List.of(
+                "--before now",
+                "--before-offset 1 --yes",
+                "--before now --before-offset 0/1 --yes",
+                "0/1 --before now --yes")) {
+            assertThat(run("skip", misuse).exitCode()).as(misuse).isEqualTo(2);
+        }
+        assertThat(run("skip", "--before= --yes").exitCode()).isNotZero();
+        assertThat(done("skip", "--before 1h --dry-run")).isEqualTo("Would skip 0 jobs.\n");
+        assertThat(done("skip", "--before-offset 0/1 --yes")).isEqualTo("1 job skipped.\n");
+        assertThat(done("skip", "--before now --yes")).isEqualTo("2 jobs skipped.\n");
+        group.get().has("/scheduled", 1).has("/lag_messages", 0);
+    }
+
+    @Test
+    void anIdNamesItsJobAndNoneAfterAPurge() {
+        group.fill("a");
+        String purged = root.get(group.path() + "/jobs/0/0").text("/message_id");
+        root.delete(group.topic() + "/purge").expect(204);
+        group.fill("b", "c").rejectNext();
+
+        assertThat(run("skip", purged + " --yes").err()).contains("has no unfinished job with the ID");
+        group.get().has("/dead", 1);
+        assertThat(done("retry", root.get(group.path() + "/jobs/0/0").text("/message_id")))
+                .contains("0/0");
+        assertThat(done("skip", root.get(group.path() + "/jobs/0/1").text("/message_id") + " --yes"))
+                .contains("0/1");
+        assertThat(WorkGroup.offsets(group.claim("max_messages=9"))).containsExactly(0L);
+    }
+
+    @Test
+    void consumeAndOffsetLeaveTheJobsOfAGroupThatHasClaimed() {
+        group.claim("").expect(204);
+        group.fill("a", "b");
+
+        for (String command : List.of("consume " + names, "offset set " + names + " last", "offset delete " + names)) {
+            CommandRun refused = user.run(command + " --group billing");
+            assertThat(refused.exitCode()).as(command).isOne();
+            assertThat(refused.out()).isEmpty();
+            assertThat(refused.err()).contains("keptlog tail", "group reset", "group skip");
+        }
+        group.get().has("/lag_messages", 2);
+    }
+
+    @Test
     void listsTheLagOfGroupsAndPlainConsumers() {
         group.fill("a", "b", "c");
         root.storeOffset(group.topic(), 0, "reader", 0);
@@ -131,12 +180,12 @@ class GroupCommandTest {
                 .has("/paused", true);
         assertThat(run("update", "-c lease=5").err()).contains("with its unit");
         done("resume", "");
-        assertThat(run("reset", "--to now").exitCode()).isEqualTo(2);
+        assertThat(run("reset", "--to first").exitCode()).isEqualTo(2);
+        assertThat(run("reset", "--to now --yes").err()).contains("keptlog group skip --before");
         group.get().has("/paused", false).has("/lag_messages", 2);
-        done("reset", "--to now --yes");
+        done("skip", "--before now --yes");
+        done("reset", "--to first --yes");
         group.get().has("/lag_messages", 0);
-        assertThat(user.run("consume " + names + " --group billing").err())
-                .contains("does not share work", "keptlog work");
         assertThat(run("delete", "").exitCode()).isEqualTo(2);
         done("delete", "--yes");
         root.get(group.path()).expect(404);

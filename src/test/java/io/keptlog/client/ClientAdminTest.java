@@ -164,6 +164,29 @@ class ClientAdminTest extends ClientFixture {
     }
 
     @Test
+    void skipsTheJobOfAnEventOnlyWhileItsOffsetHasThatEvent() throws Exception {
+        Admin admin = client.admin();
+        admin.createGroup(stream, TOPIC, "mail", Map.of());
+        store(List.of(Message.text("purged")));
+        JobFilter purged = JobFilter.of(admin.job(stream, TOPIC, "mail", 0, 0).event());
+        call("DELETE", "~/purge", "");
+        store(List.of(Message.text("a"), Message.text("b"), Message.text("c")));
+
+        assertThatThrownBy(() -> admin.skipJobs(stream, TOPIC, "mail", purged)).hasMessageContaining("another id");
+
+        assertThat(admin.skipJobs(
+                        stream,
+                        TOPIC,
+                        "mail",
+                        JobFilter.of(admin.job(stream, TOPIC, "mail", 0, 0).event())))
+                .isOne();
+        assertThat(admin.skipJobs(stream, TOPIC, "mail", JobFilter.before(0, 2)))
+                .isOne();
+        assertThat(admin.skipJobs(stream, TOPIC, "mail", JobFilter.before(Instant.now())))
+                .isOne();
+    }
+
+    @Test
     void aRetryOfJobsThatKeepDyingEnds() {
         FaultyProxy.Fault endless = (exchange, body) -> {
             byte[] reply = (new String(body, UTF_8).contains("dry_run")

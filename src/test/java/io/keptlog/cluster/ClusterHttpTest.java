@@ -467,12 +467,6 @@ class ClusterHttpTest {
                 client.produce(topic, partition, "job");
             }
             group.as(clientOf(second)).set("'start': 'now'").expect(204);
-            for (int partition = 0; partition < 4; partition++) {
-                String offset = topic + "/consumer-offsets/" + group.name()
-                        + "?consumer_kind=consumer_group&partition_id=" + partition;
-                group.claim("wait=60s&partition_id=" + partition).has("/events/0/text", "job");
-                clientOf(second).delete(offset).expect(204);
-            }
         }
         Awaitility.await()
                 .atMost(Duration.ofSeconds(60))

@@ -4,16 +4,13 @@ package io.keptlog.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.mockito.Mockito.mock;
 
-import io.keptlog.claims.ClaimRouter;
 import io.keptlog.cluster.ownership.PartitionOwnership;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.catalog.CallerCheck;
-import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.model.server.TwoBrokers;
 import io.keptlog.service.groups.ClaimService;
-import io.keptlog.service.groups.GroupReset;
 import io.keptlog.service.read.EventReadService;
 import io.keptlog.service.read.LiveReaders;
 import io.keptlog.service.read.PollService;
@@ -30,7 +27,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
@@ -267,7 +263,7 @@ class StaleBrokerTest {
                         () -> healthy.delete("/users/" + user + "/personal-access-tokens/laptop"),
                         () -> switch (write) {
                             case "offset" -> revoked.put(offsets, "{'consumer_id': 7, 'partition_id': 0, 'offset': 0}");
-                            case "reset" -> group.as(revoked).post("/reset", "{'to': 'now'}");
+                            case "reset" -> group.as(revoked).post("/reset", "{'to': 'first'}");
                             case "segments" -> revoked.delete(group.topic() + "/partitions/0?segments_count=1");
                             default -> group.as(revoked).say(claim, write, "");
                         })
@@ -433,34 +429,6 @@ class StaleBrokerTest {
                         .at("/messages"))
                 .as("the messages after the consumer's offset")
                 .hasSize(1);
-    }
-
-    @Test
-    void theOwnerIsToldOfAStoredOffsetEvenIfItsCallerIsRevokedAfterwards() {
-        String name = ownedBy(healthy, n -> healthy.createTopic(stream, n, 1, "persisted", "message_expiry", "1h"));
-        WorkGroup group = WorkGroup.create(stale, Client.topic(stream, name), "'lease': '1m'")
-                .fill("first", "second");
-        group.claim("").expect(200);
-        String user = healthy.newUser("{'global': {'manage_streams': true}}");
-        Client revoked = stale.as(tokenOf(user));
-        GroupReset resets = paused.context().getBean(GroupReset.class);
-        Object router = ReflectionTestUtils.getField(resets, "router");
-        var answered = new CopyOnWriteArrayList<Object>();
-        ReflectionTestUtils.setField(resets, "router", mock(ClaimRouter.class, call -> {
-            Object answer = AdditionalAnswers.delegatesTo(router).answer(call);
-            answered.add(call.getArgument(2));
-            return answer;
-        }));
-        String offset = "{'consumer_kind': 'consumer_group', 'consumer_id': '" + group.name() + "', 'offset': 0}";
-
-        try {
-            revokedAfterCall(resets, "offsets", user, () -> revoked.put(group.topic() + "/consumer-offsets", offset))
-                    .expect(204);
-        } finally {
-            ReflectionTestUtils.setField(resets, "router", router);
-        }
-
-        assertThat(answered).contains(new ClaimCall.CancelDeletions());
     }
 
     @Test

@@ -319,6 +319,20 @@ class ErrorsOverHttpTest {
             WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fill("a", "a");
             return group.say(group.claim("max_messages=2"), "ack", "{'offsets': [1]}");
         });
+        way(ErrorCode.GROUP_TAKES_NO_OFFSET, "consumer_id", () -> {
+            WorkGroup group = WorkGroup.create(root, root.newTopic(1), "");
+            group.claim("").expect(204);
+            return root.delete(group.topic() + "/consumer-offsets/" + group.name() + "?consumer_kind=consumer_group");
+        });
+        way(ErrorCode.NOTHING_TO_REPEAT, "to", () -> WorkGroup.create(root, root.newTopic(1), "")
+                .post("/reset", "{'to': 'now'}"));
+        way(ErrorCode.JOB_ENDS_FORGOTTEN, "to", () -> {
+            WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fill("a");
+            String offset = "{'consumer_kind': 'consumer_group', 'consumer_id': '%s', 'offset': 0}";
+            root.put(group.topic() + "/consumer-offsets", offset, group.name()).expect(204);
+            group.claim("").expect(204);
+            return group.post("/reset", "{'to': 'first'}");
+        });
         way(ErrorCode.CLAIM_EXPIRED, "claim_id", () -> {
             WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fill("a");
             Reply claim = group.claim("");

@@ -117,8 +117,6 @@ class FinishedJobsTest {
         WorkGroup early =
                 WorkGroup.create(root, root.newTopic(1), "'lease': '1m'").fill("a", "b");
         WorkGroup late = WorkGroup.create(root, early.topic(), "'start': 'now'").fill("c");
-        early.say(early.claim(""), "ack", "").expect(200);
-        job(early, "0/0").has("/state", "done");
 
         root.put(
                         early.topic() + "/consumer-offsets",

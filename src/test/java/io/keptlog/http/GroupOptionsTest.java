@@ -194,7 +194,7 @@ class GroupOptionsTest {
     }
 
     @Test
-    void aGroupStartsWhereItsOptionSaysAndAResetMovesItAndEndsItsClaims() {
+    void aGroupStartsWhereItsOptionSaysAndAResetMovesItBackAndEndsItsClaims() {
         String topic = root.newTopic(2);
         root.produce(topic, 0, "old");
         root.produce(topic, 1, "old");
@@ -210,11 +210,11 @@ class GroupOptionsTest {
                 .containsExactly(0L, 1L);
 
         group.post("/reset", "{'to': '" + start + "'}").expect(204);
-        group.claim("max_messages=9").has("/events/0/text", "new");
-        group.post("/reset", "{'to': 'now'}").expect(204);
-        group.claim("").expect(204);
+        group.claim("partition_id=1&max_messages=9")
+                .has("/events/0/text", "old")
+                .has("/events/1/delivery_count", 1);
         group.post("/reset", "").refused(400);
-        group.get().has("/lag_messages", 0);
+        group.get().has("/lag_messages", 3);
     }
 
     @Test
@@ -232,7 +232,7 @@ class GroupOptionsTest {
 
         assertThat(moves(managed.as(reader))).containsOnly(403);
         assertThat(moves(plain)).containsOnly(204);
-        assertThat(moves(managed.as(userWith("manage_topics")))).containsOnly(204);
+        assertThat(moves(managed.as(userWith("manage_topics")))).containsExactly(409, 409, 204, 204);
     }
 
     private static List<Integer> moves(WorkGroup group) {
@@ -247,7 +247,7 @@ class GroupOptionsTest {
                 group.user()
                         .delete(offsets + "/" + group.name() + "?consumer_kind=consumer_group")
                         .status(),
-                group.post("/reset", "{'to': 'now'}").status(),
+                group.post("/reset", "{'to': 'first'}").status(),
                 group.user().delete(group.path()).status());
     }
 }

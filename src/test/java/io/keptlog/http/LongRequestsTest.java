@@ -108,20 +108,6 @@ class LongRequestsTest {
     }
 
     @Test
-    void aResetWaitsOnlyIfItCountsManyMessages() {
-        WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fill("a");
-        Supplier<Reply> reset = () -> group.post("/reset", "{'to': 'now', 'dry_run': true}");
-
-        assertThat(waits(reset)).isFalse();
-        for (int i = 0; i < 2; i++) {
-            root.send("POST", group.topic() + "/events", "1\n".repeat(60_000), "Content-Type", Client.NDJSON)
-                    .expect(201);
-        }
-        assertThat(waits(reset)).isTrue();
-        root.delete(group.topic()).expect(204);
-    }
-
-    @Test
     void aListOfGroupsWaitsOnlyIfItLooksAtManyPartitions() {
         String topic = root.newTopic(32);
         Supplier<Reply> list = () -> root.get(topic + "/consumer-groups");

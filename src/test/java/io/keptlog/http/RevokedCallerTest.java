@@ -89,10 +89,11 @@ class RevokedCallerTest {
             sqs:DELETE_QUEUE sqs:GET_QUEUE_ATTRIBUTES sqs:GET_QUEUE_URL sqs:LIST_DEAD_LETTER_SOURCE_QUEUES
             sqs:LIST_MESSAGE_MOVE_TASKS sqs:LIST_QUEUES sqs:LIST_QUEUE_TAGS sqs:PURGE_QUEUE sqs:REMOVE_PERMISSION
             sqs:SET_QUEUE_ATTRIBUTES sqs:START_MESSAGE_MOVE_TASK sqs:TAG_QUEUE sqs:UNTAG_QUEUE startMoveTask
+            resetConsumerGroup storeConsumerOffset
             subscribeQueue takeSnapshot testInbox unsubscribeQueue updateStream updateTopic updateUser
             """;
 
-    /** With very large input, these routes run the same long computation as a list of groups, a reset or a Publish. */
+    /** With very large input, these routes run the same long computation as a list of groups or a Publish. */
     private static final String WITH_THE_WAIT_OF_ANOTHER =
             """
             applyDefinitions createConsumerGroup getConsumerGroup listAllConsumerGroups sns:PUBLISH_BATCH
@@ -152,8 +153,6 @@ class RevokedCallerTest {
             new Route("listSchedules", "a place", t -> t.schedulesAwaitPlace(t.topic, 403)),
             new Route("listAllSchedules", "a place", t -> t.schedulesAwaitPlace("", 503)),
             new Route("listConsumerGroups", "a place", RevokedCallerTest::groupsAwaitPlace),
-            new Route("resetConsumerGroup", "a place", RevokedCallerTest::resetAwaitsPlace),
-            new Route("storeConsumerOffset", "a place", RevokedCallerTest::offsetAwaitsPlace),
             new Route("sns:PUBLISH", "a place", RevokedCallerTest::publishAwaitsPlace));
 
     private enum Loss {
@@ -464,28 +463,6 @@ class RevokedCallerTest {
             WorkGroup.create(root, topic, "");
         }
         awaitsPlace(() -> user.get(topic + "/consumer-groups"), 403);
-    }
-
-    private void resetAwaitsPlace() {
-        moveAwaitsPlace(() -> group.as(user).post("/reset", "{'to': 'now'}"));
-    }
-
-    private void offsetAwaitsPlace() {
-        String name = group.path().substring(group.path().lastIndexOf('/') + 1);
-        moveAwaitsPlace(() -> user.put(
-                topic + "/consumer-offsets",
-                "{'consumer_kind': 'consumer_group', 'consumer_id': '" + name + "', 'offset': 120000}"));
-    }
-
-    /** The request first counts the jobs that the group would lose. It needs manage_topic, because the group has an option. */
-    private void moveAwaitsPlace(Supplier<Reply> request) {
-        root.put(group.path(), "{'options': {'max_deliveries': 5}}").expect(204);
-        for (int i = 0; i < 2; i++) {
-            root.send("POST", topic + "/events", "1\n".repeat(60_000), "Content-Type", Client.NDJSON)
-                    .expect(201);
-        }
-        awaitsPlace(request, 403);
-        group.claim("").expect(200);
     }
 
     private void publishAwaitsPlace() {

@@ -13,7 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 
-/** What users are told of jobs that wait while retention, a purge or a reset goes on. */
+/** What users are told of jobs that wait while retention or a purge goes on. */
 @ServerTest
 class WaitingJobsTest {
     private static final String WARNING = "Keptlog-Warning";
@@ -69,33 +69,11 @@ class WaitingJobsTest {
 
         Reply topic = root.get(group.topic());
         assertThat(topic.text("/partitions/0/carried_size")).endsWith(" B").isEqualTo(topic.text("/carried_size"));
-        assertThat(group.post("/reset", "{'to': 'now', 'keep_scheduled': true, 'dry_run': true}")
-                        .header(WARNING))
-                .contains("jobs_dropped", "1 unfinished job ");
+        group.post("/jobs/skip", "{'before': 'now', 'dry_run': true}").has("/count", 1);
         assertThat(root.delete(group.topic() + "/partitions?partitions_count=1")
                         .expect(204)
                         .header(WARNING))
                 .contains("jobs_dropped", "2 unfinished jobs");
-    }
-
-    @Test
-    void storingTheOffsetOfAGroupSaysHowManyCarriedJobsItDiscards() {
-        WorkGroup group = WorkGroup.create(root, root.newTopic(1, "message_expiry", "1ms"), "'lease': '1m'")
-                .fill("carl");
-        group.rejectNext();
-        remind(group.topic());
-        remind(group.topic());
-        await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
-            retention.round();
-            root.get(group.topic()).has("/messages_count", 0);
-        });
-        String path = group.topic() + "/consumer-offsets";
-        String offset = "{'consumer_kind': 'consumer_group', 'consumer_id': '" + group.name() + "', 'offset': 1}";
-
-        assertThat(root.put(path, offset).expect(204).header(WARNING))
-                .contains("jobs_dropped", "2 unfinished jobs up to that offset");
-        assertThat(root.put(path, offset).expect(204).header(WARNING)).isEmpty();
-        group.get().has("/scheduled", 1);
     }
 
     @Test
@@ -108,39 +86,6 @@ class WaitingJobsTest {
                 .contains(group.name(), "offset 0 of partition 0");
         assertThat(root.get(group.topic() + "/durability").text("/problems/0"))
                 .contains(group.name(), "offset 0 of partition 0");
-    }
-
-    @Test
-    void aStartOrAResetThatPassesScheduledEventsSaysHowManyAndCanKeepThem() {
-        String topic = root.newTopic(2);
-        remind(topic);
-        remind(topic);
-        assertThat(root.post(topic + "/consumer-groups", "{'name': 'late', 'options': {'start': 'now'}}")
-                        .expect(200)
-                        .header(WARNING))
-                .contains("scheduled_dropped", "2 events", "keep_scheduled");
-        WorkGroup.create(root, topic, "'start': 'now', 'keep_scheduled': true")
-                .get()
-                .has("/scheduled", 2)
-                .has("/options/keep_scheduled/value", "true");
-
-        WorkGroup group = WorkGroup.create(root, topic, "").fill("ben");
-        assertThat(group.post("/reset", "{'to': 'now', 'dry_run': true}")
-                        .expect(204)
-                        .header(WARNING))
-                .contains("2 events");
-        group.get().has("/lag_messages", 1);
-        assertThat(group.post("/reset", "{'to': 'now', 'keep_scheduled': true}")
-                        .expect(204)
-                        .header(WARNING))
-                .isEmpty();
-        group.claim("").expect(204);
-        group.get().has("/scheduled", 2).has("/lag_messages", 0);
-        assertThat(group.post("/reset", "{'to': 'now', 'keep_scheduled': false}")
-                        .expect(204)
-                        .header(WARNING))
-                .contains("2 events");
-        group.get().has("/scheduled", 0);
     }
 
     @Test

@@ -60,7 +60,7 @@ class WorkerControllerTest {
                 .has("/workers/0/waiting", 0)
                 .has("/workers/1/running", 0);
 
-        group.post("/reset", "{'to': 'now'}").expect(204);
+        group.post("/reset", "{'to': 'first'}").expect(204);
         workers(group).has("/workers/0/running", 0);
     }
 

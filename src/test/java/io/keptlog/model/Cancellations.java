@@ -39,6 +39,7 @@ final class Cancellations {
                 mayBeSkipped(job);
                 if (isSingle) {
                     job.finish(group.syncsAnswers());
+                    job.skipped = true;
                 }
             }
             case "running" -> {

@@ -2,10 +2,13 @@
 package io.keptlog.model;
 
 import io.keptlog.system.harness.Reply;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.UUID;
+import java.util.function.Predicate;
 import tools.jackson.databind.JsonNode;
 
 /** An operator retries and skips jobs. */
@@ -42,7 +45,9 @@ final class Decisions {
                                                 "partition_id",
                                                 event.path("partition_id"),
                                                 "offset",
-                                                event.path("offset"))))))
+                                                event.path("offset"),
+                                                "id",
+                                                event.path("message_id"))))))
                         .once();
         decided(job, action, dead, Api.isDone(reply) && (blocked || reply.number("/count") == 1));
     }
@@ -69,6 +74,81 @@ final class Decisions {
                 .forEach(job -> decided(job, action, state.equals("dead"), asListed));
     }
 
+    /** The id is that of another message, as after a purge, so the job must stay as it is. */
+    static void withAnotherId(Model model, Dice dice) {
+        Group group = dice.pick(model.groups());
+        JsonNode event = dice.pick(group.topic.events().stream());
+        var job = new TreeMap<>(Map.of(
+                "partition_id",
+                event.path("partition_id"),
+                "offset",
+                event.path("offset"),
+                "id",
+                new UUID(1, model.step)));
+        Reply reply = model.api
+                .http("POST", group.path + "/jobs/" + dice.of("retry", "skip"), Map.of("jobs", List.of(job)))
+                .once(404);
+        if (Api.isDone(reply)) {
+            Rule.NOTHING_VANISHES.require(
+                    !group.topic.events().contains(event), "a decision has hit another message: %s", reply);
+            // Retention has deleted the message meanwhile.
+            group.job(group.topic.identify(event)).mayBeRetried();
+            decided(group.job(group.topic.identify(event)), "skip", false, false);
+        }
+    }
+
+    static void skipBacklog(Model model, Dice dice) {
+        Group group = dice.pick(model.groups());
+        if (dice.oneIn(2)) {
+            skipBacklog(group);
+            return;
+        }
+        Message end = dice.pick(group.topic.read().stream().filter(message -> message.synced && !message.copy));
+        skipBacklog(
+                group,
+                Map.of("partition_id", end.partition, "before_offset", end.offset),
+                event -> event.path("partition_id").asInt() == end.partition
+                        && event.path("offset").asLong() < end.offset,
+                message -> message.mayBeIn(end.partition)
+                        && (message.copy
+                                || message.appends != 1
+                                || message.addressedAppends > 0
+                                || message.offset < end.offset));
+    }
+
+    static void skipBacklog(Group group) {
+        skipBacklog(group, Map.of("before", "now"), event -> true, message -> true);
+    }
+
+    /** Jobs for later stay, unless the group only stores offsets, which cannot leave them out. */
+    private static void skipBacklog(
+            Group group, Map<String, ?> limit, Predicate<JsonNode> isBefore, Predicate<Message> mayBeBefore) {
+        Model model = group.topic.model;
+        boolean byOffsets = group.mayHaveStoredAnOffset && !group.claimed && !group.isQueue();
+        var listed = new LinkedHashMap<>(group.list(""));
+        listed.putAll(group.list("&state=ready"));
+        listed.values()
+                .removeIf(event -> !isBefore.test(event)
+                        || event.path("moved").asBoolean(false)
+                        || Set.of("running", "scheduled")
+                                .contains(event.path("state").asString()));
+        Reply reply = model.api
+                .http("POST", group.path + "/jobs/skip", limit)
+                .once(model.swarm.has("small thresholds") ? new int[] {503} : new int[0]);
+        boolean asListed = Api.isDone(reply)
+                && reply.number("/count") == listed.size()
+                && !byOffsets
+                && !model.isTroubled()
+                && model.moveTask == null;
+        for (Job job : group.jobs().toList()) {
+            boolean isForLater =
+                    job.message.dueMillis > model.latest() && !job.message.wasDue && !job.decided && !job.message.copy;
+            if (asListed ? listed.containsKey(job) : mayBeBefore.test(job.message) && (byOffsets || !isForLater)) {
+                decided(job, "skip", false, asListed);
+            }
+        }
+    }
+
     static void clearLost(Model model, Dice dice) {
         Group group = dice.pick(model.groups());
         model.api.http("POST", group.path + "/jobs/clear-lost", "").once();
@@ -92,6 +172,7 @@ final class Decisions {
         job.mayEndAs(Balance.End.SKIPPED);
         if (certainly) {
             job.finish(job.group.syncsAnswers());
+            job.skipped = true;
         } else {
             job.mayBeFinished();
         }

@@ -30,6 +30,13 @@ final class Group {
     boolean protects;
 
     boolean claimed;
+
+    /** Its balance may lack older jobs that it still lists. */
+    boolean wasReset;
+
+    /** It does not know how the messages up to such an offset have ended. */
+    boolean mayHaveStoredAnOffset;
+
     /** At most so many messages for other groups were purged without being read. */
     int purgedUnread;
 
@@ -91,6 +98,15 @@ final class Group {
     /** 0 without a rate limit. */
     long rateSpanMillis() {
         return Options.millis(options.getOrDefault("rate_limit", "1/0s").split("/", 2)[1]);
+    }
+
+    /** The limit of the history is far above what these histories do, unless the thresholds are shrunk. */
+    boolean mayHaveFullHistory() {
+        return topic.model.swarm.has("small thresholds") || jobs().count() > 100;
+    }
+
+    boolean mayHaveForgottenEnds() {
+        return mayHaveFullHistory() || mayHaveStoredAnOffset || topic.inherited || topic.mayHaveGaps;
     }
 
     boolean mayCountLosses() {

@@ -32,7 +32,7 @@ final class Groups {
                 .insist();
         var group = new Group(topic, name, options);
         if (group.has("start", "now")) {
-            Resets.passAll(group, group.has("keep_scheduled", "true"), true);
+            Resets.passAll(group, true, true);
             Resets.startHere(group);
         }
         if (!options.isEmpty()) {
@@ -56,12 +56,12 @@ final class Groups {
         set(group, Map.of("dead_letter_topic", dice.pick(model.topicsBefore(group.topic.name)).name));
     }
 
-    /** Only a reset discards jobs, so a group that protects them is still owed what it was. */
+    /** A start discards no jobs, so a group that protects them is still owed what it was. */
     static void changeStart(Model model, Dice dice) {
         Group group = dice.pick(model.groups());
         String start = dice.of("now", "now", "first", "10s");
         if (!group.protects && !start.equals("first")) {
-            group.jobs().forEach(Job::mayBeFinished);
+            group.jobs().filter(job -> job.message.dueMillis <= model.latest()).forEach(Job::mayBeFinished);
             Resets.startHere(group);
         }
         if (dice.oneIn(3)) {

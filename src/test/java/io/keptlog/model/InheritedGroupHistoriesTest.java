@@ -15,7 +15,7 @@ class InheritedGroupHistoriesTest extends WrittenHistory {
     }
 
     @Test
-    void aGroupWithoutOptionsStoresOffsetsWithoutAWarningUntilItIsDeclaredAgain() {
+    void aGroupWithoutOptionsStoresOffsetsUntilItClaims() {
         Topic topic = model.topics.get("late");
         Group bare = topic.groups.stream()
                 .filter(group -> group.name.equals("bare"))
@@ -25,8 +25,10 @@ class InheritedGroupHistoriesTest extends WrittenHistory {
         Message second = send(topic);
         Set<Message> unused = topic.read();
 
-        assertThat(Resets.storeOffset(bare, first)).isEmpty();
+        assertThat(Resets.storeOffset(bare, first)).isTrue();
         Definitions.declare(bare, Map.of());
-        assertThat(Resets.storeOffset(bare, second)).contains("jobs_dropped");
+        assertThat(Resets.storeOffset(bare, first)).isTrue();
+        assertThat(work(bare)).contains(second);
+        assertThat(Resets.storeOffset(bare, first)).isFalse();
     }
 }

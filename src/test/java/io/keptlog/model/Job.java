@@ -51,6 +51,12 @@ final class Job {
 
     boolean countsAsDone;
 
+    /** It was done before a reset that has not repeated it, so it is still shown as done. */
+    boolean staysDone;
+
+    /** A call has certainly ended it as skipped. */
+    boolean skipped;
+
     /** A move task may take it, or retry it, at any moment. */
     boolean moving;
 
@@ -299,6 +305,8 @@ final class Job {
     void mayComeAgain() {
         results.mayRunAgain();
         cancelled = false;
+        skipped = false;
+        staysDone = false;
         ends = 0;
         if (isFinished() && appends() > 0) {
             state = State.IN_DOUBT;
@@ -366,7 +374,36 @@ final class Job {
         }
     }
 
+    /** Whether only a reset that includes skipped jobs may run it. A cancelled job is done if its worker has finished it. */
+    boolean isCertainlySkipped() {
+        return appends() == 1
+                && ((skipped && isFinished())
+                        || (cancelled
+                                && !mayHaveEndedAs(Balance.End.DONE)
+                                && !mayHaveEndedAs(Balance.End.DISCARDED)
+                                && !mayHaveEndedAs(Balance.End.HANDED_OVER)
+                                && !mayBeLost));
+    }
+
+    /** Whether the group may have passed its message without ever making it a job. */
+    boolean mayHaveBeenPassed() {
+        return deliveries == 0 && !skipped;
+    }
+
+    /** A reset ends its lease and begins a new balance, but changes neither its state nor its result. */
+    void staysThroughAReset() {
+        boolean done = countsAsDone || staysDone;
+        forgetDeliveries();
+        endLease();
+        mayLeaveTheBalance();
+        staysDone = done;
+        if (mayBeLost) {
+            mayBeFinished();
+        }
+    }
+
     void mayLeaveTheBalance() {
+        staysDone = false;
         countsAsGiven = false;
         countsAsDone = false;
     }

@@ -39,6 +39,8 @@ enum Operation {
 
     DECIDE_ONE(2, 2, Decisions::one, "retryBlockedMessage", "skipBlockedMessage"),
     DECIDE_BY_STATE(2, 2, Decisions::byState, "retryJobs", "skipJobs"),
+    DECIDE_WITH_ANOTHER_ID(6, 1, Decisions::withAnotherId),
+    SKIP_BACKLOG(4, 1, Decisions::skipBacklog),
     CANCEL(3, 3, Cancellations::cancel, "cancelJob"),
     CLEAR_LOST(6, 1, Decisions::clearLost, "clearLostJobs"),
     MOVE_TASK(
@@ -52,7 +54,7 @@ enum Operation {
     SEND_BACK(3, 2, DeadLetters::sendBack),
 
     RESET_BACK(3, 2, Resets::back, "resetConsumerGroup"),
-    RESET_TO_NOW(5, 1, Resets::toNow),
+    RESET_TO_NOW(10, 1, Resets::toNow),
     PURGE_QUEUE(4, 1, Resets::purgeQueue, "PurgeQueue"),
     STORE_OFFSET(5, 1, Resets::storeOffset, "storeConsumerOffset"),
     DELETE_OFFSET(5, 1, Resets::deleteOffset, "deleteConsumerOffset"),

@@ -34,7 +34,6 @@ final class Options {
     static final List<Option> OF_GROUPS = List.of(
             new Option("order", false, of("key", "none", "partition")),
             new Option("start", false, of("first", "now")),
-            new Option("keep_scheduled", false, of("true", "false")),
             new Option(
                     "queue",
                     false,

@@ -3,8 +3,10 @@ package io.keptlog.model;
 
 import io.keptlog.system.harness.Reply;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /** The calls that move a group. */
@@ -15,67 +17,97 @@ final class Resets {
     static void back(Model model, Dice dice) {
         Group group = dice.pick(model.groups());
         Stream<Message> past = group.topic.messages().filter(one -> !one.copy && one.sentMillis < model.now());
-        back(group, dice.oneIn(2) ? 0 : dice.pick(past).sentMillis);
+        back(group, dice.oneIn(2) ? 0 : dice.pick(past).sentMillis, dice.oneIn(3));
+    }
+
+    static void back(Group group, long time) {
+        back(group, time, false);
     }
 
     /** @param time 0 for the first message */
-    static void back(Group group, long time) {
+    static void back(Group group, long time, boolean includeSkipped) {
         Model model = group.topic.model;
         Set<Message> inPlace = group.topic.read();
+        boolean byOffsets = !group.claimed && !group.isQueue();
         int crashes = model.crashes;
         boolean troubled = model.isTroubled();
         // The message before it may have been stored in the millisecond in which this one was sent.
         Reply reply = reset(
-                group, time == 0 ? "first" : Instant.ofEpochMilli(time + 1).toString(), false);
-        boolean unsure = group.mayMeetADeletion() && !group.claimed && !group.isQueue();
+                group, time == 0 ? "first" : Instant.ofEpochMilli(time + 1).toString(), includeSkipped);
+        boolean calm = !troubled && model.crashes == crashes;
         Set<Message> readable = group.topic.readForAll();
-        boolean said = !reply.header("Keptlog-Warning").isEmpty() || model.crashes > crashes || troubled;
+        boolean done = Api.isDone(reply);
+        if (!done && calm) {
+            requireCause(
+                    group,
+                    reply,
+                    includeSkipped,
+                    job -> isSince(job.message, time)
+                            && inPlace.contains(job.message)
+                            && readable.contains(job.message));
+            return;
+        }
+        boolean certain = done && !(group.mayMeetADeletion() && byOffsets);
+        group.wasReset = true;
         for (Job job : group.jobs().toList()) {
             Message message = job.message;
-            boolean since = message.copy ? message.sentMillis > time : message.sentMillis >= time;
+            boolean since = isSince(message, time);
             // The message by which a move task has replaced a job is newer than the job.
             boolean before = !message.copy && message.addressedAppends == 0 && message.latestMillis <= time;
-            if (!before) {
-                // A job that runs again leaves its dead letter queue.
-                Job letter = job.copies.letter();
-                job.lettersMayBeTakenAway();
-                boolean calm = !troubled && model.crashes == crashes;
-                if (letter != null && group.isQueue() && since && readable.contains(message) && calm) {
-                    letter.end(false);
+            if (before || (!includeSkipped && job.isCertainlySkipped())) {
+                job.staysThroughAReset();
+                if (before && message.mayHaveTime && (byOffsets || job.mayBeBeforeStart) && job.mayHaveBeenPassed()) {
+                    job.mayComeAgain();
                 }
+                continue;
+            }
+            boolean runs = certain
+                    && since
+                    && readable.contains(message)
+                    && (includeSkipped || !job.mayHaveEndedAs(Balance.End.SKIPPED));
+            // A job that runs again leaves its dead letter queue.
+            Job letter = job.copies.letter();
+            job.lettersMayBeTakenAway();
+            if (letter != null && group.isQueue() && runs && calm) {
+                letter.end(false);
             }
             job.mayBeMoved();
-            job.beforeStart &= before;
-            job.mayBeBeforeStart &= !since;
+            job.beforeStart = false;
+            job.mayBeBeforeStart &= !(since && done);
             if ((message.mayHaveTime && !group.isQueue())
-                    || (!before && (inPlace.contains(message) || !job.acknowledged || message.copy))) {
+                    || inPlace.contains(message)
+                    || !job.acknowledged
+                    || message.copy) {
                 job.mayComeAgain();
             }
-            if (since && readable.contains(message) && group.protects && !unsure) {
+            if (runs && group.protects) {
                 job.owe(group.syncsAnswers());
-            } else if (!since && !group.isQueue() && (inPlace.contains(message) || message.copy)) {
-                Rule.NOTHING_VANISHES.require(
-                        said || !job.isOwed() || !before, "a reset has dropped %s without a word", job);
-                job.mayBeFinished();
-            } else if (!since && !group.isQueue() && !group.claimed && message.mayHaveTime && said) {
-                // Before the first claim, a carried event is skipped like one in the log.
-                job.mayBeFinished();
             }
         }
     }
 
-    static void toNow(Model model, Dice dice) {
-        toNow(dice.pick(model.groups()), dice.oneIn(2));
+    private static boolean isSince(Message message, long time) {
+        return message.copy ? message.sentMillis > time : message.sentMillis >= time;
     }
 
-    static void toNow(Group group, boolean keepScheduled) {
-        reset(group, "now", keepScheduled);
-        group.jobs().forEach(Job::mayBeMoved);
-        passAll(group, keepScheduled, group.syncsAnswers());
-        if (keepScheduled) {
-            startHere(group);
-            group.protect();
+    /** @param isRepeated whether the reset's time and the log cover the job's message */
+    private static void requireCause(Group group, Reply refusal, boolean includeSkipped, Predicate<Job> isRepeated) {
+        if (refusal.text("/code").equals("job_ends_forgotten")) {
+            Rule.SERVER_WORKS.require(
+                    !includeSkipped && group.mayHaveForgottenEnds(), "%s has forgotten ends: %s", group, refusal);
+            return;
         }
+        List<Job> done = group.jobs()
+                .filter(job -> job.countsAsDone && job.appends() == 1)
+                .filter(isRepeated)
+                .toList();
+        Rule.SERVER_WORKS.require(done.isEmpty(), "a reset does not repeat %s: %s", done, refusal);
+    }
+
+    /** A reset ends no job, so this one is refused. */
+    static void toNow(Model model, Dice dice) {
+        Reply reply = reset(dice.pick(model.groups()), "now", dice.oneIn(2));
+        Rule.NOTHING_VANISHES.require(reply.status() == 409, "a reset has moved a group forward: %s", reply);
     }
 
     /** The group's start is now behind all that its topic has. */
@@ -86,12 +118,12 @@ final class Resets {
         });
     }
 
-    private static Reply reset(Group group, String to, boolean keepScheduled) {
+    private static Reply reset(Group group, String to, boolean includeSkipped) {
         return group.topic
                 .model
                 .api
-                .http("POST", group.path + "/reset", Map.of("to", to, "keep_scheduled", keepScheduled))
-                .insist();
+                .http("POST", group.path + "/reset", Map.of("to", to, "include_skipped", includeSkipped))
+                .insist(409);
     }
 
     static void purgeQueue(Model model, Dice dice) {
@@ -99,6 +131,7 @@ final class Resets {
     }
 
     static void purge(Group queue) {
+        queue.mayHaveStoredAnOffset |= queue.topic.model.isTroubled() || queue.topic.mayHaveGaps;
         queue.topic.model.api.sqs("PurgeQueue", queue, Map.of()).insist();
         if (Checks.mayNotReadAll(queue, queue.jobs().mapToInt(Job::open).sum())) {
             queue.purgedUnread = queue.topic
@@ -133,14 +166,12 @@ final class Resets {
     static void storeOffset(Model model, Dice dice) {
         Group group = dice.pick(model.groups());
         Message last = dice.pick(group.topic.read().stream().filter(message -> message.synced && !message.copy));
-        String unused = storeOffset(group, last);
+        boolean unused = storeOffset(group, last);
     }
 
-    /** Returns the warnings. */
-    static String storeOffset(Group group, Message last) {
+    /** Returns whether the group has taken the offset. */
+    static boolean storeOffset(Group group, Message last) {
         Model model = group.topic.model;
-        int crashes = model.crashes;
-        boolean troubled = model.isTroubled();
         Reply reply = model.api
                 .http(
                         "PUT",
@@ -154,8 +185,11 @@ final class Resets {
                                 last.partition,
                                 "offset",
                                 last.offset))
-                .insist();
-        boolean said = !reply.header("Keptlog-Warning").isEmpty() || model.crashes > crashes || troubled;
+                .insist(409);
+        if (isRefused(group, reply)) {
+            return false;
+        }
+        group.mayHaveStoredAnOffset = true;
         Set<Message> readable = group.topic.readForAll();
         group.mayMissExpired |= !readable.contains(last) || group.mayMeetADeletion();
         group.forgetLost();
@@ -170,8 +204,6 @@ final class Resets {
                 job.mayComeAgain();
                 job.mayBeFinished();
             } else if (message.offset <= last.offset) {
-                Rule.NOTHING_VANISHES.require(
-                        said || !job.isOwed(), "a stored offset has dropped %s without a word", job);
                 job.finish(group.syncsAnswers());
             } else if (readable.contains(message) && group.protects && !group.mayMeetADeletion()) {
                 job.mayComeAgain();
@@ -180,19 +212,33 @@ final class Resets {
                 job.mayComeAgain();
             }
         });
-        return reply.header("Keptlog-Warning");
+        return true;
+    }
+
+    /** The model does not know of every call that counts as a group's first claim, so other groups may refuse too. */
+    private static boolean isRefused(Group group, Reply reply) {
+        boolean refused = reply.status() == 409;
+        Rule.NOTHING_VANISHES.require(
+                refused || !(group.claimed || group.isQueue()) || group.topic.inherited,
+                "%s has jobs, but takes an offset: %s",
+                group,
+                reply);
+        return refused;
     }
 
     static void deleteOffset(Model model, Dice dice) {
         Group group = dice.pick(model.groups());
         int partition = dice.below(group.topic.partitions);
-        model.api
+        Reply reply = model.api
                 .http(
                         "DELETE",
                         group.topic.path + "/consumer-offsets/" + group.name
                                 + "?consumer_kind=consumer_group&partition_id=" + partition,
                         "")
-                .insist(404);
+                .insist(404, 409);
+        if (isRefused(group, reply)) {
+            return;
+        }
         group.forgetLost();
         group.jobs().filter(job -> job.message.mayBeIn(partition)).forEach(Resets::startOver);
     }

@@ -14,7 +14,7 @@ class StartHistoriesTest extends WrittenHistory {
     void aSecondResetThatDropsKeepScheduledLeavesAQueueItsScheduledMessage() {
         Group queue = queue("t0");
         Message later = send(queue.topic, null, 900);
-        Resets.toNow(queue, true);
+        Decisions.skipBacklog(queue);
         idle("10s");
         Resets.back(queue, model.now() - 1_000);
 
@@ -23,12 +23,12 @@ class StartHistoriesTest extends WrittenHistory {
     }
 
     @Test
-    void aSecondResetDoesNotReviveWhatTheFirstHasDiscardedBeforeItsTime() {
+    void aResetDoesNotReviveTheSkippedBacklog() {
         Group queue = queue("t0");
         send(queue.topic, null, 0);
         Message later = send(queue.topic, null, 900);
         idle("10s");
-        Resets.toNow(queue, true);
+        Decisions.skipBacklog(queue);
         Resets.back(queue, model.now() - 1_000);
 
         idle("1000s");

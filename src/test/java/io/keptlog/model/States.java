@@ -127,11 +127,6 @@ final class States {
                 job);
     }
 
-    /** The limit of the history is far above what these histories do, unless the thresholds are shrunk. */
-    private boolean mayHaveForgotten() {
-        return model.swarm.has("small thresholds") || group.jobs().count() > 100;
-    }
-
     private void requireAllDone(List<JsonNode> events, Map<String, String> listed) {
         for (JsonNode event : events) {
             Job job = group.job(group.topic.identify(event));
@@ -139,9 +134,9 @@ final class States {
             boolean isSingle = job.appends() == 1 && job.message.addressedAppends == 0;
             Rule.STATE_IS_NO_GUESS.require(
                     !isSingle
-                            || !job.countsAsDone
+                            || !(job.countsAsDone || job.staysDone)
                             || "done".equals(state)
-                            || (UNKNOWN.equals(state) && mayHaveForgotten()),
+                            || (UNKNOWN.equals(state) && group.mayHaveFullHistory()),
                     "%s was acknowledged, but is listed as %s",
                     job,
                     state);
@@ -156,7 +151,7 @@ final class States {
         Set<String> places = events.stream().map(States::place).collect(Collectors.toSet());
         boolean hasAll = !group.topic.mayHaveGaps
                 && !group.topic.inherited
-                && !mayHaveForgotten()
+                && !group.mayHaveFullHistory()
                 && group.purgedUnread == 0
                 && events.stream()
                         .allMatch(event -> event.path("offset").asLong() == 0
@@ -167,7 +162,7 @@ final class States {
         for (String end : ENDS) {
             int count = listed.count(end);
             Rule.STATE_IS_NO_GUESS.require(
-                    count <= after.path(end).asLong()
+                    (group.wasReset || count <= after.path(end).asLong())
                             && (!hasAll || count >= before.path(end).asLong()),
                     "%s lists %s jobs as %s, but its balance was %s and then %s",
                     group,
@@ -206,7 +201,7 @@ final class States {
         Rule.STATE_IS_NO_GUESS.require(
                 model.crashes > crashes
                         || state.equals(listed.getOrDefault(place(event), state))
-                        || (state.equals(UNKNOWN) && mayHaveForgotten()),
+                        || (state.equals(UNKNOWN) && group.mayHaveFullHistory()),
                 "%s is %s, but was listed as %s",
                 job,
                 state,

@@ -312,7 +312,7 @@ class StuckJobsHistoriesTest extends WrittenHistory {
     void carriedJobsOfAGroupThatHasNeverClaimedCountAsWaiting() {
         Topic topic = topic("t0", "message_expiry", "60s");
         send(topic, null, 20);
-        group(topic, "g", "start", "now", "keep_scheduled", "true");
+        group(topic, "g", "start", "now");
 
         idle("7m");
 
@@ -325,7 +325,7 @@ class StuckJobsHistoriesTest extends WrittenHistory {
         Topic topic = topic("t0");
         send(topic);
         send(topic, null, 20);
-        group(topic, "g", "start", "now", "keep_scheduled", "true");
+        group(topic, "g", "start", "now");
 
         idle("7m");
 

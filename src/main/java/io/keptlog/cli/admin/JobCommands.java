@@ -2,9 +2,11 @@
 package io.keptlog.cli.admin;
 
 import io.keptlog.cli.client.ServerClient;
+import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.client.internal.JobCalls;
+import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
 import io.keptlog.domain.claims.JobEnd;
@@ -13,11 +15,13 @@ import java.io.IOException;
 import java.math.BigInteger;
 import java.net.HttpURLConnection;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -37,6 +41,9 @@ final class JobCommands {
     private static final Duration RETRY_FOR = Duration.ofSeconds(30);
 
     private static final String STATE_HELP = "The jobs in this state: ${COMPLETION-CANDIDATES}.";
+
+    private static final Pattern PLACE = Pattern.compile("[0-9]+/[0-9]+");
+    private static final Pattern MESSAGE_ID = Pattern.compile("\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
 
     private JobCommands() {}
 
@@ -229,7 +236,11 @@ final class JobCommands {
     }
 
     private abstract static class Decision extends GroupCommand.Subcommand {
-        @Parameters(index = "3..*", paramLabel = "MESSAGE", description = "PARTITION/OFFSET, as 'group jobs' lists it.")
+        @Parameters(
+                index = "3..*",
+                paramLabel = "MESSAGE",
+                description =
+                        "A job's ID or its PARTITION/OFFSET, as 'group jobs' lists them. Prefer the ID, because a purge lets the offsets begin again.")
         List<String> messages = List.of();
 
         @Option(
@@ -263,44 +274,62 @@ final class JobCommands {
             return true;
         }
 
+        /** The members that limit the choice to a backlog. */
+        Map<String, Object> backlog() throws Misuse {
+            return Map.of();
+        }
+
         @Override
         protected void run(ServerClient client) throws IOException, InterruptedException {
-            Map<String, Object> choice = choice();
+            Map<String, Object> choice = filters();
             if (messages.size() != 1 && !dryRun && !isConfirmed()) {
                 throw new Misuse(
                         "Nothing was changed. Add --yes to " + verb + " these jobs, or --dry-run to count them.");
             }
             requireUnambiguous(client);
+            List<Map<String, Object>> named = new ArrayList<>();
+            for (String message : messages) {
+                named.add(PLACE.matcher(message).matches() ? place(message) : find(client, message));
+            }
+            if (!named.isEmpty()) {
+                choice.put("jobs", named);
+            }
             JobCalls.Post post = body ->
                     Retry.run(Retry.within(RETRY_FOR), isRetry -> client.json("POST", path() + "/jobs/" + verb, body));
             if (dryRun) {
-                long count = JobCalls.count(choice, post);
-                output.print(Map.of("count", count), "Would " + verb + " " + Output.count(count, "job") + ".");
-            } else if (messages.size() == 1) {
-                decideOne(client, choice, post);
+                JsonNode counted = JobCalls.dryRun(choice, post);
+                long count = counted.path("count").asLong(0);
+                boolean more = counted.path("more").asBoolean(false);
+                output.print(
+                        more ? Map.of("count", count, "more", true) : Map.of("count", count),
+                        "Would " + verb + (more ? " at least " : " ") + Output.count(count, "job") + ".");
+            } else if (named.size() == 1) {
+                decideOne(client, named.getFirst(), post);
             } else {
                 decideAll(choice, post);
             }
         }
 
-        private Map<String, Object> choice() throws Misuse {
+        /** Returns the members that choose the jobs. There are none if the user has named the jobs. */
+        private Map<String, Object> filters() throws Misuse {
             Map<String, Object> members = filter.members(state == null ? null : state.wireName());
-            if (messages.isEmpty() ? !members.containsKey("state") : !members.isEmpty()) {
-                throw new Misuse("Either name messages as PARTITION/OFFSET, or choose jobs with --state and, if you"
-                        + " like, --key and --reason.");
+            Map<String, Object> backlog = backlog();
+            members.putAll(backlog);
+            if (messages.isEmpty() ? state == null && backlog.isEmpty() : !members.isEmpty()) {
+                throw new Misuse(
+                        "Either name messages by ID or as PARTITION/OFFSET, or choose jobs with --state and, if"
+                                + " you like, --key and --reason. A skip can also choose them with --before or --before-offset.");
             }
             if (messages.size() > REQUEST_JOBS_MAX) {
                 throw new Misuse("Name at most " + REQUEST_JOBS_MAX + " messages, or choose jobs with --state.");
             }
-            if (!messages.stream().allMatch(one -> one.matches("[0-9]+/[0-9]+"))) {
-                throw new Misuse("MESSAGE must be PARTITION/OFFSET, such as 0/41.");
+            if (!messages.stream().allMatch(PLACE.asMatchPredicate().or(MESSAGE_ID.asMatchPredicate()))) {
+                throw new Misuse("MESSAGE must be an ID that 'group jobs' lists, or PARTITION/OFFSET, such as 0/41.");
             }
-            return messages.isEmpty()
-                    ? members
-                    : Map.of("jobs", messages.stream().map(Decision::place).toList());
+            return members;
         }
 
-        private static Map<String, BigInteger> place(String message) {
+        static Map<String, Object> place(String message) {
             int slash = message.indexOf('/');
             return Map.of(
                     "partition_id",
@@ -309,12 +338,30 @@ final class JobCommands {
                     new BigInteger(message.substring(slash + 1)));
         }
 
+        private Map<String, Object> find(ServerClient client, String id) throws IOException, InterruptedException {
+            List<JsonNode> found =
+                    JobCalls.find(path(), id, Map.of(), client::get).jobs();
+            if (found.isEmpty()) {
+                throw new Impossible(
+                        "The " + title() + " has no unfinished job with the ID " + id + ". Nothing was changed.");
+            }
+            if (found.size() > 1) {
+                throw new Impossible(
+                        "The jobs " + found.stream().map(GroupText::message).toList() + " all have the ID " + id
+                                + ". Nothing was changed. Name one as PARTITION/OFFSET.");
+            }
+            Map<String, Object> job = new HashMap<>(place(GroupText.message(found.getFirst())));
+            job.put("id", found.getFirst().path("message_id").asString(id));
+            return job;
+        }
+
         /** Every server has the route for a blocked message, and it explains a message that is no job. */
-        private void decideOne(ServerClient client, Map<String, Object> choice, JobCalls.Post post)
+        private void decideOne(ServerClient client, Map<String, Object> job, JobCalls.Post post)
                 throws IOException, InterruptedException {
-            String message = messages.getFirst();
+            String message = job.get("partition_id") + "/" + job.get("offset");
+            String query = job.get("id") instanceof String id ? "?id=" + Request.encoded(id) : "";
             try {
-                client.json("POST", path() + "/blocked/" + message + "/" + verb, Map.of());
+                client.json("POST", path() + "/blocked/" + message + "/" + verb + query, Map.of());
             } catch (ServerRefused notBlocked) {
                 if (notBlocked.status() >= HttpURLConnection.HTTP_INTERNAL_ERROR) {
                     throw notBlocked;
@@ -322,7 +369,7 @@ final class JobCommands {
                 if (!isConfirmed() && !output.isJson()) {
                     System.err.println("To " + verb + " a job that is not blocked, add --yes.");
                 }
-                if (!isConfirmed() || !decidedAsJob(choice, post)) {
+                if (!isConfirmed() || !decidedAsJob(Map.of("jobs", List.of(job)), post)) {
                     throw notBlocked;
                 }
             }
@@ -379,8 +426,9 @@ final class JobCommands {
 
     @Command(
             name = "skip",
-            description = "Finishes jobs without running them: gives up dead letters, or cancels scheduled jobs."
-                    + " In a dead letter queue, this also ends the dead jobs of its sources.",
+            description =
+                    "Finishes jobs without running them: gives up dead letters, cancels scheduled jobs, or ends a backlog."
+                            + " In a dead letter queue, this also ends the dead jobs of its sources.",
             footer = "Example: keptlog group skip shop reminders mail --state scheduled --key order-7 --yes")
     static final class SkipJobs extends Decision {
         @Option(
@@ -388,8 +436,38 @@ final class JobCommands {
                 description = "Confirm that the jobs are never run. One blocked message needs no confirmation.")
         private boolean sure;
 
+        @Option(
+                names = "--before",
+                paramLabel = "WHEN",
+                description =
+                        "The jobs that were sent before now, a time such as 2026-11-30T16:00:00Z, or an age such as 15m."
+                                + " Jobs for later stay, unless --state chooses them.")
+        private @Nullable String before;
+
+        @Option(
+                names = "--before-offset",
+                paramLabel = "PARTITION/OFFSET",
+                description = "Like --before, but the jobs of one partition before this offset.")
+        private @Nullable String beforeOffset;
+
         SkipJobs() {
             super("skip", "skipped");
+        }
+
+        @Override
+        Map<String, Object> backlog() throws Misuse {
+            if (beforeOffset == null) {
+                return before == null ? Map.of() : Map.of("before", before.replaceFirst(" ago$", ""));
+            }
+            if (before != null) {
+                throw new Misuse("--before cannot be combined with --before-offset.");
+            }
+            if (!PLACE.matcher(beforeOffset).matches()) {
+                throw new Misuse("--before-offset must be PARTITION/OFFSET, such as 0/41.");
+            }
+            Map<String, Object> end = new HashMap<>(place(beforeOffset));
+            end.put("before_offset", end.remove("offset"));
+            return end;
         }
 
         @Override

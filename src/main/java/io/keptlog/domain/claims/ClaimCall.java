@@ -354,14 +354,6 @@ public sealed interface ClaimCall<R> {
         }
     }
 
-    /** Works like {@link Repeat} with the skipped jobs. */
-    record Rewind(long toMicros, boolean keepScheduled) implements ClaimCall<Repeatable> {
-        @Override
-        public Class<Repeatable> replyType() {
-            return Repeatable.class;
-        }
-    }
-
     /** Sets the count of lost messages to 0, and returns what it was. */
     record ClearLost() implements ClaimCall<Long> {
         @Override

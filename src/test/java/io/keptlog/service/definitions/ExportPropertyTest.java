@@ -104,7 +104,6 @@ class ExportPropertyTest {
             entry("delay", List.of("1d")),
             entry("pause_after", List.of("0", "7")),
             entry("queue", List.of("", "a", "b", "c.fifo")),
-            entry("keep_scheduled", List.of("true")),
             entry("rate_limit", List.of("0.3/s", "500/1h", "none")),
             entry("max_in_flight", List.of("2")),
             entry("result_expiry", List.of("1h", "7d")),

@@ -75,7 +75,15 @@ class ConsoleGroupsIT extends ConsoleFixture {
         browser.screenshot("wide-light-group-reset");
         browser.button("dialog", "Reset");
         browser.awaitGone("dialog");
-        client.get(group).has("/lag_messages", 3);
+        client.get(group).has("/lag_messages", 2);
+
+        browser.button("Skip backlog");
+        browser.button("dialog", "Count the jobs");
+        browser.awaitText("dialog", "Skip 2 jobs");
+        browser.type("confirm", MARKUP + " billing");
+        browser.button("dialog", "Skip");
+        browser.awaitGone("dialog");
+        client.get(group).has("/lag_messages", 0);
         assertThat(browser.all("main img")).isEmpty();
     }
 

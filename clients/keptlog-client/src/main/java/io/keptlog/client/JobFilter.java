@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /** Chooses jobs of a group. Each {@code with} method returns a narrower copy. */
@@ -22,10 +24,39 @@ public final class JobFilter {
         return new JobFilter(state, Map.of("state", state.wireName()));
     }
 
-    /** One job, to retry or skip it. A {@link Receipt} and an {@link Event} have these numbers. */
+    /** The job of this event, to retry or skip it. The server refuses the call if a purge has given its offset to another message. */
+    public static JobFilter of(Event event) {
+        return one(event.partition(), event.offset(), event.messageId());
+    }
+
+    /** Works like {@link #of(Event)}, provided that the receipt {@linkplain Receipt#messageId has the message's id}. */
+    public static JobFilter of(Receipt receipt) {
+        return one(receipt.partition(), receipt.offset(), receipt.messageId());
+    }
+
+    /** Whichever job has this offset now. Prefer {@link #of(Event)}, because a purge lets the offsets begin again. */
     public static JobFilter at(int partition, long offset) {
+        return one(partition, offset, null);
+    }
+
+    private static JobFilter one(int partition, long offset, @Nullable UUID id) {
         Require.that(partition >= 0 && offset >= 0, "A partition and an offset must not be negative.");
-        return new JobFilter(null, Map.of("jobs", List.of(Map.of("partition_id", partition, "offset", offset))));
+        Map<String, Object> job = new LinkedHashMap<>(Map.of("partition_id", partition, "offset", offset));
+        if (id != null) {
+            job.put("id", id.toString());
+        }
+        return new JobFilter(null, Map.of("jobs", List.of(job)));
+    }
+
+    /** The backlog that was sent before this time, to skip it. Running jobs and jobs for later are not part of it. */
+    public static JobFilter before(Instant time) {
+        return new JobFilter(null, Map.of("before", time.toString()));
+    }
+
+    /** The backlog of one partition before this offset, to skip it. Running jobs and jobs for later are not part of it. */
+    public static JobFilter before(int partition, long offset) {
+        Require.that(partition >= 0 && offset >= 0, "A partition and an offset must not be negative.");
+        return new JobFilter(null, Map.of("partition_id", partition, "before_offset", offset));
     }
 
     /** Only the jobs with exactly this key. */

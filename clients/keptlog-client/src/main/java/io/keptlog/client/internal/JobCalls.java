@@ -126,25 +126,30 @@ public final class JobCalls {
                 .collect(Collectors.joining("&", parentPath + "/jobs?", ""));
     }
 
-    /** How many jobs a retry or skip would change. */
-    public static long count(Map<String, Object> choice, Post post) throws IOException, InterruptedException {
+    /** Returns the server's count of the jobs that a retry or skip would change. */
+    public static JsonNode dryRun(Map<String, Object> choice, Post post) throws IOException, InterruptedException {
         Map<String, Object> body = new HashMap<>(choice);
         body.put("dry_run", true);
-        return post.send(body).path("count").asLong(0);
+        return post.send(body);
     }
 
     /**
-     * Retries or skips all chosen jobs, and returns their number. It ends after as many as there were at the start, because jobs that fail again
-     * meanwhile would keep it going for ever.
+     * Retries or skips all chosen jobs, and returns their number. If only a filter chooses them, it ends after as many as there were at the start,
+     * because jobs that fail again meanwhile would keep it going for ever.
      *
      * @param progress gets the count of each request
      */
     public static long changeAll(Map<String, Object> choice, Post post, LongConsumer progress)
             throws IOException, InterruptedException {
         long changed = 0;
-        long atStart = choice.containsKey("jobs") ? Long.MAX_VALUE : count(choice, post);
+        boolean isBounded = Stream.of("jobs", "before", "before_offset").anyMatch(choice::containsKey);
+        long atStart =
+                isBounded ? Long.MAX_VALUE : dryRun(choice, post).path("count").asLong(0);
+        Map<String, Object> body = new HashMap<>(choice);
         for (boolean more = true; more && changed < atStart; ) {
-            JsonNode reply = post.send(choice);
+            JsonNode reply = post.send(body);
+            // An age, or "now", would mean a later time in each request.
+            body.computeIfPresent("before", (name, asked) -> reply.path(name).asString(asked.toString()));
             long count = reply.path("count").asLong(0);
             changed += count;
             progress.accept(count);
