@@ -29,7 +29,7 @@ public class Shipping {
                 .password(settings.getRequiredProperty("keptlog.client.username"), settings.getRequiredProperty("keptlog.client.password"))
                 .build();
         client.admin().createStream("warehouse");
-        client.admin().createTopic("warehouse", "parcels", 4, Map.of("durability", "persisted", "consumer_offset_durability", "persisted"));
+        client.admin().createTopic("warehouse", "parcels", 4, Map.of());
         return client;
     }
 

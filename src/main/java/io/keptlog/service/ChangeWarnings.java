@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service;
 
-import io.keptlog.domain.Durability;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.Quantities;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -26,8 +25,6 @@ import org.jspecify.annotations.Nullable;
 public final class ChangeWarnings {
     private static final String EXPIRY = "message_expiry";
     private static final String COMPRESSION = "compression_algorithm";
-    private static final Set<String> OF_DEAD_LETTERS =
-            Set.of("queue", "max_deliveries", "dead_letter_topic", "dead_letter_queue");
     private static final Set<String> OF_OVERLAPPING_RUNS =
             Set.of("queue", "order", "max_in_flight", "max_in_flight_per_key");
     private static final long SHORT_MICROS = TimeUnit.SECONDS.toMicros(1);
@@ -41,8 +38,6 @@ public final class ChangeWarnings {
         SHORT_EXPIRY,
         NUMERIC_NAME,
         KEYS_MOVED,
-        QUEUE_NOT_PERSISTED,
-        NO_DEAD_LETTER_QUEUE,
         DEAD_LETTER_QUEUE_NOT_NAMED,
         QUEUES_SHARE_TOPIC,
         RUNS_CAN_OVERLAP,
@@ -123,21 +118,6 @@ public final class ChangeWarnings {
         if (queue == null) {
             found.addAll(ofDefaultOrder(group, named));
             return found;
-        }
-        if (named.contains("queue") && topic.options().durability() != Durability.PERSISTED) {
-            found.add(new Notice(
-                    Code.QUEUE_NOT_PERSISTED,
-                    "The queue's topic is 'replicated', so a send may be answered before it is on stable storage."
-                            + " Use a 'persisted' topic."));
-        }
-        GroupOptions options = group.options();
-        if (!Collections.disjoint(named, OF_DEAD_LETTERS)
-                && options.maxDeliveries() != GroupOptions.UNLIMITED_DELIVERIES
-                && options.deadLetterTopic() == null) {
-            found.add(new Notice(
-                    Code.NO_DEAD_LETTER_QUEUE,
-                    "The queue has max_deliveries but no dead letter queue, so it reports no RedrivePolicy, and Celery"
-                            + " deletes a task when it fails. Give it a dead letter queue."));
         }
         List<String> targets = deadLetterTopic == null ? List.of() : queuesOf(deadLetterTopic);
         if ((named.contains("queue") || named.contains("dead_letter_topic"))

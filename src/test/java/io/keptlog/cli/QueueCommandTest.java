@@ -27,12 +27,12 @@ class QueueCommandTest {
         user.run("topic create post-office plain --durability replicated");
 
         assertThat(user.run("queue create post-office dead --topic plain").err())
-                .contains("stable storage");
+                .isEmpty();
         CommandRun created = user.run("queue create post-office mails -c lease=2m -c dead_letter_queue=dead");
         assertThat(created.err()).isEmpty();
         assertThat(created.out()).matches("http://127.0.0.1:" + port + "/[0-9]{12}/mails\n");
         assertThat(user.run("queue list post-office").out())
-                .containsPattern("dead +replicated")
+                .containsPattern("dead +persisted")
                 .containsPattern("mails +persisted( +0){5} +dead +ok");
         assertThat(user.run("queue show post-office mails").out())
                 .contains(created.out(), "lease=2m", "max_deliveries=10");

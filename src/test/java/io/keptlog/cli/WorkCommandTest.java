@@ -97,7 +97,7 @@ class WorkCommandTest {
         CommandRun run = work("new", "-o json -- " + handler + " @" + handler + " --help");
 
         assertThat(run.exitCode()).as(run.err()).isZero();
-        assertThat(run.err()).contains("Creating consumer group new");
+        assertThat(run.err()).contains("Created consumer group new");
         assertThat(run.out()).isEqualTo("{\"done\":2,\"failed\":0,\"rejected\":0}\n");
         assertThat(directory.resolve("in0")).hasBinaryContent(payload);
         assertThat(Files.readAllLines(directory.resolve("env0")))

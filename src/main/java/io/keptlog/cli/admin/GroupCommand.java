@@ -159,7 +159,7 @@ public final class GroupCommand {
 
     @Command(
             name = "create",
-            description = "Creates a group.",
+            description = "Creates a group. Retention keeps its jobs until it has finished them.",
             footer =
                     "Example: keptlog group create shop orders billing -c max_deliveries=5 -c dead_letter_topic=failed")
     static final class Create extends Subcommand {
@@ -172,7 +172,8 @@ public final class GroupCommand {
         @Override
         protected void run(ServerClient client) throws IOException, InterruptedException {
             NumericNames.requireName(group);
-            JsonNode created = client.json("POST", topic.path() + GROUPS, Map.of("name", group, "options", options));
+            JsonNode created = client.json(
+                    "POST", topic.path() + GROUPS, Map.of("name", group, "options", options, "protects_jobs", true));
             output.print(
                     created, "Created " + title() + " (ID " + created.path("id").asString() + ").");
         }

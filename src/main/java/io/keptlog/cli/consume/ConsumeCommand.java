@@ -2,6 +2,7 @@
 package io.keptlog.cli.consume;
 
 import io.keptlog.cli.client.ConsumerName;
+import io.keptlog.cli.client.MissingGroup;
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.client.ServerCommand;
 import io.keptlog.cli.client.TopicName;
@@ -14,7 +15,6 @@ import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
@@ -29,7 +29,7 @@ import tools.jackson.databind.JsonNode;
         name = "consume",
         description =
                 "Prints the messages after the stored offset of a consumer or group, and stores the new offset after"
-                        + " each batch (at least once). Creates the group if it does not exist. Does not share work, and refuses a queue or a group that has claimed: see 'keptlog work' and 'keptlog tail'.",
+                        + " each batch (at least once). Creates the group if it does not exist, unless the topic was made for a queue. Does not share work, and refuses a queue or a group that has claimed: see 'keptlog work' and 'keptlog tail'.",
         footer = ServerCommand.EXIT_CODES)
 public final class ConsumeCommand extends ServerCommand {
     private static final int BATCH_MAX = 10_000;
@@ -203,16 +203,8 @@ public final class ConsumeCommand extends ServerCommand {
     }
 
     private void createGroup(ServerClient client) throws IOException, InterruptedException {
-        if (noStore) {
-            return;
-        }
-        try {
-            client.json("POST", topic.path() + "/consumer-groups", Map.of("name", consumer.id()));
-            System.err.println("Created consumer group " + consumer.id() + ".");
-        } catch (ServerRefused e) {
-            if (!e.isCode("consumer_group_name_already_exists")) {
-                throw e;
-            }
+        if (!noStore) {
+            MissingGroup.create(client, topic, consumer.id());
         }
     }
 

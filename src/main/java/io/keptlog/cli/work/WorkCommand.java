@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.work;
 
+import io.keptlog.cli.client.MissingGroup;
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.client.ServerCommand;
 import io.keptlog.cli.client.TopicName;
@@ -37,7 +38,7 @@ import tools.jackson.databind.JsonNode;
         name = "work",
         description = {
             "Runs a command for each message, or posts it to a URL. Workers of one group share the messages; those of one key stay in order."
-                    + " Creates the group if it does not exist.",
+                    + " Creates the group if it does not exist, unless the topic was made for a queue.",
             "The command gets the payload on standard input, and KEPTLOG_KEY, KEPTLOG_OFFSET, KEPTLOG_DELIVERY_COUNT, KEPTLOG_HEADER_NAME and"
                     + " more in its environment. Its exit code decides: 0 acknowledges the message, 65 makes it a dead letter, and any other"
                     + " retries it. 126 and 127 stop the worker if the command runs for no message."
@@ -261,8 +262,8 @@ public final class WorkCommand extends ServerCommand {
         }
     }
 
-    /** Says what might surprise. The worker itself creates the group, and waits for a server that is away. */
-    private void lookAtGroup(ServerClient client, String groupPath) throws IOException {
+    /** Says what might surprise. If the server is away, the worker itself waits for it and creates the group. */
+    private void lookAtGroup(ServerClient client, String groupPath) throws IOException, InterruptedException {
         try {
             if (findGroup(client, groupPath).path("paused").asBoolean(false)) {
                 System.err.println("Group " + group + " is paused. 'keptlog group resume' lets it go on.");
@@ -276,7 +277,7 @@ public final class WorkCommand extends ServerCommand {
         }
     }
 
-    private JsonNode findGroup(ServerClient client, String groupPath) throws IOException {
+    private JsonNode findGroup(ServerClient client, String groupPath) throws IOException, InterruptedException {
         try {
             return client.get(groupPath);
         } catch (ServerRefused e) {
@@ -284,9 +285,7 @@ public final class WorkCommand extends ServerCommand {
             if (e.status() != HttpURLConnection.HTTP_NOT_FOUND || group.matches("[0-9]+")) {
                 throw e;
             }
-            // Fails if it is the topic that is missing.
-            client.get(topic.path());
-            System.err.println("Creating consumer group " + group + ", which starts at the oldest message.");
+            MissingGroup.create(client, topic, group);
             return Answer.NOTHING;
         }
     }

@@ -138,14 +138,13 @@ public class GroupController {
             all.add(Setting.ofObject("options", "Use the member 'options'.", misplaced(options)));
             return all;
         });
-        GroupView created = options.isEmpty()
-                ? groups.create(at.stream(), at.topic(), request.name())
-                : groups.create(
-                        at.stream(),
-                        at.topic(),
-                        request.name(),
-                        options,
-                        access.caller().userId());
+        var wanted = new GroupService.NewGroup(
+                request.name(),
+                options,
+                Objects.requireNonNullElse(request.protectsJobs(), false),
+                Objects.requireNonNullElse(request.implicit(), false));
+        GroupView created =
+                groups.create(at.stream(), at.topic(), wanted, access.caller().userId());
         queues.reconnectSources(created, access.caller().userId());
         warnOfNew(created, response);
         return GroupDetailsReply.of(lags.details(created), attention.check());
@@ -287,7 +286,21 @@ public class GroupController {
                     String name,
             @Schema(description = GroupOptions.SUMMARY, example = "{\"lease\": \"1m\", \"max_deliveries\": 5}")
                     @Nullable
-                    Map<String, @Nullable OptionText> options) {}
+                    Map<String, @Nullable OptionText> options,
+            @Schema(
+                            description =
+                                    "Whether retention keeps the group's unfinished jobs from its creation on. A group with options always does"
+                                            + " that, and any other one from its first claim.",
+                            example = "true")
+                    @Nullable
+                    Boolean protectsJobs,
+            @Schema(
+                            description =
+                                    "True if a worker or a reader creates the group only because it is missing. That gets 404 on a topic that was"
+                                            + " made for a queue, where a misspelled name would run the finished jobs again.",
+                            example = "false")
+                    @Nullable
+                    Boolean implicit) {}
 
     public record UpdateGroup(
             @Schema(

@@ -15,6 +15,7 @@ import io.keptlog.http.extras.RouteExtras;
 import io.keptlog.http.groups.GroupReplies.GroupReply;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.groups.Queue;
+import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.sqs.QueueLifecycle;
 import io.keptlog.service.sqs.QueueViews;
 import io.keptlog.service.sqs.QueueViews.QueueSettings;
@@ -208,7 +209,7 @@ public class QueueController {
                     queueUrl(http, settings.accountId(), name),
                     topic.id(),
                     topic.name(),
-                    topic.options().durability().wireName(),
+                    ProduceService.leastDurability(topic).wireName(),
                     dead == null ? null : dead.entry().name(),
                     new GroupSettingsReply(
                             group.id(),
@@ -231,7 +232,7 @@ public class QueueController {
             @Schema(description = "The QueueUrl for SQS clients.") String url,
             int topicId,
             String topicName,
-            @Schema(description = "The topic's durability.", example = "persisted") String durability,
+            @Schema(description = "What a send to the queue waits for.", example = "persisted") String durability,
             @Nullable
                     @Schema(
                             description = "The name of the queue that gets the dead letters, or null.",
@@ -252,7 +253,7 @@ public class QueueController {
                     queueUrl(http, view.accountId(), name),
                     topic.id(),
                     topic.name(),
-                    topic.options().durability().wireName(),
+                    ProduceService.leastDurability(topic).wireName(),
                     dead == null ? null : dead.entry().name(),
                     !view.deadLetterSources().isEmpty(),
                     view.deadLetterSources().stream()

@@ -36,6 +36,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
@@ -174,9 +175,28 @@ public final class CatalogService {
         return createTopic(stream, name, partitionsCount, settings, options -> options);
     }
 
-    /** A topic with one partition that is {@link TopicOptions#MADE_FOR_QUEUE}. */
-    public TopicView createTopicForQueue(Identifier stream, String name, TopicSettings settings) {
-        return createTopic(stream, name, 1, settings, TopicOptions::madeForQueue);
+    /**
+     * Creates a topic with one partition that is {@link TopicOptions#MADE_FOR_QUEUE}, and its queue in the same change.
+     * So no topic takes sends that nobody reads.
+     *
+     * @param queue gives the queue's group for the new topic, or throws. It may run several times
+     */
+    public TopicEntry createTopicForQueue(
+            Identifier stream,
+            String name,
+            Map<String, String> options,
+            BiFunction<CatalogState, TopicEntry, TopicEntry.GroupEntry> queue) {
+        CatalogChange.DefinitionsApplied created = creator.create((state, incarnations) -> {
+            StreamEntry parent = CatalogLookup.stream(state, stream, Missing.SPECIFIC);
+            requireFree(parent, name, ABSENT);
+            TopicEntry plain = newTopic(parent, parent.nextTopicId(), name, 1, options, incarnations);
+            TopicEntry topic = plain.with(name, plain.options().madeForQueue());
+            // This is the one kind of change that can hold a topic together with its groups.
+            var change = new CatalogChange.DefinitionsApplied(
+                    List.of(), List.of(topic.with(queue.apply(state, topic))), List.of(), state.definitions());
+            return new Creation<>(change, topic.specs());
+        });
+        return created.topics().getFirst();
     }
 
     /** A topic with one partition that is {@link TopicOptions#MADE_FOR_SNS}. */

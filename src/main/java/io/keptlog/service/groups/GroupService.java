@@ -29,7 +29,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.TreeMap;
+import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -163,21 +163,50 @@ public final class GroupService {
         return create(stream, topic, name, options.get(START), changeOf(options, Set.of(), userId, details));
     }
 
-    /** Throws if a group in a new topic of the stream could not have these options. Changes nothing. */
-    public void checkForNewTopic(Identifier stream, String name, Map<String, String> options, int userId) {
-        CatalogState state = catalog.state();
-        StreamEntry parent = CatalogLookup.stream(state, stream, Missing.SPECIFIC);
-        var topic = new TopicEntry(
-                parent.id(),
-                parent.nextTopicId(),
-                0,
-                name,
-                TopicEntry.TopicOptions.DEFAULT,
-                List.of(),
-                0,
-                new TreeMap<>(),
-                new TreeMap<>());
-        changeOf(options, Set.of(), userId, UnaryOperator.identity()).apply(state, topic, new GroupEntry(0, 0, name));
+    /**
+     * @param userId with whose rights dead letters will be sent
+     * @throws KeptlogException CONSUMER_GROUP_NAME_NOT_FOUND: it is implicit, and the topic was made for a queue
+     */
+    public GroupView create(Identifier stream, Identifier topic, NewGroup wanted, int userId) {
+        Change options = wanted.options().isEmpty()
+                ? (state, entry, group) -> group
+                : changeOf(wanted.options(), Set.of(), userId, UnaryOperator.identity());
+        return create(stream, topic, wanted.name(), wanted.options().get(START), (state, entry, group) -> {
+            if (wanted.implicit() && entry.options().isMadeForQueue()) {
+                throw notImplicitly(entry, group);
+            }
+            GroupEntry changed = options.apply(state, entry, group);
+            return wanted.protectsJobs() ? changed.withStarts(Stream.empty()) : changed;
+        });
+    }
+
+    /**
+     * @param protectsJobs whether it protects its jobs even without options
+     * @param implicit whether a worker or a reader only creates it because it is missing
+     */
+    public record NewGroup(String name, Map<String, String> options, boolean protectsJobs, boolean implicit) {}
+
+    /** The name is probably misspelled, and a new group would run all jobs again that the queue has finished. */
+    private static KeptlogException notImplicitly(TopicEntry topic, GroupEntry group) {
+        String first = topic.groups().values().stream()
+                .findFirst()
+                .map(other -> " Did you mean '" + other.name() + "'?")
+                .orElse("");
+        return new KeptlogException(
+                ErrorCode.CONSUMER_GROUP_NAME_NOT_FOUND,
+                "The topic has no group '" + group.name() + "'." + first
+                        + " The topic was made for a queue, and a new group would get all its jobs again."
+                        + " If you want that, create the group first, as with 'keptlog group create'.",
+                "name");
+    }
+
+    /** Gives the entry of a group in a topic that is created in the same change. It changes nothing. */
+    public BiFunction<CatalogState, TopicEntry, GroupEntry> firstGroup(
+            String name, Map<String, String> options, int userId, UnaryOperator<QueueEntry> details) {
+        Change change = changeOf(options, Set.of(), userId, details);
+        GroupStarts.Lookup lookup = starts.lookup();
+        return (state, topic) ->
+                lookup.protecting(topic, change.apply(state, topic, newGroup(topic, name)), options.get(START));
     }
 
     private Change changeOf(

@@ -36,8 +36,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Creates and deletes queues, for SQS and for the server's own API. It checks no permission, except those for a dead letter topic and for a name to which messages are sent.
  *
- * <p>A queue is a topic and a group, which are created one after the other. A topic that is made for a queue and has never had
- * a group is what a crash, or a concurrent request, leaves between the two steps; the next request finishes it. Thread-safe.
+ * <p>A queue is a topic and a group, which are created in one change. Releases up to 0.8.0 took two steps, so a catalog can have a
+ * topic that is made for a queue and has never had a group. The next queue of its name takes it. Thread-safe.
  */
 public final class QueueLifecycle {
     public static final List<String> OPTION_KEYS = GroupOption.KEYS.stream()
@@ -76,7 +76,7 @@ public final class QueueLifecycle {
     }
 
     /**
-     * Creates a queue and its topic with the defaults of CreateQueue. Options that are refused leave no topic behind.
+     * Creates a queue and its topic with the defaults of CreateQueue. A request that is refused leaves no topic behind.
      *
      * @param options any of {@link #OPTION_KEYS}
      * @param userId with whose rights dead letters will be sent
@@ -97,11 +97,21 @@ public final class QueueLifecycle {
         Map<String, String> ofGroup = optionsOfNewGroup(streamId, name, options);
         var stream = new Identifier.Numeric(streamId);
         GroupView group = createGroup(streamId, name, () -> {
-            groups.checkForNewTopic(stream, name, ofGroup, userId);
-            TopicEntry topic = unusedTopic(stream, name, retentionSeconds);
-            return groups.create(stream, new Identifier.Numeric(topic.id()), name, ofGroup, userId, details);
+            TopicEntry unused = unusedTopic(stream, name);
+            if (unused != null) {
+                GroupView added =
+                        groups.create(stream, new Identifier.Numeric(unused.id()), name, ofGroup, userId, details);
+                setRetention(added.topic(), retentionSeconds);
+                return added;
+            }
+            TopicEntry topic = topics.createTopicForQueue(
+                    stream,
+                    name,
+                    topicSettings(retentionSeconds).options(),
+                    groups.firstGroup(name, ofGroup, userId, details));
+            return GroupView.of(
+                    catalog.state(), topic, topic.groups().firstEntry().getValue());
         });
-        setRetention(group.topic(), retentionSeconds);
         Queue created = queueOf(group);
         reconnectSources(created, userId);
         return created;
@@ -178,25 +188,18 @@ public final class QueueLifecycle {
         }
     }
 
-    private TopicEntry unusedTopic(Identifier stream, String name, long retentionSeconds) {
-        try {
-            return topics.createTopicForQueue(stream, name, topicSettings(retentionSeconds))
-                    .entry();
-        } catch (KeptlogException e) {
-            TopicEntry topic = CatalogLookup.stream(catalog.state(), stream, Missing.SPECIFIC)
-                    .findTopic(new Identifier.Name(name));
-            if (e.code() != ErrorCode.TOPIC_NAME_ALREADY_EXISTS || topic == null) {
-                throw e;
-            }
-            if (!isUnused(topic)) {
-                throw new KeptlogException(
-                        ErrorCode.TOPIC_NAME_ALREADY_EXISTS,
-                        "The stream has a topic with this name, but no such queue. Choose another"
-                                + " name, or give the topic a group with the option 'queue'.",
-                        "name");
-            }
-            return topic;
+    /** Null if the stream has no topic of this name. */
+    private @Nullable TopicEntry unusedTopic(Identifier stream, String name) {
+        TopicEntry topic =
+                CatalogLookup.stream(catalog.state(), stream, Missing.SPECIFIC).findTopic(new Identifier.Name(name));
+        if (topic != null && !isUnused(topic)) {
+            throw new KeptlogException(
+                    ErrorCode.TOPIC_NAME_ALREADY_EXISTS,
+                    "The stream has a topic with this name, but no such queue. Choose another"
+                            + " name, or give the topic a group with the option 'queue'.",
+                    "name");
         }
+        return topic;
     }
 
     /** Whether a new queue of the topic's name may take it. */

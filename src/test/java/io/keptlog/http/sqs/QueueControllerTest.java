@@ -71,12 +71,15 @@ class QueueControllerTest extends SqsFixture {
     }
 
     @Test
-    void ofSimultaneousCreationsOnDifferentTopicsOneWinsToo() {
+    void ofSimultaneousCreationsOnDifferentTopicsOneWinsAndTheOthersLeaveNothing() {
         create("{'name': 'other'}").expect(200);
         for (int round = 0; round < 30; round++) {
             String name = "'name': 'q" + round + "'";
             assertOneWins(
                     List.of("{" + name + ", 'topic': 'jobs'}", "{" + name + ", 'topic': 'other'}", "{" + name + "}"));
+            boolean hasOwnTopic =
+                    root.get(stream + "/queues/q" + round).text("/topic_name").equals("q" + round);
+            root.get(stream + "/topics/q" + round).expect(hasOwnTopic ? 200 : 404);
         }
     }
 
@@ -121,37 +124,12 @@ class QueueControllerTest extends SqsFixture {
     }
 
     @Test
-    void everyWayOntoAReplicatedTopicWarnsAndTheTopicOutlivesItsQueue() {
+    void anExistingTopicOutlivesItsQueue() {
         root.post(stream + "/topics", Client.topicJson("plain", 1)).expect(200);
         create("{'name': 'plain'}").refused(400);
-        Reply created = create("{'name': 'plain', 'topic': 'plain'}");
+        create("{'name': 'plain', 'topic': 'plain'}").expect(200);
         root.delete(stream + "/queues/plain").expect(204);
-        String groups = stream + "/topics/plain/consumer-groups";
-        root.post(groups, "{'name': 'later'}").expect(200);
-
-        assertThat(List.of(
-                        created,
-                        root.post(groups, "{'name': 'a', 'options': {'queue': 'a'}}"),
-                        root.put(groups + "/later", "{'options': {'queue': 'b'}}")))
-                .allSatisfy(reply -> assertThat(reply.header(WARNING)).startsWith("queue_not_persisted;"));
-    }
-
-    @Test
-    void aLimitOfDeliveriesWithoutADeadLetterQueueGetsAWarning() {
-        String group = stream + "/topics/limited/consumer-groups/limited";
-        assertThat(List.of(
-                        create("{'name': 'limited', 'options': {'max_deliveries': 3}}"),
-                        root.put(group, "{'options': {'max_deliveries': 4}}")))
-                .allSatisfy(reply -> assertThat(reply.header(WARNING)).startsWith("no_dead_letter_queue;"));
-        assertThat(List.of(
-                        root.put(group, "{'options': {'lease': '1m'}}"),
-                        root.put(group, "{'options': {'dead_letter_queue': 'jobs'}}"),
-                        create("{'name': 'unlimited'}"),
-                        create("{'name': 'safe', 'options': {'max_deliveries': 3, 'dead_letter_queue': 'jobs'}}")))
-                .allSatisfy(reply ->
-                        assertThat(reply.expect(200, 204).header(WARNING)).isNullOrEmpty());
-        assertThat(root.put(group, "{'options': {'dead_letter_topic': null}}").header(WARNING))
-                .startsWith("no_dead_letter_queue;");
+        root.get(stream + "/topics/plain").expect(200);
     }
 
     @Test

@@ -44,6 +44,7 @@ class QueueTopicsTest extends SqsFixture {
                         assertThat(reply.expect(201).header("Iggy-Durability")).isEqualTo("persisted"));
         sqs.send("audit", "d");
         root.get(log + "/durability").has("/partitions/0/persisted_end_offset", 4);
+        root.get(stream + "/queues/audit").has("/durability", "persisted");
         root.send("POST", log + "/events?ack=none", "e").expect(202);
     }
 

@@ -6,8 +6,11 @@ import static io.keptlog.system.harness.SqsClient.refused;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.Identifier;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.service.catalog.CatalogService;
-import io.keptlog.service.catalog.TopicOption.TopicSettings;
+import io.keptlog.service.catalog.PartitionCreator;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import java.util.Collections;
@@ -124,9 +127,13 @@ class SqsQueuesTest extends SqsFixture {
     }
 
     @Test
-    void aCreationThatStoppedHalfwayIsFinishedButNoOtherTopicIsTaken() {
-        catalog.createTopicForQueue(
-                Identifier.parse(sqs.account(), "stream"), "half", new TopicSettings(Map.of(), Map.of()));
+    void aCreationThatAnEarlierReleaseLeftHalfwayIsFinishedButNoOtherTopicIsTaken(@Autowired PartitionCreator creator) {
+        creator.apply(1, (state, incarnations) -> {
+            StreamEntry parent = state.findStream(Identifier.parse(sqs.account(), "stream"));
+            TopicEntry plain = catalog.newTopic(parent, parent.nextTopicId(), "half", 1, Map.of(), incarnations);
+            TopicEntry half = plain.with("half", plain.options().madeForQueue());
+            return new CatalogChange.DefinitionsApplied(List.of(), List.of(half), List.of(), state.definitions());
+        });
         sqs.create("half", "'MessageRetentionPeriod': '120'").expect(200);
         attributes("half").has("/Attributes/MessageRetentionPeriod", "120");
 

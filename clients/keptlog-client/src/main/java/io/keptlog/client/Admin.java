@@ -95,7 +95,7 @@ public final class Admin {
                 "partitions_count",
                 Require.between(partitions, 1, Integer.MAX_VALUE, "partitions"),
                 "options",
-                Require.units(options));
+                Require.units(ofNewTopic));
         var info = new TopicInfo(create(
                 ClientContext.topicPath(stream, topic), ClientContext.streamPath(stream) + "/topics", topic, members));
         OptionValues.requireSame("The topic " + stream + "/" + topic, options, info.options());
@@ -138,7 +138,7 @@ public final class Admin {
     }
 
     /**
-     * Creates a group unless it exists. One that exists is not changed.
+     * Creates a group unless it exists. One that exists is not changed. Retention keeps the jobs of a new one until it has finished them.
      *
      * @throws KeptlogException with the code {@code options_differ}, if the group has another value for an option that this call names,
      *     except for {@code start}
@@ -149,7 +149,7 @@ public final class Admin {
                 ClientContext.groupPath(stream, topic, group),
                 groups,
                 group,
-                options.isEmpty() ? Map.of() : Map.of("options", options)));
+                Map.of("options", options, "protects_jobs", true)));
         requireOptions(stream, topic, info, options);
         return info;
     }

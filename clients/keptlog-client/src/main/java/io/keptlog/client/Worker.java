@@ -83,9 +83,15 @@ public final class Worker implements AutoCloseable {
         Request createGroup = Request.json(
                 "POST",
                 settings.topicPath + "/consumer-groups",
-                settings.groupOptions.isEmpty()
-                        ? Map.of("name", settings.group)
-                        : Map.of("name", settings.group, "options", settings.groupOptions),
+                Map.of(
+                        "name",
+                        settings.group,
+                        "options",
+                        settings.groupOptions,
+                        "protects_jobs",
+                        true,
+                        "implicit",
+                        true),
                 context.requestTimeout());
         var owners = new PartitionOwners(context, settings.topicPath);
         owners.askEarly();
@@ -430,7 +436,7 @@ public final class Worker implements AutoCloseable {
 
         /**
          * Whether to create the group if it is missing at the start. Turn it off for a worker that replaces another: if somebody has deleted the
-         * group, a new one would handle the whole topic again. The default is true.
+         * group, a new one would handle the whole topic again. The default is true, but no group is created on a topic that was made for a queue.
          */
         public Builder createGroup(boolean enabled) {
             createsGroup = enabled;
