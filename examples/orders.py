@@ -61,10 +61,13 @@ def order(text):
                 "Content-Type": "application/octet-stream", "Keptlog-Partition": "0",
                 "Keptlog-Producer-Id": producer, "Keptlog-Producer-Epoch": epoch, "Keptlog-Producer-Sequence": sequence})
         except urllib.error.HTTPError as e:
-            if e.code not in (400, 413):
+            error = e.read().decode()
+            refused = e.code in (400, 413)
+            if refused:
+                print(f"refused: {unsent}: {error}", file=sys.stderr)
+            # That code means that the order was stored so long ago that the server can no longer compare it with this retry.
+            elif "sequence_not_compared" not in error:
                 raise
-            print(f"refused: {unsent}: {e.read().decode()}", file=sys.stderr)
-            refused = True
         with db:
             db.execute("update orders set sent = 1 where sequence = ?", [sequence])
             if refused:

@@ -18,6 +18,10 @@ call() {
         status=$(curl -s -m 10 -u "$user" -D "$reply/headers" -o "$reply/body" -w '%{http_code}' "$@") || status=none
         case $status in
             2??) return ;;
+            409) # The order was stored so long ago that the server can no longer compare it with this retry.
+                grep -q sequence_not_compared "$reply/body" || break
+                status=200
+                return ;;
             none | 429 | 5??) [ $SECONDS -lt $deadline ] || break ;;
             *) break ;;
         esac

@@ -184,8 +184,14 @@ public enum ErrorCode {
     // --- errors that only Keptlog has ---
     /** Earlier messages of the idempotent producer are missing, and {@code expected_sequence} is the next one to send. Nothing was stored. */
     SEQUENCE_GAP(409),
-    /** A key chose the partition, and other messages are stored there under these sequence numbers. Nothing was stored. */
+    /** Other messages are stored in the partition under these sequence numbers. Nothing was stored. */
     SEQUENCE_REUSED(409),
+    /**
+     * These sequence numbers are used, but their messages are deleted, damaged or too far back to compare them. If the request is your own
+     * retry, it has succeeded, and {@code confirmations} has its receipts. If the error has {@code expected_sequence}, the messages from that
+     * one on were not stored.
+     */
+    SEQUENCE_NOT_COMPARED(409),
     /** The same producer has already written with a newer epoch. Nothing was stored. */
     PRODUCER_FENCED(409),
     /**

@@ -79,10 +79,11 @@ class EventCommandsTest {
             assertThat(run.out()).startsWith("{\"messages\":4,\"partitions\":[{");
             assertThat(run.err()).doesNotContain("CR stays");
         }
-        byte[] some = "{\"id\":null}\n{\"id\":7}\n".getBytes(UTF_8);
-        assertThat(assertLikeTheApi("--key-from /id --partition 1", "key_from=/id&partition_id=1", Client.NDJSON, some)
-                        .err())
-                .contains("no key in 1 of 2 messages");
+        byte[] some = "{\"id\":7}\n".getBytes(UTF_8);
+        assertLikeTheApi("--key-from /id --partition 1", "key_from=/id&partition_id=1", Client.NDJSON, some);
+        CommandRun keyless = produce(root.newTopic(1), "--key-from /id", "{\"id\":null}".getBytes(UTF_8));
+        assertThat(keyless.exitCode()).isOne();
+        assertThat(keyless.err()).contains("Line 1 of the input has no key at /id");
     }
 
     @Test
@@ -146,7 +147,7 @@ class EventCommandsTest {
                         "{\"id\":\"M\u00fcller\"}", "not in UTF-8",
                         "id,name\n1,a", "does not begin with {",
                         "[INFO] started", "does not begin with {",
-                        "{\"id\":1}\r{\"id\":2}\r", "more after the first value",
+                        "{\"id\":1}\r{\"id\":2}\r", "CR alone. Use --split csv",
                         "{'id':1}", "double-quote")
                 .forEach((input, cause) -> {
                     String error = produce(topic, "--key-from /id", input.getBytes(ISO_8859_1))
@@ -157,18 +158,43 @@ class EventCommandsTest {
     }
 
     @Test
-    void csvIsSplitByItsRecordsOnRequestAndOtherwiseGetsAWarning() {
+    void aFileThatIsNotMadeOfLinesIsRefusedBeforeAnyOfItIsSent() throws IOException {
+        String topic = root.newTopic(1);
+        Path file = directory.resolve("orders");
+        for (var input : Map.of(
+                        "id,note\n".repeat(200_000) + "1,\"two\nlines\"\n",
+                        "line 200001",
+                        "[\n  {\"id\": 1}\n]\n",
+                        "--split array",
+                        "one\rtwo\r",
+                        "CR alone")
+                .entrySet()) {
+            CommandRun run =
+                    produce(topic, Files.writeString(file, input.getKey()).toString(), new byte[0]);
+            assertThat(run.exitCode()).isEqualTo(2);
+            assertThat(run.err()).contains("Nothing was sent", input.getValue());
+        }
+        assertThat(stored(topic)).isEmpty();
+        assertThat(produce(topic, "--raw", "[\n1\n]".getBytes(UTF_8)).out()).startsWith("3 messages stored");
+    }
+
+    @Test
+    void csvIsSplitByItsRecordsOnRequestAndIsOtherwiseRefused() {
         byte[] csv = "\uFEFF\"id\";note\r\n1;\"two\r\n\r\nlines\"\r\n\r\n2;5\" disk\r".getBytes(UTF_8);
         CommandRun run = assertLikeTheApi("--split csv --key k", "split=csv&key=k", "text/csv; charset=utf-8", csv);
         assertThat(run.out()).startsWith("3 messages stored in");
         assertThat(run.err()).doesNotContain("line break");
 
         String topic = root.newTopic(1);
-        for (String options : List.of("--partition 0", "--split lines")) {
-            CommandRun byLines = produce(topic, options, csv);
-            assertThat(byLines.exitCode()).isZero();
-            assertThat(byLines.err()).contains("line 2 of the input", "--split csv");
+        for (String options : List.of("--partition 0", "--content-type text/csv")) {
+            CommandRun byDefault = produce(topic, options, csv);
+            assertThat(byDefault.exitCode()).isOne();
+            assertThat(byDefault.err()).contains("Nothing was sent", "line 2 of the input", "--split csv");
         }
+        assertThat(stored(topic)).isEmpty();
+        CommandRun byLines = produce(topic, "--split lines", csv);
+        assertThat(byLines.exitCode()).isZero();
+        assertThat(byLines.err()).contains("line 2 of the input", "--split csv");
         CommandRun unclosed = produce(topic, "--split csv", "a\n\"b\nc\n".getBytes(UTF_8));
         assertThat(unclosed.exitCode()).isOne();
         assertThat(unclosed.err()).contains("line 2", "never closed");

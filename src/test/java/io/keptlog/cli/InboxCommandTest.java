@@ -31,7 +31,7 @@ class InboxCommandTest {
                 "inbox create " + names + " mail --split array --id-from /id --key-from /to --keep-headers X-A,X-B");
         assertThat(created.out()).as(created.err()).matches("http://127.0.0.1:" + port + "/inboxes/kpin_[-\\w]+\n");
         root.get(topic + "/inboxes").has("/0/keep_headers", List.of("x-a", "x-b"));
-        assertThat(user.run("inbox list " + names).out()).containsPattern("mail +root +never +-");
+        assertThat(user.run("inbox list " + names).out()).containsPattern("mail +root +never +0 +-");
 
         String path = URI.create(created.out().strip()).getPath();
         Client sender = root.as(null);

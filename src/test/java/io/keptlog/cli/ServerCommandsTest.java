@@ -355,6 +355,16 @@ class ServerCommandsTest {
     }
 
     @Test
+    void produceTakesARetryThatTheServerCannotCompareAsSuccess() throws IOException {
+        String error = "{'code': 'sequence_not_compared', %s}";
+        reply("/messages", 409, error.formatted("'confirmations': [{'base_offset': 0, 'end_offset': 2}]"));
+        String produce = "produce shop orders --partition 0 " + file("rain\nsun\n");
+        assertThat(run(produce).out()).contains("2 messages stored");
+        reply("/messages", 409, error.formatted("'expected_sequence': 1"));
+        assertThat(run(produce).exitCode()).isOne();
+    }
+
+    @Test
     void produceAddsHeadersToEveryLineAlsoWithTheSameName() throws IOException {
         reply("/messages", 201, "{'confirmations': [{'base_offset': 0, 'end_offset': 2}]}");
         String produce = "produce shop orders -H a=b=c --header a=e ";

@@ -310,7 +310,7 @@ class BinaryFormPropertyTest {
                 builder.end(high, low, 7);
             }
         };
-        var form = new EventForm(split, EventAttributes.NONE, null, null, null, false);
+        var form = new EventForm(split, EventAttributes.NONE, null, null, null, false, false, false);
         var unused = codec.read(new ByteArrayInputStream(body), body.length, form, sink, bytes -> {});
         return builder.count() == 0 ? null : builder.build();
     }

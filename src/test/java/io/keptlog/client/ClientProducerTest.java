@@ -72,6 +72,21 @@ class ClientProducerTest extends ClientFixture {
     }
 
     @Test
+    void aRetryThatTheServerCannotCompareHasSucceeded() {
+        Producer producer = client.newProducer().build();
+        proxy.next(BATCH, proxy.loseReply(), (exchange, body) -> {
+            String receipts = new String(proxy.forward(exchange, body).body(), UTF_8);
+            byte[] error = receipts.replaceFirst("\\{", "{\"code\":\"sequence_not_compared\",")
+                    .getBytes(UTF_8);
+            exchange.sendResponseHeaders(409, error.length);
+            exchange.getResponseBody().write(error);
+        });
+        assertThat(send(producer, "first").join().offset()).isZero();
+        assertThat(send(producer, "second").join().offset()).isOne();
+        assertThat(texts(stored())).containsExactly("first", "second");
+    }
+
+    @Test
     void aBodyOfManyChunksArrivesWhole() {
         byte[] payload = new byte[700_001];
         new Random(1).nextBytes(payload);

@@ -44,7 +44,10 @@ class DeliveryTimeTest extends EventsFixture {
     @Test
     void everyEventOfABodyGetsTheTimeAndReadersSeeItAtOnce() {
         Instant before = Instant.now();
-        send("?deliver_after=1h+30min&key_from=/k", Client.NDJSON, "{\"k\":1}\n".repeat(1_001) + "{}\ntext\n")
+        send(
+                        "?deliver_after=1h+30min&key_from=/k",
+                        Client.NDJSON,
+                        "{\"k\":1}\n".repeat(1_001) + "{\"k\":2}\n{\"k\":3}\n")
                 .expect(201);
         send("?deliver_after=90m&split=array", Client.JSON, "[1,2]").expect(201);
         Instant after = Instant.now().plusMillis(1);

@@ -113,7 +113,6 @@ class ExtrasOverHttpTest {
             POST T/messages | {'partitioning':{'kind':'balanced'},'messages':[{'payload':'YQ=='},{'payload':'YQ==','id':5,'message_id':5}]} | `` | 'messages[1].message_id'
             DELETE T/purge?dry_run=false | `` | `` | 'dry_run'
             DELETE T/partitions?partitions_count=1&partition_id=1 | `` | `` | 'partition_id'
-            POST T/messages | BATCH | Idempotency-Key: k | a retry is stored again
             POST /streams | {'name':'one-copy','write_quorum':1} | `` | 'write_quorum'
             PUT U/permissions | {'permissions':{'global':{'manage_streams':true,'read_stream':true}}} | `` | 'permissions.global.read_stream'
             PUT U/permissions | {'permissions':{'global':{'read_topics':true},'streams':{'0':{'topics':{'1':{'pollMessages':true}}}}}} | `` | pollMessages'

@@ -10,8 +10,11 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiFunction;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class IdempotencyKeyTest extends EventsFixture {
     private Reply once(String query, String key, String body) {
@@ -21,6 +24,43 @@ class IdempotencyKeyTest extends EventsFixture {
     private static String place(Reply reply) {
         return reply.number("/confirmations/0/partition_id") + "/" + reply.number("/confirmations/0/base_offset") + "-"
                 + reply.number("/confirmations/0/end_offset");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "/messages, application/json, Idempotency-Key",
+        "/messages, application/octet-stream, X-Idempotency-Key",
+        "/messages, application/x-ndjson, Idempotency-Key",
+        "/events, text/plain, X-Idempotency-Key"
+    })
+    void bothNamesOfTheHeaderCountOnBothRoutes(String route, String type, String header) {
+        topic = root.newTopic(3);
+        BiFunction<String, String, Reply> send = (key, payload) -> root.send(
+                "POST",
+                topic + route,
+                type.equals(Client.JSON) ? Client.batch(1, payload) : payload,
+                "Content-Type",
+                type,
+                header,
+                key);
+        Reply first = send.apply("k", "a").expect(201);
+        assertThat(first.header("Keptlog-Warning")).isEmpty();
+        assertThat(place(send.apply("k", "a").expect(200))).isEqualTo(place(first));
+        send.apply("k", "b").refused(422);
+        send.apply("other", "a").expect(201);
+        assertThat(payloads()).containsExactly("a", "a");
+    }
+
+    @Test
+    void aRetryOfManyLinesStoresOnlyThoseThatAreMissing() {
+        topic = root.newTopic(3);
+        String[] headers = {"Content-Type", Client.NDJSON, "Idempotency-Key", "k"};
+        String lines = "x\n".repeat(1_500);
+        root.send("POST", topic + "/messages", lines + "y".repeat(2_100_000), headers)
+                .refused(413);
+        root.send("POST", topic + "/messages", lines + lines, headers).refused(422);
+        root.send("POST", topic + "/messages", lines, headers).expect(200).has("/stored_lines", 1_500);
+        assertThat(payloads()).hasSize(1_500);
     }
 
     @Test

@@ -118,9 +118,30 @@ class InboxTest extends EventsFixture {
     }
 
     @Test
-    void aQueryThatIsTooLongForAHeaderDoesNotCostTheEvent() {
-        Reply reply = post(inbox("{'name': 'hook'}") + "?a=" + "x".repeat(9_000), "kept");
-        assertThat(reply.expect(201).header("Keptlog-Warning")).startsWith("header_cut");
+    void aQueryOrAPathThatCannotBeStoredWholeIsRefused() {
+        String path = inbox("{'name': 'hook'}");
+        post(path + "?a=" + "x".repeat(9_000), "body").refused(400);
+        post(path + "/" + "x".repeat(9_000), "body").refused(400);
+        assertThat(listed().text("/0/last_refusal/reason")).contains("8192 bytes");
+        assertThat(payloads()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"none", "lines", "array"})
+    void aGetWithAQueryIsAnEvent(String split) {
+        String path = inbox("{'name': 'hook', 'split': '" + split + "'}");
+        RawSocket.send(port, "GET", path + "?sms=7&status=delivered", "").expect(201);
+        read("").has("/events/0/headers/keptlog-query", "sms=7&status=delivered");
+        assertThat(payloads()).containsExactly("");
+    }
+
+    @Test
+    void anEventWithoutItsKeyIsStoredAndCounted() {
+        String path = inbox("{'name': 'hook', 'split': 'lines', 'key_from': '/k'}");
+        listed().has("/0/events_without_key", 0);
+        post(path, "{'k': 1}\n{}\ntext").expect(201);
+        listed().has("/0/events_without_key", 2);
+        assertThat(payloads()).hasSize(3);
     }
 
     @Test
@@ -128,7 +149,7 @@ class InboxTest extends EventsFixture {
         String path = inbox("{'name': 'hook'}");
         post(path, "private").expect(201);
         for (String method : List.of("HEAD", "GET")) {
-            assertThat(RawSocket.send(port, method, path + "?from=first", "", "Accept: text/event-stream")
+            assertThat(RawSocket.send(port, method, path, "", "Accept: text/event-stream")
                             .expect(200)
                             .body())
                     .isEmpty();

@@ -53,6 +53,31 @@ class RetentionOverHttpTest {
     }
 
     @Test
+    void aRepeatWhoseMessagesAreDeletedGetsACodeOfItsOwn() {
+        String topic = root.newTopic(1, "segment_size", "1 MiB");
+        String[] headers = {
+            "Content-Type", Client.NDJSON,
+            "Keptlog-Partition", "0",
+            "Keptlog-Producer-Id", "7",
+            "Keptlog-Producer-Epoch", "0",
+            "Keptlog-Producer-Sequence", "0"
+        };
+        root.send("POST", topic + "/messages", "a\nb", headers).expect(201);
+        seal(root, topic, 1);
+        root.get(topic + "/messages/flush/0/true").expect(200);
+        limit(topic, "message_expiry", 1);
+
+        root.send("POST", topic + "/messages", "x\ny", headers)
+                .refused(409, 409, "sequence_not_compared")
+                .has("/confirmations/0/end_offset", 2);
+        root.send("POST", topic + "/messages?ack=none", "x\ny", headers).refused(409, 409, "sequence_not_compared");
+        root.send("POST", topic + "/messages", "x\ny\nz", headers)
+                .refused(409, 409, "sequence_not_compared")
+                .has("/expected_sequence", 2);
+        root.get(topic).has("/messages_count", 0);
+    }
+
+    @Test
     void segmentsThatAreTooOldAreDeletedAndTheReaderIsToldWhatIsMissing(CapturedOutput output) {
         String topic = topicWithSealed(2);
         retention.round();

@@ -140,15 +140,36 @@ class SendEventsTest extends EventsFixture {
 
     @ParameterizedTest
     @CsvSource({"1f8b0800, gzip", "28b52ffd, zstd", "fffe6100, UTF-16", "0000feff, UTF-32", "1f8b, ", "efbbbf61, "})
-    void linesAtIggysDoorThatAreNotTextAreStoredWithAWarning(String hex, String found) {
-        Reply reply = root.send(
-                        "POST", topic + "/messages", HexFormat.of().parseHex(hex), "Content-Type", Client.NDJSON)
-                .expect(201)
-                .has("/stored_lines", 1);
-        assertThat(reply.headers().allValues("Keptlog-Warning"))
-                .hasSize(found == null ? 0 : 1)
-                .allSatisfy(
-                        warning -> assertThat(warning).startsWith("not_text").contains(found));
+    void linesAtIggysDoorThatAreNotTextAreRefusedUnlessTheRequestAsksForThem(String hex, String found) {
+        byte[] body = HexFormat.of().parseHex(hex);
+        Reply reply = root.send("POST", topic + "/messages", body, "Content-Type", Client.NDJSON);
+        if (found == null) {
+            reply.expect(201);
+        } else {
+            assertThat(reply.refused(400).has("/stored_lines", 0).text("/reason"))
+                    .contains(found, "split=lines");
+        }
+        Reply raw = root.send("POST", topic + "/messages?split=lines", body, "Content-Type", Client.NDJSON);
+        assertThat(raw.expect(201).has("/stored_lines", 1).header("Keptlog-Warning"))
+                .isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "{\n  'a': 1\n}\n",
+                "\uFEFF[\r\n  {'a': 1},\r\n  {'a': 2}\r\n]",
+                "[{'a': 1},\n {'a': 2}]",
+                "{'a': [\n1]}",
+                "{'a': 1}\r{'a': 2}\r",
+                "one\rtwo"
+            })
+    void aBodyThatIsNotMadeOfLinesIsRefusedOnBothRoutes(String body) {
+        for (String route : List.of("/events", "/messages")) {
+            Reply reply = root.send("POST", topic + route, Client.json(body), "Content-Type", Client.NDJSON);
+            assertThat(reply.refused(400).text("/reason")).contains(body.contains("\n") ? "JSON" : "CR alone");
+        }
+        assertThat(payloads()).isEmpty();
     }
 
     @Test
@@ -163,32 +184,23 @@ class SendEventsTest extends EventsFixture {
     }
 
     @Test
-    void linesThatAreProbablyNotMeantSoAreStoredWithAWarning() {
-        assertThat(send("", Client.NDJSON, "{}\n\n{},\n]").expect(201).header("Keptlog-Warning"))
-                .contains("not_json", "2 of 3", "line 3");
-        assertThat(send("?split=lines", "text/plain", "a\rb\r").expect(201).header("Keptlog-Warning"))
-                .contains("one_line", "CR");
-        assertThat(send("?split=lines", "text/plain", "1%\r9%\ndone")
-                        .expect(201)
-                        .headers()
-                        .allValues("Keptlog-Warning"))
-                .isEmpty();
-        assertThat(payloads()).containsExactly("{}", "{},", "]", "a\rb\r", "1%\r9%", "done");
+    void linesOfTextAreStoredWhole() {
+        String log = "{}\n\n[INFO] {\n1%\r9%\ndone\r";
+        assertThat(send("", Client.NDJSON, log).expect(201).header("Keptlog-Warning"))
+                .contains("not_json", "3 of 4", "line 3");
+        assertThat(payloads()).containsExactly("{}", "[INFO] {", "1%\r9%", "done\r");
+        for (String body : List.of(log, "[INFO] {\n", "1%\r9%\n", "done\r")) {
+            root.send("POST", topic + "/messages", body, "Content-Type", Client.NDJSON)
+                    .expect(201);
+        }
     }
 
-    @Test
-    void anIdempotencyKeyUnderItsOldNameCountsOnlyWhenItIsNamed() {
-        String[] headers = {"Content-Type", Client.BYTES, "X-Idempotency-Key", "refund-1"};
-        for (String route : List.of("/events", "/messages")) {
-            assertThat(root.send("POST", topic + route, "a", headers)
-                            .expect(201)
-                            .header("Keptlog-Warning"))
-                    .contains("X-Idempotency-Key", "stored again");
-        }
-        String named = topic + "/events?id_from=X-Idempotency-Key";
-        assertThat(root.send("POST", named, "a", headers).expect(201).headers().allValues("Keptlog-Warning"))
-                .isEmpty();
-        root.send("POST", named, "a", headers).expect(200);
+    @ParameterizedTest
+    @ValueSource(strings = {"{'k': 1}\n{'other': 1}", "{'k': 1}\n{'k': null}", "{'k': 1}\ntext"})
+    void anEventWithoutTheKeyThatKeyFromNamesIsRefused(String lines) {
+        Reply reply = send("?key_from=/k", Client.NDJSON, Client.json(lines));
+        assertThat(reply.refused(400).has("/field", "key_from").text("/reason")).contains("lines[1]");
+        assertThat(payloads()).isEmpty();
     }
 
     @Test
@@ -197,21 +209,18 @@ class SendEventsTest extends EventsFixture {
         String lines = IntStream.range(0, 2_500)
                 .mapToObj(i -> "{\"n\":" + i + ",\"c\":[{\"a/b\":" + i % 9 + "}]}\n")
                 .collect(Collectors.joining());
-        Reply stored =
-                send("?key_from=/c/0/a~1b", Client.NDJSON, lines + "{}\n").expect(201);
-        assertThat(stored.header("Keptlog-Warning")).contains("no_key", "1 of 2501");
+        Reply stored = send("?key_from=/c/0/a~1b", Client.NDJSON, lines).expect(201);
         assertThat(stored.at("/confirmations")
                         .valueStream()
                         .mapToLong(c -> c.path("end_offset").asLong()
                                 - c.path("base_offset").asLong())
                         .sum())
-                .isEqualTo(2_501);
+                .isEqualTo(2_500);
 
         Map<String, List<JsonNode>> byKey = read("?limit=5000")
                 .at("/events")
                 .valueStream()
                 .collect(Collectors.groupingBy(event -> event.path("key").asString("")));
-        assertThat(byKey.remove("")).hasSize(1);
         assertThat(byKey).hasSize(9).allSatisfy((key, events) -> {
             long partition = root.send(
                             "POST", topic + "/messages", "m", "Content-Type", Client.BYTES, "Keptlog-Key", key)

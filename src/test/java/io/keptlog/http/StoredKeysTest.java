@@ -20,9 +20,7 @@ class StoredKeysTest {
         String[] first = {"Keptlog-Producer-Id", "7", "Keptlog-Producer-Epoch", "0", "Keptlog-Producer-Sequence", "0"};
         root.send("POST", events + "?key=alice", "paid", first).expect(201);
         root.send("POST", events + "?key=bob", "paid", first).refused(409, 409, "sequence_reused");
-        root.send("POST", events + "?key=bob&partition_id=0", "paid", first)
-                .expect(200)
-                .has("/confirmations/0/content_differs", true);
+        root.send("POST", events + "?key=bob&partition_id=0", "paid", first).refused(409, 409, "sequence_reused");
         root.send("POST", events + "?key=alice", "paid", first).expect(200);
         assertThat(EventsFixture.each(root.get(events), "key")).containsExactly("'alice'");
     }

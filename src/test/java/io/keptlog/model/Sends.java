@@ -27,6 +27,13 @@ final class Sends {
 
     private static final String ID = "/confirmations/0/message_id";
 
+    private static final List<Map.Entry<String, String>> MISREAD = List.of(
+            Map.entry("/events?deliver_after=5M", "{}"),
+            Map.entry("/events?key_from=/customer", "{}"),
+            Map.entry("/events", "{\n}"),
+            Map.entry("/messages", "{\n}"),
+            Map.entry("/messages", "a\rb"));
+
     private Sends() {}
 
     static void events(Model model, Dice dice) {
@@ -148,19 +155,30 @@ final class Sends {
 
     static void message(Model model, Dice dice) {
         Message message = create(dice.pick(model.topics()), dice.of("a", "b"), 0, false);
-        record(
-                List.of(message),
-                model.api
-                        .http(
-                                "POST",
-                                message.topic.path + "/messages",
-                                message.payload,
-                                "Content-Type",
-                                Client.BYTES,
-                                "Keptlog-Key",
-                                message.key)
-                        .once(),
-                false);
+        var headers = new ArrayList<>(List.of("Content-Type", Client.BYTES, "Keptlog-Key", message.key));
+        boolean repeats = model.step % 2 == 0;
+        if (repeats) {
+            headers.addAll(List.of(model.step % 4 == 0 ? "Idempotency-Key" : "X-Idempotency-Key", message.name));
+        }
+        Api.Call call = model.api.http(
+                "POST", message.topic.path + "/messages", message.payload, headers.toArray(String[]::new));
+        record(List.of(message), call.once(), false);
+        if (repeats && message.synced) {
+            Rule.SERVER_WORKS.require(call.once().status() != 201, "the repeat of %s was stored", message);
+        }
+        if (model.step % 3 == 0) {
+            misread(message.topic);
+        }
+    }
+
+    /** Sends what could only be stored with another meaning. If any of it were stored, a reader would meet a message that was never sent. */
+    private static void misread(Topic topic) {
+        Map.Entry<String, String> request = MISREAD.get(topic.model.step / 3 % MISREAD.size());
+        Reply reply = topic.model
+                .api
+                .http("POST", topic.path + request.getKey(), request.getValue(), "Content-Type", Client.NDJSON)
+                .once(400);
+        Rule.SERVER_WORKS.require(!Api.isDone(reply), "%s was stored", request);
     }
 
     static void toInbox(Model model, Dice dice) {

@@ -92,7 +92,8 @@ public final class InboxCommand {
             aliases = "ls",
             description = "Lists the inboxes of a topic, when each was last called, and why it last refused a request.")
     static final class ListAll extends Subcommand {
-        private static final Table TABLE = new Table("NAME", "CREATED BY", "LAST CALLED", "LAST REFUSAL");
+        private static final Table TABLE =
+                new Table("NAME", "CREATED BY", "LAST CALLED", "WITHOUT KEY", "LAST REFUSAL");
 
         @Override
         protected void run(ServerClient client) throws IOException {
@@ -108,6 +109,7 @@ public final class InboxCommand {
                             ? inbox.path("created_by").asString()
                             : "(deleted user)",
                     called.isNumber() ? Output.time(called) : "never",
+                    inbox.path("events_without_key").asString("-"),
                     refusal.isObject()
                             ? Output.time(refusal.path("at")) + " "
                                     + refusal.path("reason").asString("")

@@ -1,26 +1,50 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.produce;
 
+import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.domain.text.CsvScanner;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.function.Consumer;
 
-/** Passes on an input that is read in blocks and split into lines. Says once if it is CSV with a line break in a quoted cell. */
+/**
+ * Passes on an input that is read in blocks and split into lines, and watches for CSV with a line break in a quoted cell. It refuses such an
+ * input as long as nothing of it has been sent. Later it only warns, because an endless log may well have two lines that look like that.
+ */
 final class CsvWatch extends FilterInputStream {
+    private static final int BLOCK_BYTES = 1 << 16;
+
     private final CsvScanner csv = new CsvScanner();
     private final String source;
     private final Consumer<String> notes;
+    private boolean refuses;
 
-    CsvWatch(InputStream in, String source, Consumer<String> notes) {
+    /** @param refuses false if the user has asked for lines */
+    CsvWatch(InputStream in, String source, boolean refuses, Consumer<String> notes) {
         super(in);
         this.source = source;
+        this.refuses = refuses;
         this.notes = notes;
+    }
+
+    /** Reads a file to its end before any of it is sent, unless that could not refuse it. */
+    void checkAll() throws IOException {
+        byte[] block = new byte[BLOCK_BYTES];
+        int count = 0;
+        while (refuses && count >= 0) {
+            count = watch(block, 0, block.length);
+        }
     }
 
     @Override
     public int read(byte[] into, int offset, int length) throws IOException {
+        int count = watch(into, offset, length);
+        refuses = false;
+        return count;
+    }
+
+    private int watch(byte[] into, int offset, int length) throws IOException {
         int count = in.read(into, offset, length);
         if (csv.firstLineBreak() == 0) {
             if (count < 0) {
@@ -29,10 +53,18 @@ final class CsvWatch extends FilterInputStream {
                 csv.watch(into, offset, offset + count);
             }
             if (csv.firstLineBreak() > 0) {
-                notes.accept("Warning: A quoted cell that begins in line " + csv.firstLineBreak() + " of " + source
-                        + " has a line break, so its record becomes several messages. For CSV, use --split csv.");
+                report("quoted cell that begins in line " + csv.firstLineBreak() + " of " + source
+                        + " has a line break");
             }
         }
         return count;
+    }
+
+    private void report(String found) throws Misuse {
+        if (refuses) {
+            throw new Misuse("Nothing was sent: a " + found + ". Use --split csv to keep each record whole, or --raw to"
+                    + " split the bytes at each line feed.");
+        }
+        notes.accept("Warning: A " + found + ", so its record becomes several messages. For CSV, use --split csv.");
     }
 }

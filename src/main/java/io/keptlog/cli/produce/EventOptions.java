@@ -22,8 +22,7 @@ final class EventOptions {
             paramLabel = "POINTER",
             description =
                     "Take each message's key from its JSON, for example /customer/id. The key chooses the partition."
-                            + " A number counts as its text. A message without that member has no key, and gets a warning. Input that is not JSON"
-                            + " ends the command.")
+                            + " A number counts as its text. A message without that member, or one that is not JSON, ends the command.")
     @Nullable
     String keyFrom;
 

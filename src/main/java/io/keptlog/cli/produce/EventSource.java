@@ -41,7 +41,6 @@ final class EventSource {
     private final @Nullable String contentType;
     private final UnaryOperator<Message> shared;
     private long events;
-    private long withoutKey;
 
     interface Sink {
         /** @param place for an error, such as "Line 3 of orders.jsonl" */
@@ -176,7 +175,6 @@ final class EventSource {
         Message message = shared.apply(Message.of(payload)).withContentType(typeOf(payload));
         if (keyFrom != null) {
             message = message.withKey(key(payload, keyFrom, place));
-            withoutKey += message.keyBytes() == null ? 1 : 0;
         }
         events++;
         sink.add(message, place);
@@ -195,14 +193,17 @@ final class EventSource {
         return split == Split.lines ? TEXT : null;
     }
 
-    private @Nullable String key(byte[] payload, JsonPointer pointer, Supplier<String> place) throws Impossible {
+    private String key(byte[] payload, JsonPointer pointer, Supplier<String> place) throws Impossible {
         try {
             String key = JsonKeys.find(payload, pointer);
             if (key == null && split == Split.lines && payload[0] == '[' && !pointer.mayMatchElement()) {
                 throw new Impossible(place.get() + " is an array, so it has no " + pointer
                         + ". To send its elements, use --split array.");
             }
-            if (key != null && key.codePoints().anyMatch(c -> Character.getType(c) == Character.SURROGATE)) {
+            if (key == null) {
+                throw new Impossible(place.get() + " has no key at " + pointer + ", so it would lose its order.");
+            }
+            if (key.codePoints().anyMatch(c -> Character.getType(c) == Character.SURROGATE)) {
                 throw new Impossible(place.get() + " has a surrogate without its other half at " + pointer
                         + ", which is no Unicode character.");
             }
@@ -232,11 +233,5 @@ final class EventSource {
                 + (start.startsWith("[")
                         ? "To send the elements of an array that spans lines, use --split array."
                         : "To send one document that spans lines, use --split none; 'jq -c .' puts each of several on a line.");
-    }
-
-    void warnOfMissingKeys() {
-        if (withoutKey > 0) {
-            Output.warn("--key-from found no key in " + withoutKey + " of " + Output.count(events, "message") + ".");
-        }
     }
 }

@@ -164,9 +164,7 @@ public final class ProduceCommand extends ServerCommand {
                         + ". To send text, pipe it in: echo hello | keptlog produce STREAM TOPIC");
             }
             if (!whole) {
-                try (InputStream in = input(file.toString(), () -> Files.newInputStream(file))) {
-                    lines(in, file.toString(), note -> {}).close();
-                }
+                requireLines(file);
             }
         }
         if (events.areGiven()) {
@@ -175,7 +173,9 @@ public final class ProduceCommand extends ServerCommand {
         }
         var producer = new Producer(
                 client,
-                topic.path() + "/messages?ack=" + ServerClient.encoded(ack),
+                // The input was checked at its start. A later request may begin with anything.
+                topic.path() + "/messages?ack=" + ServerClient.encoded(ack)
+                        + (whole || !userHeaders.isEmpty() ? "" : "&split=lines"),
                 headers(client),
                 retryFor.toNanos());
         StopSignal stop = StopSignal.running(() -> {
@@ -188,6 +188,20 @@ public final class ProduceCommand extends ServerCommand {
         try (stop) {
             sendWithProgress(producer);
             printSummary();
+        }
+    }
+
+    private void requireLines(Path file) throws IOException {
+        String name = file.toString();
+        try (InputStream in = input(name, () -> Files.newInputStream(file));
+                InputStream text = lines(in, name, note -> {})) {
+            if (text instanceof CsvWatch watch) {
+                watch.checkAll();
+            }
+        } catch (Misuse e) {
+            throw e;
+        } catch (IOException e) {
+            throw unreadable(name, e);
         }
     }
 
@@ -245,7 +259,6 @@ public final class ProduceCommand extends ServerCommand {
                                 sink));
             }
         });
-        source.warnOfMissingKeys();
     }
 
     private void sendWithProgress(Producer producer) throws IOException, InterruptedException {
@@ -378,7 +391,8 @@ public final class ProduceCommand extends ServerCommand {
     /** @throws Misuse the input is not text */
     private InputStream lines(InputStream in, String source, Consumer<String> notes) throws Misuse {
         try {
-            return raw ? in : TextInput.open(in, source, events.areGiven() ? split() : null, notes);
+            boolean linesByDefault = events.split == null && events.keyFrom == null;
+            return raw ? in : TextInput.open(in, source, events.areGiven() ? split() : null, linesByDefault, notes);
         } catch (Misuse e) {
             throw e;
         } catch (IOException e) {
@@ -459,6 +473,9 @@ public final class ProduceCommand extends ServerCommand {
     }
 
     static UncheckedIOException unreadable(String what, IOException e) {
+        if (e instanceof Misuse) {
+            return new UncheckedIOException(e.getMessage(), e);
+        }
         String why = e instanceof EOFException || e instanceof ZipException
                 ? "its gzip data is cut off or damaged. Use --whole to send it as it is."
                 : e.getMessage();

@@ -59,6 +59,10 @@ final class Producer {
             sequence.advance(messages);
             return reply.path("confirmations").path(0);
         } catch (ServerRefused e) {
+            if (e.confirmsRetry()) {
+                sequence.advance(messages);
+                return e.error().path("confirmations").path(0);
+            }
             sequence.advance(e.storedLines());
             throw e;
         }

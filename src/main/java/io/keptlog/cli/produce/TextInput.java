@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.domain.text.BinaryFormat;
+import io.keptlog.domain.text.TextLines;
 import io.keptlog.domain.text.TextStart;
 import io.keptlog.domain.text.Utf8Converter;
 import java.io.BufferedInputStream;
@@ -36,11 +37,16 @@ final class TextInput {
     private TextInput() {}
 
     /**
+     * @param linesByDefault whether the user has not said how to split the input, and no option needs each line to be JSON
      * @param notes gets a sentence for everything that the user may not expect
-     * @throws Misuse the input is not text
+     * @throws Misuse the input is not text, or is not made of lines
      */
     static InputStream open(
-            InputStream input, String source, EventOptions.@Nullable Split split, Consumer<String> notes)
+            InputStream input,
+            String source,
+            EventOptions.@Nullable Split split,
+            boolean linesByDefault,
+            Consumer<String> notes)
             throws IOException {
         InputStream in = input;
         for (int layers = 0; layers <= LAYERS_MAX; layers++) {
@@ -61,11 +67,18 @@ final class TextInput {
                 in = new Utf8Converter(in, wide.get(), CONVERTED_CHARS);
             } else {
                 requireText(head, start, source);
-                noteLineEnds(start, source, split, notes);
                 in.readNBytes(TextStart.markLength(head, head.length));
-                boolean byLines = split == null || split == EventOptions.Split.lines;
-                boolean json = start.startsWith("{") || start.startsWith("[");
-                return byLines && !json ? new CsvWatch(in, source, notes) : in;
+                if (split != null && split != EventOptions.Split.lines) {
+                    return in;
+                }
+                requireLines(head, source, linesByDefault);
+                // Only events lose the CR.
+                if (split == null && start.contains("\r\n")) {
+                    notes.accept("Lines of " + source + " end with CRLF. The CR stays a part of each message.");
+                }
+                String text = start.substring(TextStart.markLength(head, head.length));
+                boolean json = text.startsWith("{") || text.startsWith("[");
+                return json ? in : new CsvWatch(in, source, linesByDefault, notes);
             }
         }
         throw notText(source, "compressed many times", "");
@@ -82,16 +95,16 @@ final class TextInput {
         }
     }
 
-    /** @param split null for plain messages, which keep the CR */
-    private static void noteLineEnds(
-            String start, String source, EventOptions.@Nullable Split split, Consumer<String> notes) {
-        if (split == null && start.contains("\r\n")) {
-            notes.accept("Lines of " + source + " end with CRLF. The CR stays a part of each message.");
-        } else if (split != EventOptions.Split.array
-                && split != EventOptions.Split.csv
-                && start.contains("\r")
-                && !start.contains("\n")) {
-            notes.accept("Lines of " + source + " seem to end with CR, but only LF ends a message.");
+    private static void requireLines(byte[] head, String source, boolean linesByDefault) throws Misuse {
+        if (TextLines.endsLinesWithCr(head, head.length)) {
+            throw new Misuse(
+                    "Nothing was sent: the lines of " + source + " end in CR alone. Use --split csv for CSV, and"
+                            + " convert other text with tr '\\r' '\\n'. --whole sends it as one message.");
+        }
+        if (linesByDefault && TextLines.beginsWithIndentedJson(head)) {
+            throw new Misuse(
+                    "Nothing was sent: " + source + " is JSON that spans lines. Use --split array for the"
+                            + " elements of an array, --whole for one document, or --raw to split the bytes at each line feed.");
         }
     }
 

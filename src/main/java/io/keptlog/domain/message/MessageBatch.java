@@ -232,17 +232,25 @@ public record MessageBatch(
     }
 
     /**
-     * The batch without its first messages; uses the same array.
+     * For a log that has the first messages already: the batch {@link #after} them.
      *
-     * @param messages at least 1, fewer than {@link #count}
-     * @throws KeptlogException SEQUENCE_GAP with {@code expected_sequence}, if the batch is {@link #ONLY_WHOLE}
+     * @throws KeptlogException SEQUENCE_GAP with {@code expected_sequence}, unless the batch is for {@link #ANY_OFFSET}
      */
     public MessageBatch without(int messages) {
-        if (expectedOffset == ONLY_WHOLE && producer != null) {
+        if (expectedOffset != ANY_OFFSET && producer != null) {
             throw new KeptlogException(
                             ErrorCode.SEQUENCE_GAP, "The first " + messages + " messages are already stored.")
                     .with("expected_sequence", new BigInteger(Long.toUnsignedString(producer.sequence() + messages)));
         }
+        return after(messages);
+    }
+
+    /**
+     * The batch without its first messages; uses the same array.
+     *
+     * @param messages at least 1, fewer than {@link #count}
+     */
+    public MessageBatch after(int messages) {
         int at = positionOf(messages);
         int end = bodyOffset + bodyLength;
         ProducerStamp rest = producer == null ? null : producer.after(messages);

@@ -1,15 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.text;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import com.google.common.primitives.Bytes;
 import io.keptlog.domain.message.BufferPool;
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.List;
 import java.util.function.LongConsumer;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Iterates over the lines of UTF-8 text that are not empty, each without its LF or CRLF and without a byte order mark. Not thread-safe. */
 public sealed class TextLines extends Splitter permits CsvRecords {
+    /** A first line that only opens objects or arrays, or that has members and ends where another value must follow. */
+    private static final Pattern OPENS_JSON =
+            Pattern.compile("\\s*+(?:\\[[ \\t\\[]*+|(?:\\[[ \\t]*+)?\\{[ \\t]*+(?:\"[^\\n]*[,{\\[][ \\t]*+)?)\\r?\\n");
+
     private final @Nullable CsvScanner watch;
+    private boolean hasLineFeed;
     long index = -1;
 
     /** @param mayBeCsv whether to look for {@link #firstSplitCell} */
@@ -42,14 +52,14 @@ public sealed class TextLines extends Splitter permits CsvRecords {
     /** Also sets the index. Returns whether the piece has a line end. */
     boolean readLine() throws IOException {
         index++;
-        boolean hasEnd = readPiece();
+        hasLineFeed = readPiece();
         if (watch != null) {
             watch.watch(piece, 0, length);
-            if (!hasEnd) {
+            if (!hasLineFeed) {
                 watch.finish();
             }
         }
-        return hasEnd;
+        return hasLineFeed;
     }
 
     @Override
@@ -79,6 +89,26 @@ public sealed class TextLines extends Splitter permits CsvRecords {
             }
         }
         return true;
+    }
+
+    /** Whether these first bytes of UTF-8 begin a JSON value that goes on in the next line. */
+    public static boolean beginsWithIndentedJson(byte[] head) {
+        int mark = TextStart.markLength(head, head.length);
+        return OPENS_JSON
+                .matcher(new String(head, mark, head.length - mark, ISO_8859_1))
+                .lookingAt();
+    }
+
+    /** Whether text that has no LF has a CR before its last byte, so that its lines end in CR alone. */
+    public static boolean endsLinesWithCr(byte[] text, int length) {
+        List<Byte> bytes = Bytes.asList(text).subList(0, length);
+        int cr = bytes.indexOf((byte) '\r');
+        return cr >= 0 && cr < length - 1 && !bytes.contains((byte) '\n');
+    }
+
+    /** Whether this line is the whole input, and consists of lines that end in CR alone. */
+    public final boolean hasOnlyCrEnds() {
+        return index == 0 && !hasLineFeed && endsLinesWithCr(piece, length);
     }
 
     /** The line, counted from 1, of the first quoted CSV cell that was split at a line break; 0 if there was none. */

@@ -34,14 +34,13 @@ public final class EventCodec {
     /**
      * Signs that a body was stored otherwise than its sender meant.
      *
-     * @param withoutKey how many events have nothing where their key should be
+     * @param withoutKey how many events have nothing where their key should be, if the form allows that
      * @param notJson how many lines are stored as text although the content type promises JSON
      * @param firstNotJson how many lines came before the first of them
-     * @param oneLineWithCr whether the body is a single line that has a CR in it
      * @param firstSplitCell the line, counted from 1, of the first quoted CSV cell that was split at a line break; 0 if there was none
      */
-    public record Doubts(long withoutKey, long notJson, long firstNotJson, boolean oneLineWithCr, long firstSplitCell) {
-        public static final Doubts NONE = new Doubts(0, 0, 0, false, 0);
+    public record Doubts(long withoutKey, long notJson, long firstNotJson, long firstSplitCell) {
+        public static final Doubts NONE = new Doubts(0, 0, 0, 0);
     }
 
     /**
@@ -118,7 +117,7 @@ public final class EventCodec {
                 ? new CsvRecords(text, form.shared().contentType(), bodyMaxBytes, pool, memory)
                 : new TextLines(text, !splitter.promisesJson(), bodyMaxBytes, pool, memory)) {
             while (lines.next()) {
-                splitter.line(lines.bytes(), lines.length(), lines.index());
+                splitter.line(lines);
             }
             splitter.noteSplitCell(lines.firstSplitCell());
         }

@@ -1,16 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.codec;
 
-import com.google.common.primitives.Bytes;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.TaskName;
 import io.keptlog.domain.text.TextLines;
 import io.keptlog.domain.text.TextStart;
 import io.keptlog.http.codec.EventForm.Split;
 import io.keptlog.http.codec.MessageIds.RandomIds;
 import io.keptlog.service.send.EventSink;
+import io.keptlog.service.send.TaskPayloads;
 import java.util.Objects;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * Not thread-safe.
  */
 final class EventSplitter {
+    /** The start of an object or an array, but not of a line of a log such as {@code [INFO] Started}. */
+    private static final Pattern BEGINS_JSON = Pattern.compile("\\s*+(?:\\{|\\[\\s*+(?:[\\[{\"]|$))");
+
     private final EventForm form;
     private final EventSink sink;
     private final RandomIds randomIds;
@@ -30,12 +37,13 @@ final class EventSplitter {
     private byte @Nullable [] key;
 
     private byte @Nullable [] ownId;
+    /** Why the last value that was read is not JSON; null if it is, or if it is only too deep. */
+    private @Nullable String syntaxError;
 
     private long events;
     private long withoutKey;
     private long notJson;
     private long firstNotJson;
-    private boolean firstHasCr;
     private long firstSplitCell;
 
     /** The attributes of lines that are JSON, and of those that are not. */
@@ -50,7 +58,7 @@ final class EventSplitter {
     }
 
     EventCodec.Doubts doubts() {
-        return new EventCodec.Doubts(withoutKey, notJson, firstNotJson, firstHasCr && events == 1, firstSplitCell);
+        return new EventCodec.Doubts(withoutKey, notJson, firstNotJson, firstSplitCell);
     }
 
     void noteSplitCell(long line) {
@@ -69,7 +77,9 @@ final class EventSplitter {
     }
 
     /** Lines of plain text are never JSON. If the sender named no type, objects and arrays are, but not a line such as {@code 42}. */
-    void line(byte[] line, int length, long index) {
+    void line(TextLines lines) {
+        byte[] line = lines.bytes();
+        int length = lines.length();
         if (lineTypes == null) {
             lineTypes = lineTypes();
         }
@@ -83,17 +93,29 @@ final class EventSplitter {
         EventAttributes attributes;
         try {
             boolean json = (mayBeJson || form.hasPointer()) && isJson(line, length);
+            if (!json && !csv && lines.hasOnlyCrEnds()) {
+                throw new KeptlogException(
+                        ErrorCode.INVALID_FORMAT,
+                        "The lines of the body end in CR alone. End them with LF or CRLF, or send split=csv for CSV.");
+            }
+            if (shouldBeJson && syntaxError != null && beginsJson(line, length)) {
+                throw new KeptlogException(
+                        ErrorCode.INVALID_FORMAT,
+                        "The line begins a JSON value, but is not one. " + syntaxError + " Send split=array for a JSON"
+                                + " array, split=none for one document, or the type text/plain for lines of text.");
+            }
             attributes = keyed(json && mayBeJson ? lineTypes.json : lineTypes.other);
             if (shouldBeJson && !json && notJson++ == 0) {
-                firstNotJson = index;
-            }
-            if (events == 0 && !json && !csv) {
-                firstHasCr = Bytes.asList(line).subList(0, length).contains((byte) '\r');
+                firstNotJson = lines.index();
             }
         } catch (KeptlogException e) {
-            throw at("lines[" + index + "]", e);
+            throw at("lines[" + lines.index() + "]", e);
         }
         add(attributes, line, 0, length);
+    }
+
+    private static boolean beginsJson(byte[] line, int length) {
+        return BEGINS_JSON.matcher(new String(line, 0, length, ISO_8859_1)).lookingAt();
     }
 
     private LineTypes lineTypes() {
@@ -109,6 +131,7 @@ final class EventSplitter {
     /** Also finds the key. JSON that is too deep for that is refused, because its event would silently go to another partition. */
     private boolean isJson(byte[] bytes, int length) {
         JsonScanner json = scanner(bytes, length, 0);
+        syntaxError = null;
         try {
             value(json);
             json.requireEnd();
@@ -119,6 +142,7 @@ final class EventSplitter {
             }
             key = null;
             ownId = null;
+            syntaxError = json.isTooDeep() ? null : e.reason();
             return false;
         }
     }
@@ -213,11 +237,39 @@ final class EventSplitter {
 
     private void addParsed(EventAttributes attributes, byte[] payload, int from, int length) {
         if (form.hasPointer()) {
-            byte[] alone = new byte[length + JsonScanner.SLACK_BYTES];
-            System.arraycopy(payload, from, alone, 0, length);
-            var unused = isJson(alone, length);
+            var unused = isJson(alone(payload, from, length), length);
         }
-        add(keyed(attributes), payload, from, length);
+        EventAttributes keyed;
+        try {
+            keyed = keyed(attributes);
+        } catch (KeptlogException e) {
+            throw at("events[" + events + "]", e);
+        }
+        add(keyed, payload, from, length);
+    }
+
+    private static byte[] alone(byte[] payload, int from, int length) {
+        byte[] alone = new byte[length + JsonScanner.SLACK_BYTES];
+        System.arraycopy(payload, from, alone, 0, length);
+        return alone;
+    }
+
+    private void requireTaskArguments(byte[] payload, int from, int length) {
+        JsonScanner json = scanner(alone(payload, from, length), length, 0);
+        try {
+            if (json.peek() == '{') {
+                json.skipValue();
+                json.requireEnd();
+                return;
+            }
+        } catch (KeptlogException e) {
+            if (json.isTooDeep()) {
+                // The workers' parsers may read more levels than this one.
+                return;
+            }
+            throw at("events[" + events + "]", TaskPayloads.refusal(" " + e.reason(), null));
+        }
+        throw at("events[" + events + "]", TaskPayloads.refusal("", null));
     }
 
     private EventAttributes keyed(EventAttributes attributes) {
@@ -236,11 +288,20 @@ final class EventSplitter {
                     "A request with an idempotency key and key_from must be a single event, because it goes to one partition.",
                     "key_from");
         }
+        if (key == null && !form.keyIsOptional()) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "The event has no key where 'key_from' points, or is not JSON, so it would lose its order.",
+                    "key_from");
+        }
         withoutKey += key == null ? 1 : 0;
         return attributes.withKey(key);
     }
 
     private void add(EventAttributes attributes, byte[] payload, int from, int length) {
+        if (form.tasksTakeObjects() && attributes.headers().stream().anyMatch(TaskName::isHeader)) {
+            requireTaskArguments(payload, from, length);
+        }
         if (id.isZero()) {
             randomIds.next(id);
             sink.nextIdIsRandom();

@@ -6,6 +6,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.text.BinaryFormat;
+import io.keptlog.domain.text.TextLines;
 import io.keptlog.http.codec.MessageIds.RandomIds;
 import io.keptlog.http.codec.ProduceCodec.BatchSink;
 import java.io.IOException;
@@ -21,6 +22,7 @@ final class LineReader {
     private static final byte LF = '\n';
 
     private final int lineMaxBytes;
+    private final boolean raw;
     private final BatchBuilder batch;
     private final BatchSink sink;
     private final RandomIds randomIds;
@@ -31,9 +33,17 @@ final class LineReader {
     private boolean lineOpen;
     private int lineLength;
     private long originMicros;
+    private long firstCr = Long.MAX_VALUE;
 
-    LineReader(int lineMaxBytes, BatchBuilder batch, BatchSink sink, RandomIds randomIds, LongSupplier nowMicros) {
+    LineReader(
+            int lineMaxBytes,
+            boolean raw,
+            BatchBuilder batch,
+            BatchSink sink,
+            RandomIds randomIds,
+            LongSupplier nowMicros) {
         this.lineMaxBytes = lineMaxBytes;
+        this.raw = raw;
         this.batch = batch;
         this.sink = sink;
         this.randomIds = randomIds;
@@ -63,12 +73,15 @@ final class LineReader {
             count = read(in, buffer);
         }
         if (received < head.length) {
-            noteFormat(Arrays.copyOf(head, (int) received));
+            requireLines(Arrays.copyOf(head, (int) received));
         }
         if (received < contentLength) {
             throw RequestBody.endedEarly(received, contentLength);
         }
         if (lineOpen) {
+            if (!raw && isInFirstLine() && firstCr < lineLength - 1) {
+                throw notLines("The lines of the body end in CR alone. End them with LF");
+            }
             endLine();
         }
         if (batch.count() > 0) {
@@ -84,15 +97,32 @@ final class LineReader {
         int more = Math.min(count, head.length - before);
         System.arraycopy(buffer, 0, head, before, more);
         if (before + more == head.length) {
-            noteFormat(head);
+            requireLines(head);
         }
     }
 
-    private void noteFormat(byte[] start) {
+    private void requireLines(byte[] start) {
+        if (raw) {
+            return;
+        }
         String format = Utf8Text.otherFormat(start);
         if (format != null) {
-            sink.notText(format);
+            throw notLines(
+                    "The body looks like " + format + ". Send UTF-8, and name a compression in Content-Encoding");
         }
+        if (TextLines.beginsWithIndentedJson(start)) {
+            throw notLines("The body is JSON that spans lines. Put each value on one line, as 'jq -c .' does");
+        }
+    }
+
+    private static KeptlogException notLines(String problemAndCure) {
+        return new KeptlogException(
+                ErrorCode.INVALID_FORMAT,
+                problemAndCure + ", or add split=lines to the URL to split the bytes at each line feed as they are.");
+    }
+
+    private boolean isInFirstLine() {
+        return storedLines == 0 && batch.count() == 0;
     }
 
     private static int read(InputStream in, byte[] buffer) {
@@ -133,6 +163,11 @@ final class LineReader {
         if (batch.count() > 0
                 && (long) batch.bodyLength() + batch.openRecordLength() + length > Limits.NDJSON_BATCH_BYTES) {
             store();
+        }
+        for (int i = 0; isInFirstLine() && i < length && lineLength + i < firstCr; i++) {
+            if (buffer[from + i] == '\r') {
+                firstCr = (long) lineLength + i;
+            }
         }
         batch.payload(buffer, from, length);
         lineLength += length;

@@ -118,16 +118,18 @@ public final class ProduceCodec {
      * is an empty message; the last line needs no LF. Batches have at most {@link io.keptlog.domain.Limits#NDJSON_BATCH_LINES} lines and
      * {@link io.keptlog.domain.Limits#NDJSON_BATCH_BYTES} stored bytes; a longer line gets its own batch.
      *
+     * @param raw whether to split even a body that is clearly not made of lines, such as gzip or indented JSON
      * @return the number of lines stored, at least 1
      * @throws io.keptlog.domain.KeptlogException INVALID_MESSAGES_COUNT (no lines), PAYLOAD_TOO_LARGE and TOO_BIG_MESSAGE_PAYLOAD (a line),
      *     INVALID_FORMAT, REQUEST_TIMEOUT, or an error of the sink. The detail {@code stored_lines} has the number of lines in the batches
      *     that the sink took
      */
-    public long readNdjson(InputStream body, long contentLength, EventAttributes attributes, BatchSink sink) {
+    public long readNdjson(
+            InputStream body, long contentLength, EventAttributes attributes, boolean raw, BatchSink sink) {
         byte[] buffer = pool.take(Limits.NDJSON_READ_BYTES);
         try (var batch = new BatchBuilder(pool, expectedOfLines(contentLength))) {
             batch.attributes(attributes);
-            var lines = new LineReader(bodyMaxBytes, batch, sink, randomIds, () -> Micros.now(clock));
+            var lines = new LineReader(bodyMaxBytes, raw, batch, sink, randomIds, () -> Micros.now(clock));
             try {
                 lines.read(body, contentLength, buffer);
             } catch (KeptlogException e) {
@@ -202,9 +204,6 @@ public final class ProduceCodec {
          * @throws io.keptlog.domain.KeptlogException the batch was not stored, or the outcome is unknown; reading stops
          */
         void store(MessageBatch batch);
-
-        /** The body begins like gzip, UTF-16 or another such format. It is split all the same. */
-        default void notText(String format) {}
     }
 
     /**

@@ -56,22 +56,11 @@ public enum Warning {
             "The broker cannot reach ZooKeeper, so `GET /bookies` shows what it knew last. The reason says how old that list is."),
 
     // Sending
-    CONTENT_DIFFERS(
-            "An idempotent producer has used sequence numbers again, with other messages. The earlier messages stay, and those"
-                    + " of this request were not stored."),
-    CONTENT_NOT_COMPARED(
-            "An idempotent producer has used sequence numbers again, and the earlier messages could not be read to compare"
-                    + " them. The request was treated as a retry."),
-    NO_KEY("`key_from` found no key in some events. They were stored without one."),
-    NOT_JSON("Some lines of events are not the JSON that their content type promises. They were stored as text."),
-    NOT_TEXT(
-            "An ndjson body for `…/messages` begins like gzip, zstd, UTF-16 or UTF-32, and was split at its line feeds as it is. Send"
-                    + " UTF-8, and name a compression in `Content-Encoding`."),
+    NOT_JSON(
+            "Some lines of events are plain text, although their content type promises JSON. Each was stored whole, as text."),
     CSV_LINE_BREAK(
-            "A body that was split into lines looks like CSV with a line break in a quoted cell, so one record became several"
+            "A body with `split=lines` looks like CSV with a line break in a quoted cell, so one record became several"
                     + " events. `split=csv` keeps records whole."),
-    ONE_LINE("A body whose lines end in CR alone was stored as one event. Use LF or CRLF."),
-    HEADER_CUT("The query or the path of a request to an inbox is longer than 8 KiB. Only its beginning was stored."),
     DEAD_LETTERS_REPLAYED(
             "Dead letters were sent back to the topic that they came from, so every group of that topic gets them again."),
 

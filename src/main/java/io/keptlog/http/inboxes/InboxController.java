@@ -151,7 +151,8 @@ public class InboxController {
                 entry.createdAtMicros(),
                 creator == null ? null : creator.username(),
                 latest.calledAtMicros() == 0 ? null : latest.calledAtMicros(),
-                refusal == null ? null : new InboxRefusal(refusal.atMicros(), refusal.code(), refusal.reason()));
+                refusal == null ? null : new InboxRefusal(refusal.atMicros(), refusal.code(), refusal.reason()),
+                activity.eventsWithoutKey(inbox));
     }
 
     @Schema(
@@ -193,7 +194,11 @@ public class InboxController {
             @Nullable @Schema(description = "Null if that user was deleted.") String createdBy,
             @Nullable @Schema(description = "Microseconds since the epoch; null if it was never called.")
                     Long lastCalledAt,
-            @Nullable InboxRefusal lastRefusal) {
+            @Nullable InboxRefusal lastRefusal,
+            @Schema(
+                            description =
+                                    "The events in which key_from found no key, and which this server has stored since its start.")
+                    long eventsWithoutKey) {
         @Override
         public String toString() {
             return "InboxInfo[" + name + "]";

@@ -3,9 +3,12 @@ package io.keptlog.http.inboxes;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import com.google.common.base.Strings;
 import io.keptlog.access.AccessControl;
 import io.keptlog.access.InboxAccess;
+import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Secrets;
 import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.catalog.InboxEntry.Settings;
@@ -18,7 +21,6 @@ import io.keptlog.http.edge.ErrorWriter;
 import io.keptlog.http.edge.FastRoute;
 import io.keptlog.http.edge.SecretRoute;
 import io.keptlog.http.headers.ReplyHeader;
-import io.keptlog.http.headers.Warning;
 import io.keptlog.http.send.EventRules;
 import io.keptlog.http.send.SendEventsHandler;
 import io.keptlog.service.inboxes.InboxActivity;
@@ -70,12 +72,14 @@ class InboxRoute implements SecretRoute {
         // Before the reply, so that whoever gets it finds the call in the list.
         activity.called(inbox, null);
         ErrorWriter.observe(request, error -> activity.called(inbox, error));
+        if (isEvent(request)) {
+            admission.admit(
+                    access.caller(inbox, secret),
+                    FastRoute.Body.EVENTS,
+                    (admitted, reply) -> send(inbox, below, admitted, reply));
+            return;
+        }
         switch (request.getMethod()) {
-            case "POST", "PUT" ->
-                admission.admit(
-                        access.caller(inbox, secret),
-                        FastRoute.Body.EVENTS,
-                        (admitted, reply) -> send(inbox, below, admitted, reply));
             case "GET", "HEAD" -> response.setContentLength(0);
             case "OPTIONS" -> {
                 // The handshake of CloudEvents' webhooks.
@@ -88,20 +92,36 @@ class InboxRoute implements SecretRoute {
         }
     }
 
+    /** Some senders deliver by GET, with everything in the query. A GET without one only checks that the URL works. */
+    private static boolean isEvent(HttpServletRequest request) {
+        return switch (request.getMethod()) {
+            case "POST", "PUT" -> true;
+            case "GET" -> !Strings.isNullOrEmpty(request.getQueryString()) || SendEventsHandler.hasBody(request);
+            default -> false;
+        };
+    }
+
     private void send(Inbox inbox, String below, HttpServletRequest request, HttpServletResponse response)
             throws IOException {
         var at = new Topic(new Identifier.Numeric(inbox.streamId()), new Identifier.Numeric(inbox.topicId()));
         List<Header> added = new ArrayList<>();
         String query = request.getQueryString();
         if (query != null && !query.isEmpty()) {
-            added.add(header(QUERY_HEADER, withoutCredentials(query), response));
+            added.add(header(QUERY_HEADER, withoutCredentials(query)));
         }
         if (below.length() > 1) {
-            added.add(header(PATH_HEADER, below, response));
+            added.add(header(PATH_HEADER, below));
         }
         CallerCheck.current().onNewerCatalog(CallerCheck.current()::now);
         resources.needs(at, AccessControl::sendMessages);
-        sender.serveInbox(at, inbox.entry().name(), rules(inbox.entry().settings()), added, request, response);
+        sender.serveInbox(
+                at,
+                inbox.entry().name(),
+                rules(inbox.entry().settings()),
+                added,
+                count -> activity.storedWithoutKey(inbox, count),
+                request,
+                response);
     }
 
     static String withoutCredentials(String query) {
@@ -114,12 +134,14 @@ class InboxRoute implements SecretRoute {
                 settings.split(), settings.keyFrom(), settings.idFrom(), String.join(",", settings.keepHeaders()));
     }
 
-    private static Header header(String name, String partOfUrl, HttpServletResponse response) {
+    private static Header header(String name, String partOfUrl) {
         String value = Secrets.hidden(partOfUrl);
         if (value.length() > EventAttributes.VALUE_MAX_BYTES) {
-            value = value.substring(0, EventAttributes.VALUE_MAX_BYTES);
-            Warning.HEADER_CUT.add(
-                    response, "Only the first " + value.length() + " bytes of " + name + " were stored.");
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "The query and the path can each have at most " + EventAttributes.VALUE_MAX_BYTES
+                            + " bytes, because they are stored as headers. Send longer data in the body.",
+                    name);
         }
         return new Header(name.getBytes(ISO_8859_1), value.getBytes(ISO_8859_1));
     }

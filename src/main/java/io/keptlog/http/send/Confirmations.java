@@ -5,12 +5,12 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.Durability.Evidence;
+import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.headers.ReplyHeader;
-import io.keptlog.http.headers.Warning;
 import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.send.EventBatches.Stored;
 import io.keptlog.service.send.ProduceService;
@@ -103,7 +103,9 @@ public final class Confirmations {
 
     /** For {@code ack=none}. */
     static void replyAccepted(HttpServletResponse response, Content content) {
-        warn(response, content);
+        if (content == Content.NOT_COMPARED) {
+            throw notCompared();
+        }
         response.setStatus(HttpServletResponse.SC_ACCEPTED);
         ReplyHeader.DURABILITY.set(response, "none");
         response.setContentLength(0);
@@ -117,6 +119,7 @@ public final class Confirmations {
             HttpServletResponse response, List<Receipt> receipts, WriteOptions options, @Nullable Long storedLines)
             throws IOException {
         awaitArchive(receipts, options, storedLines);
+        requireCompared(receipts, options, storedLines);
         var json = new StringBuilder(REPLY_CHARS).append("{\"confirmations\":");
         appendAll(json, receipts, options.archived());
         if (receipts.size() == 1) {
@@ -128,7 +131,6 @@ public final class Confirmations {
         byte[] body = json.append('}').toString().getBytes(US_ASCII);
         boolean duplicate = !receipts.isEmpty();
         for (Receipt receipt : receipts) {
-            warn(response, receipt.content());
             duplicate &= receipt.duplicate();
         }
         response.setStatus(duplicate ? HttpServletResponse.SC_OK : HttpServletResponse.SC_CREATED);
@@ -148,16 +150,28 @@ public final class Confirmations {
         return error.with("confirmations", new RawValue(json.toString()));
     }
 
-    private static void warn(HttpServletResponse response, Content content) {
-        if (content == Content.DIFFERS) {
-            Warning.CONTENT_DIFFERS.add(
-                    response,
-                    "Other messages are stored under sequence numbers of this request. They stay, and these were not stored.");
-        } else if (content == Content.NOT_COMPARED) {
-            Warning.CONTENT_NOT_COMPARED.add(
-                    response,
-                    "Sequence numbers of this request were used before, and their messages could not be read to compare them.");
+    /**
+     * Call it last, because a producer takes this error as the success of its own retry.
+     *
+     * @throws KeptlogException SEQUENCE_NOT_COMPARED, which lists the receipts
+     */
+    void requireCompared(List<Receipt> receipts, WriteOptions options, @Nullable Long storedLines) {
+        for (Receipt receipt : receipts) {
+            if (receipt.content() == Content.NOT_COMPARED) {
+                var json = new StringBuilder();
+                appendAll(json, receipts, options.archived());
+                KeptlogException error = notCompared().with("confirmations", new RawValue(json.toString()));
+                throw storedLines == null ? error : error.with("stored_lines", storedLines);
+            }
         }
+    }
+
+    private static KeptlogException notCompared() {
+        return new KeptlogException(
+                ErrorCode.SEQUENCE_NOT_COMPARED,
+                "Sequence numbers of this request are used, and their stored messages cannot be read to compare them. If"
+                        + " this is a retry, it has succeeded. Otherwise, send the messages again with a new epoch.",
+                WriteHeaders.PRODUCER_SEQUENCE);
     }
 
     private void appendAll(StringBuilder json, List<Receipt> receipts, boolean archived) {
@@ -191,9 +205,6 @@ public final class Confirmations {
             json.append(",\"entry_id\":").append(evidence.entryId().longValue());
         }
         appendMessageId(json, receipt);
-        if (receipt.content() == Content.DIFFERS) {
-            json.append(",\"content_differs\":true");
-        }
         json.append('}');
     }
 

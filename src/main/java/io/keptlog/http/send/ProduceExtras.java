@@ -9,7 +9,6 @@ import io.keptlog.domain.Durability;
 import io.keptlog.http.codec.ExtraMembers;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.Setting;
-import io.keptlog.http.headers.Warning;
 import io.keptlog.service.send.DeliveryTime;
 import io.keptlog.service.send.ProduceService.Destination;
 import io.keptlog.service.send.ProduceService.Partitioning;
@@ -40,7 +39,6 @@ record ProduceExtras(
     private static final String PARTITION = "Keptlog-Partition";
     private static final String MESSAGE_ID = "Keptlog-Message-Id";
     private static final String DURABILITY = "Keptlog-Durability";
-    private static final List<String> IDEMPOTENCY_KEYS = List.of("Idempotency-Key", "X-Idempotency-Key");
     private static final String ON_EVENTS = "It is a query parameter of the topic's /events.";
     private static final List<String> PLAIN_HEADERS = List.of(
             WriteHeaders.PRODUCER_ID,
@@ -64,19 +62,16 @@ record ProduceExtras(
         }
     }
 
+    /** Whether a request with lines wants them split even if its body does not look like lines. */
+    static boolean splitsAnyBytes(HttpServletRequest request) {
+        return request.getQueryString() != null && "lines".equalsIgnoreCase(request.getParameter("split"));
+    }
+
     /** @param members null if the body has no extra */
     void check(HttpServletRequest request, HttpServletResponse response, @Nullable ExtraMembers members) {
         var extras = new Extras(response, () -> settings(request));
-        extras.check(request, form.known);
-        for (String header : IDEMPOTENCY_KEYS) {
-            if (request.getHeader(header) != null) {
-                // Not refused, because some clients and gateways add it to every POST.
-                Warning.IGNORED.add(
-                        response,
-                        "The header '" + header
-                                + "' has no effect here, so a retry is stored again. Send to the topic's /events instead.");
-            }
-        }
+        boolean raw = form == Form.LINES && splitsAnyBytes(request);
+        extras.check(request, raw ? new Extras.Known(Set.of("ack", "split"), form.known.headers()) : form.known);
         if (members != null) {
             members.visit((path, known, values, unknown) -> {
                 List<Setting> near = known.stream()

@@ -7,11 +7,12 @@ import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.codec.ProduceCodec;
+import io.keptlog.http.codec.ProduceCodec.BatchSink;
 import io.keptlog.http.codec.ProduceCodec.ProduceBody;
 import io.keptlog.http.edge.MessageBody;
-import io.keptlog.http.headers.Warning;
 import io.keptlog.http.send.ProduceExtras.Form;
 import io.keptlog.service.send.EventBatches.Stored;
+import io.keptlog.service.send.EventSendService;
 import io.keptlog.service.send.PartitionAppends;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.send.ProduceService.Partitioning;
@@ -22,6 +23,7 @@ import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.springframework.http.InvalidMediaTypeException;
 import org.springframework.http.MediaType;
 import org.springframework.stereotype.Component;
@@ -41,11 +43,13 @@ class ProduceHandler {
 
     private final ProduceCodec codec;
     private final ProduceService produce;
+    private final EventSendService events;
     private final Confirmations confirmations;
 
-    ProduceHandler(ProduceCodec codec, ProduceService produce, Confirmations confirmations) {
+    ProduceHandler(ProduceCodec codec, ProduceService produce, EventSendService events, Confirmations confirmations) {
         this.codec = codec;
         this.produce = produce;
+        this.events = events;
         this.confirmations = confirmations;
     }
 
@@ -54,15 +58,19 @@ class ProduceHandler {
             throws IOException, HttpMediaTypeNotSupportedException {
         MediaType type = contentType(request);
         WriteOptions options = confirmations.optionsOf(request);
+        // A producer's retry is safe without the key, which a gateway may have added.
+        byte[] key = options.producer() == null ? IdempotencyHeader.keyIn(request) : null;
         if (NDJSON.isCompatibleWith(type)) {
             Partitioning partitioning = partitioning(request);
             WriteHeaders.requireFixed(options, partitioning, PARTITION);
             extras(Form.LINES, at, partitioning, options).check(request, response, null);
-            var appends = new PartitionAppends(
-                    produce, at.stream(), at.topic(), partitioning, options, CallerCheck.current()::ifOld);
+            PartitionAppends appends = appends(at, partitioning, options);
             // Refuses a wrong partition or durability before the body is read.
             appends.partitionWithoutKey();
-            serveLines(appends, options, attributes(partitioning), request, response);
+            BatchSink sink = key == null
+                    ? appends::append
+                    : events.keyed(appends, at.stream(), at.topic(), partitioning, key)::append;
+            serveLines(appends, sink, options, attributes(partitioning), request, response);
             return;
         }
         boolean json = MediaType.APPLICATION_JSON.isCompatibleWith(type);
@@ -71,6 +79,13 @@ class ProduceHandler {
             extras(json ? Form.JSON : Form.BYTES, at, body.partitioning(), options)
                     .check(request, response, body.extras());
             WriteHeaders.requireFixed(options, body.partitioning(), json ? "partitioning" : PARTITION);
+            if (key != null) {
+                PartitionAppends appends = appends(at, body.partitioning(), options);
+                events.keyed(appends, at.stream(), at.topic(), body.partitioning(), key)
+                        .append(body.batch());
+                reply(response, appends.await(), options, null);
+                return;
+            }
             MessageBatch batch = options.applyTo(body.batch(), 0);
             if (!options.waits()) {
                 Confirmations.replyAccepted(
@@ -80,6 +95,22 @@ class ProduceHandler {
                         produce.produce(at.stream(), at.topic(), body.partitioning(), batch, options.wanted());
                 confirmations.replyStored(response, List.of(receipt), options, null);
             }
+        }
+    }
+
+    private PartitionAppends appends(Topic at, Partitioning partitioning, WriteOptions options) {
+        return new PartitionAppends(
+                produce, at.stream(), at.topic(), partitioning, options, CallerCheck.current()::ifOld);
+    }
+
+    private void reply(HttpServletResponse response, Stored stored, WriteOptions options, @Nullable Long lines)
+            throws IOException {
+        if (stored.failure() != null) {
+            throw stored.failure();
+        } else if (options.waits()) {
+            confirmations.replyStored(response, stored.receipts(), options, lines);
+        } else {
+            Confirmations.replyAccepted(response, stored.content());
         }
     }
 
@@ -136,28 +167,16 @@ class ProduceHandler {
     /** All lines go to one partition, in batches. Their durability is awaited once, after the last batch. */
     private void serveLines(
             PartitionAppends appends,
+            BatchSink sink,
             WriteOptions options,
             EventAttributes attributes,
             HttpServletRequest request,
             HttpServletResponse response)
             throws IOException {
-        var sink = new ProduceCodec.BatchSink() {
-            @Override
-            public void store(MessageBatch batch) {
-                appends.append(batch);
-            }
-
-            @Override
-            public void notText(String found) {
-                Warning.NOT_TEXT.add(
-                        response,
-                        "The body looks like " + found + ", but was split at line feeds as it is. Send UTF-8, and name"
-                                + " a compression in Content-Encoding.");
-            }
-        };
+        boolean raw = ProduceExtras.splitsAnyBytes(request);
         long lines;
         try {
-            lines = codec.readNdjson(request.getInputStream(), request.getContentLengthLong(), attributes, sink);
+            lines = codec.readNdjson(request.getInputStream(), request.getContentLengthLong(), attributes, raw, sink);
         } catch (KeptlogException e) {
             // The lines that the error reports as stored become as durable as promised. If that fails, its own error is
             // the one to report.
@@ -168,12 +187,7 @@ class ProduceHandler {
             }
             throw e;
         }
-        Stored stored = await(appends, lines);
-        if (options.waits()) {
-            confirmations.replyStored(response, stored.receipts(), options, lines);
-        } else {
-            Confirmations.replyAccepted(response, stored.content());
-        }
+        reply(response, await(appends, lines), options, lines);
     }
 
     private static Stored await(PartitionAppends appends, long lines) {

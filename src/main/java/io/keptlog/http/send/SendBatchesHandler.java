@@ -86,11 +86,11 @@ class SendBatchesHandler {
 
     void serve(Topic at, HttpServletRequest request, HttpServletResponse response) throws IOException {
         Extras.refuseAll(request, KNOWN);
-        if (request.getHeader(SendEventsHandler.IDEMPOTENCY_KEY) != null) {
+        if (request.getHeader(IdempotencyHeader.NAME) != null) {
             throw new KeptlogException(
                     ErrorCode.BAD_REQUEST,
                     "With split=batches, each batch has its own idempotency key. Remove the header.",
-                    SendEventsHandler.IDEMPOTENCY_KEY);
+                    IdempotencyHeader.NAME);
         }
         WriteOptions options = confirmations.optionsOf(request);
         StoredCompression compression = events.compression(at.stream(), at.topic());
@@ -98,7 +98,15 @@ class SendBatchesHandler {
             ReplyHeader.STORED_COMPRESSION.set(response, compression.wireName());
         }
         var shared = new EventAttributes(null, null, KeptHeaders.of(request, Set.of(), false));
-        var form = new EventForm(Split.RECORDS, shared, null, null, null, false);
+        var form = new EventForm(
+                Split.RECORDS,
+                shared,
+                null,
+                null,
+                null,
+                false,
+                false,
+                events.tasksTakeObjects(at.stream(), at.topic()));
         MessageBody admitted = MessageBody.of(request);
         admitted.admitWhole();
         try (MultiBatchBody body = codec.readBatches(admitted.getInputStream(), admitted.getContentLengthLong())) {
@@ -204,6 +212,7 @@ class SendBatchesHandler {
         Stored stored = appends.await();
         confirmations.requireStored(stored, null, options, null);
         confirmations.awaitArchive(stored.receipts(), options, null);
+        confirmations.requireCompared(stored.receipts(), options, null);
         return success(batch.index(), stored.receipts().getFirst(), options, appends.replaysDeadLetters());
     }
 

@@ -41,8 +41,10 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.LongConsumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.springframework.http.HttpHeaders;
 import org.springframework.stereotype.Component;
 
 /** Handles one request that sends events, from its URL and headers to its reply. An error lists what was stored before it. Keeps no state. */
@@ -52,7 +54,6 @@ public class SendEventsHandler {
     private static final String PARTITION = "Keptlog-Partition";
     private static final String MESSAGE_ID = "Keptlog-Message-Id";
     private static final String TASK = "Keptlog-Task";
-    static final String IDEMPOTENCY_KEY = "Idempotency-Key";
     private static final Extras.Known KNOWN = new Extras.Known(
             Set.of(
                     "split",
@@ -118,12 +119,7 @@ public class SendEventsHandler {
                 parameter(request, "id_from"),
                 parameter(request, "keep_headers"));
         byte[] idempotencyKey = idempotencyKey(request, rules, options);
-        if (idempotencyKey == null && rules.idPointer() == null && request.getHeader("X-" + IDEMPOTENCY_KEY) != null) {
-            Warning.IGNORED.add(
-                    response,
-                    "The header 'X-Idempotency-Key' has no effect, so a retry is stored again. Send Idempotency-Key, or add id_from=X-Idempotency-Key to the URL.");
-        }
-        EventForm form = form(request, rules, records, idempotencyKey != null);
+        EventForm form = form(at, request, rules, records, idempotencyKey != null);
         Partitioning partitioning = partitioning(request, form.shared().key());
         WriteHeaders.requireFixed(options, partitioning, "partition_id");
         options = WriteHeaders.withFollows(
@@ -143,19 +139,21 @@ public class SendEventsHandler {
                 time,
                 null,
                 storedTask(form.shared().headers()));
-        store(send, form, CallerCheck.current()::ifOld, request, response);
+        store(send, form, CallerCheck.current()::ifOld, count -> {}, request, response);
     }
 
     /**
      * For a request to an inbox, of which only the body, its type and the headers that the rules name count.
      *
      * @param added further headers for each event
+     * @param withoutKey is told how many events were stored although {@code key_from} found no key in them
      */
     public void serveInbox(
             Topic at,
             String inbox,
             EventRules rules,
             List<Header> added,
+            LongConsumer withoutKey,
             HttpServletRequest request,
             HttpServletResponse response)
             throws IOException {
@@ -164,14 +162,19 @@ public class SendEventsHandler {
         Split split = Objects.requireNonNullElseGet(rules.split(), () -> Split.of(contentType));
         List<Header> headers = new ArrayList<>(KeptHeaders.of(request, rules.keptHeaders(), true));
         headers.addAll(added);
+        // An envelope would let the sender choose keys and headers. Splitting an empty body would drop what the URL
+        // says.
+        boolean whole = split == Split.EVENTS || split == Split.RECORDS || (!added.isEmpty() && !hasBody(request));
         var form = new EventForm(
-                // An envelope would let the sender choose keys and headers.
-                split == Split.EVENTS || split == Split.RECORDS ? Split.NONE : split,
+                whole ? Split.NONE : split,
                 new EventAttributes(null, contentType, headers),
                 rules.keyFrom(),
                 rules.idPointer(),
                 null,
-                id != null);
+                id != null,
+                // A webhook's sender cannot mend its payload, and may never send it again.
+                true,
+                false);
         var send = new SendRequest(
                 at.stream(),
                 at.topic(),
@@ -183,7 +186,11 @@ public class SendEventsHandler {
                 inbox,
                 null);
         // Checking an inbox's secret is cheap, so do it before every batch. A revoked inbox then stores nothing more.
-        store(send, form, CallerCheck.current()::now, request, response);
+        store(send, form, CallerCheck.current()::now, withoutKey, request, response);
+    }
+
+    public static boolean hasBody(HttpServletRequest request) {
+        return request.getContentLengthLong() > 0 || request.getHeader(HttpHeaders.TRANSFER_ENCODING) != null;
     }
 
     /** An array that would fit into one body is one batch, so that a mistake at its end stores none of it. */
@@ -195,7 +202,12 @@ public class SendEventsHandler {
     }
 
     private void store(
-            SendRequest send, EventForm form, Runnable check, HttpServletRequest request, HttpServletResponse response)
+            SendRequest send,
+            EventForm form,
+            Runnable check,
+            LongConsumer withoutKey,
+            HttpServletRequest request,
+            HttpServletResponse response)
             throws IOException {
         WriteOptions options = send.options();
         MessageBody body = MessageBody.of(request);
@@ -218,6 +230,7 @@ public class SendEventsHandler {
             if (batches.replaysDeadLetters()) {
                 warnOfDeadLetters(response);
             }
+            withoutKey.accept(doubts.withoutKey());
             warn(response, doubts, stored.events());
             if (options.waits()) {
                 confirmations.replyStored(response, stored.receipts(), options, lines);
@@ -234,26 +247,17 @@ public class SendEventsHandler {
     }
 
     private static void warn(HttpServletResponse response, Doubts doubts, long events) {
-        if (doubts.withoutKey() > 0) {
-            Warning.NO_KEY.add(
-                    response, "'key_from' found no key in " + doubts.withoutKey() + " of " + events + " events.");
-        }
         if (doubts.firstSplitCell() > 0) {
             Warning.CSV_LINE_BREAK.add(
                     response,
                     "A quoted cell that begins in line " + doubts.firstSplitCell()
                             + " has a line break, so its record became several events. For CSV, send split=csv.");
         }
-        if (doubts.oneLineWithCr()) {
-            Warning.ONE_LINE.add(
-                    response,
-                    "The body was stored as one event, because a CR alone does not end a line. Use LF or CRLF.");
-        } else if (doubts.notJson() > 0) {
+        if (doubts.notJson() > 0) {
             Warning.NOT_JSON.add(
                     response,
-                    doubts.notJson() + " of " + events
-                            + " lines are not valid JSON and were stored as text, first line "
-                            + (doubts.firstNotJson() + 1) + ". For a JSON array, send split=array.");
+                    doubts.notJson() + " of " + events + " lines are not JSON and were stored as text, first line "
+                            + (doubts.firstNotJson() + 1) + ".");
         }
     }
 
@@ -272,7 +276,7 @@ public class SendEventsHandler {
         return request.getQueryString() == null ? null : request.getParameter(name);
     }
 
-    private static EventForm form(HttpServletRequest request, EventRules rules, boolean records, boolean atomic) {
+    private EventForm form(Topic at, HttpServletRequest request, EventRules rules, boolean records, boolean atomic) {
         String contentType = contentType(request);
         Split split =
                 records ? Split.RECORDS : Objects.requireNonNullElseGet(rules.split(), () -> Split.of(contentType));
@@ -285,7 +289,15 @@ public class SendEventsHandler {
             throw refusal(MESSAGE_ID, MESSAGE_ID + " is the id of a single event, so the body must not be split.");
         }
         var shared = new EventAttributes(key, contentType, headers(request, rules));
-        return new EventForm(split, shared, rules.keyFrom(), rules.idPointer(), messageId, atomic);
+        return new EventForm(
+                split,
+                shared,
+                rules.keyFrom(),
+                rules.idPointer(),
+                messageId,
+                atomic,
+                false,
+                events.tasksTakeObjects(at.stream(), at.topic()));
     }
 
     /** Returns the headers that all events get, including that of their task. */
@@ -369,12 +381,15 @@ public class SendEventsHandler {
     /** Null if the request has no id as a whole. */
     private static byte @Nullable [] idempotencyKey(
             HttpServletRequest request, EventRules rules, WriteOptions options) {
-        boolean byDefault =
-                rules.idHeader() == null && rules.idPointer() == null && request.getHeader(IDEMPOTENCY_KEY) != null;
-        byte[] key = byDefault ? EventRules.idIn(IDEMPOTENCY_KEY, request) : rules.idOf(request);
+        boolean byDefault = rules.idHeader() == null && rules.idPointer() == null;
+        if (byDefault && options.producer() != null && request.getHeader(IdempotencyHeader.NAME) == null) {
+            // A producer's retry is safe without the X-Idempotency-Key that a gateway may have added.
+            return null;
+        }
+        byte[] key = byDefault ? IdempotencyHeader.keyIn(request) : rules.idOf(request);
         if (options.producer() != null && (key != null || rules.idPointer() != null)) {
             throw refusal(
-                    byDefault ? IDEMPOTENCY_KEY : Objects.requireNonNullElse(rules.idHeader(), "id_from"),
+                    byDefault ? IdempotencyHeader.NAME : Objects.requireNonNullElse(rules.idHeader(), "id_from"),
                     "An idempotency key cannot be combined with " + WriteHeaders.PRODUCER_ID
                             + ". Either makes a retry safe.");
         }

@@ -15,6 +15,7 @@ import io.keptlog.http.edge.FastRoute;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.StrictBody;
+import io.keptlog.http.send.IdempotencyHeader;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.sns.Publication;
 import io.keptlog.service.sns.Publication.Published;
@@ -59,7 +60,6 @@ import tools.jackson.databind.json.JsonMapper;
 @RestController
 @ChecksExtras
 class PublishController {
-    private static final String IDEMPOTENCY_KEY = "Idempotency-Key";
     /** An envelope has the topic's ARN, and this request is signed for no region. */
     private static final String REGION = "us-east-1";
 
@@ -108,7 +108,7 @@ class PublishController {
                         example = "news",
                         schema = @Schema(type = "string")),
                 @Parameter(
-                        name = IDEMPOTENCY_KEY,
+                        name = IdempotencyHeader.NAME,
                         in = ParameterIn.HEADER,
                         description =
                                 "A retry with the same key and message gets the same id, and stores only the missing copies."
@@ -175,13 +175,13 @@ class PublishController {
     }
 
     private Invocation invocation(HttpServletRequest request, Account account, PublishMessage body) {
-        String key = request.getHeader(IDEMPOTENCY_KEY);
-        if (key == null) {
+        String header = IdempotencyHeader.nameIn(request);
+        if (header == null) {
             return Invocation.unknown();
         }
+        String key = request.getHeader(header);
         if (key.isEmpty()) {
-            throw new KeptlogException(
-                    ErrorCode.BAD_REQUEST, "The header " + IDEMPOTENCY_KEY + " must not be empty.", IDEMPOTENCY_KEY);
+            throw new KeptlogException(ErrorCode.BAD_REQUEST, "The header " + header + " must not be empty.", header);
         }
         return new Invocation(
                 DigestUtils.sha256Hex(mapper.writeValueAsBytes(List.of(account.userId(), key, body))), false);

@@ -31,6 +31,8 @@ public final class InboxActivity {
     private final InstantSource clock;
     /** What the catalog may lack; at most one entry for each inbox. */
     private final Map<Key, Activity> recent = new ConcurrentHashMap<>();
+    /** How many events each inbox has stored without their key. These counts are only in memory. */
+    private final Map<Key, Long> withoutKey = new ConcurrentHashMap<>();
 
     public InboxActivity(Catalog catalog, InstantSource clock) {
         this.catalog = catalog;
@@ -56,6 +58,17 @@ public final class InboxActivity {
         recent.merge(Key.of(inbox), new Activity(now, refusal), (before, next) -> merged(before, next, now));
     }
 
+    public void storedWithoutKey(Inbox inbox, long events) {
+        if (events > 0) {
+            withoutKey.merge(Key.of(inbox), events, Long::sum);
+        }
+    }
+
+    /** Counts what this server has stored since its start. */
+    public long eventsWithoutKey(Inbox inbox) {
+        return withoutKey.getOrDefault(Key.of(inbox), 0L);
+    }
+
     public Activity of(Inbox inbox) {
         Activity own = recent.get(Key.of(inbox));
         return own == null ? inbox.entry().activity() : merged(inbox.entry().activity(), own, Micros.now(clock));
@@ -74,6 +87,7 @@ public final class InboxActivity {
      */
     public void store() {
         long now = Micros.now(clock);
+        withoutKey.keySet().removeIf(key -> key.in(catalog.state()) == null);
         Map<Key, Activity> due = new HashMap<>();
         recent.forEach((key, activity) -> {
             Inbox inbox = key.in(catalog.state());

@@ -43,7 +43,6 @@ final class JobMessage {
                 partition,
                 topic.options().durability(),
                 Durability.PERSISTED,
-                false,
                 topic.options().storedCompression());
     }
 

@@ -70,6 +70,18 @@ public final class EventSendService {
                 .size();
     }
 
+    /** For a request that sends messages instead of events, under an idempotency key. */
+    public KeyedAppends keyed(
+            PartitionAppends appends, Identifier stream, Identifier topic, Partitioning partitioning, byte[] key) {
+        TopicEntry entry = CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC);
+        return new KeyedAppends(appends, entry, partitioning, key, clock);
+    }
+
+    /** See {@link TaskPayloads}. */
+    public boolean tasksTakeObjects(Identifier stream, Identifier topic) {
+        return TaskPayloads.mustBeObjects(CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC));
+    }
+
     public StoredCompression compression(Identifier stream, Identifier topic) {
         return CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC)
                 .options()

@@ -11,53 +11,55 @@ import io.keptlog.service.send.ProduceService.Route;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.Appended;
 import java.util.Objects;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Appends one batch of an idempotent producer, and checks that messages with used sequence numbers are those that were stored. If they are
- * not, a batch that was routed by key is refused before any of it is stored. A batch that is new costs nothing extra.
+ * not, the batch is refused before any of it is stored. A batch that is new costs nothing extra.
  *
  * @param visible waits until readers can see a message of this topic
  */
 record IdempotentAppend(PartitionLog log, Route route, DurabilityStrategy visible, Deadline deadline) {
-    private static final Logger LOG = LoggerFactory.getLogger(IdempotentAppend.class);
     private static final String SEQUENCE = "Keptlog-Producer-Sequence";
 
     record Result(Appended appended, Content content) {}
 
     Result append(MessageBatch batch) {
         try {
-            return route.byKey() ? compareThenAppend(batch) : appendThenCompare(batch);
+            return compareThenAppend(batch);
         } catch (KeptlogException e) {
             throw switch (e.code()) {
-                case SEQUENCE_GAP, SEQUENCE_REUSED, PRODUCER_FENCED -> inPartition(e);
+                case SEQUENCE_GAP, SEQUENCE_REUSED, SEQUENCE_NOT_COMPARED, PRODUCER_FENCED -> inPartition(e);
                 default -> e;
             };
         }
     }
 
     private Result compareThenAppend(MessageBatch batch) {
-        Content content = Content.SAME;
-        MessageBatch rest = batch;
-        while (rest.count() > 1) {
+        MessageBatch rest =
+                batch.expectedOffset() == MessageBatch.ANY_OFFSET ? batch.at(MessageBatch.ONLY_WHOLE) : batch;
+        while (true) {
             Appended appended;
             try {
-                appended = log.append(rest.at(MessageBatch.ONLY_WHOLE), deadline);
+                appended = log.append(rest, deadline);
             } catch (KeptlogException e) {
-                if (e.code() == ErrorCode.OFFSET_MISMATCH) {
-                    // The partition's owner runs a release that takes ONLY_WHOLE for an offset.
-                    break;
-                }
                 int used = usedSequences(rest, e);
-                content = content.and(compareFirst(used, rest));
-                rest = rest.without(used);
+                if (compareFirst(used, rest) == Content.NOT_COMPARED) {
+                    throw new KeptlogException(
+                            ErrorCode.SEQUENCE_NOT_COMPARED,
+                            "The first " + used
+                                    + " messages have used sequence numbers, whose stored messages cannot be"
+                                    + " read to compare them. Nothing was stored. If this is a retry, go on with"
+                                    + " expected_sequence.",
+                            SEQUENCE,
+                            0,
+                            e.details(),
+                            null);
+                }
+                rest = rest.after(used);
                 continue;
             }
-            return new Result(appended, appended.duplicate() ? content.and(compare(rest, appended)) : content);
+            return new Result(appended, appended.duplicate() ? compare(rest, appended) : Content.SAME);
         }
-        Result last = appendThenCompare(rest);
-        return new Result(last.appended(), content.and(last.content()));
     }
 
     /** How many of the batch's first messages made the log refuse it; any other refusal is thrown again. */
@@ -71,29 +73,6 @@ record IdempotentAppend(PartitionLog log, Route route, DurabilityStrategy visibl
             }
         }
         throw refusal;
-    }
-
-    private Result appendThenCompare(MessageBatch batch) {
-        Appended appended = log.append(batch, deadline);
-        int used = appended.duplicate()
-                ? batch.count()
-                : batch.count() - (int) (appended.endOffset() - appended.baseOffset());
-        try {
-            Content content = used == 0
-                    ? Content.SAME
-                    : appended.duplicate() ? compare(batch, appended) : compareFirst(used, batch);
-            return new Result(appended, content);
-        } catch (KeptlogException e) {
-            if (route.byKey() && appended.duplicate()) {
-                throw e;
-            }
-            // An error would say that nothing was stored.
-            LOG.debug(
-                    "Repeated messages were not compared: partition={}: {}",
-                    log.spec().ref(),
-                    e.reason());
-            return new Result(appended, e.code() == ErrorCode.SEQUENCE_REUSED ? Content.DIFFERS : Content.NOT_COMPARED);
-        }
     }
 
     /** Sends the first messages again to learn where they are. No log reaches the expected offset, so this never stores them. */
@@ -122,13 +101,14 @@ record IdempotentAppend(PartitionLog log, Route route, DurabilityStrategy visibl
             }
             content = Content.NOT_COMPARED;
         }
-        if (content == Content.DIFFERS && route.byKey()) {
+        if (content == Content.DIFFERS) {
             throw new KeptlogException(
                     ErrorCode.SEQUENCE_REUSED,
                     "Other messages are already stored from sequence "
                             + Long.toUnsignedString(
                                     Objects.requireNonNull(batch.producer()).sequence())
-                            + " on. A producer counts for each partition, not for each key. Nothing was stored.",
+                            + " on. A producer counts for each partition, not for each key, and needs a new epoch to"
+                            + " count from 0 again. Nothing was stored.",
                     SEQUENCE);
         }
         return content;

@@ -162,14 +162,8 @@ public final class ProduceService {
      *
      * @param policy the topic's durability
      * @param level what this request waits for: the policy or more
-     * @param byKey whether a key chose the partition, so that the producer cannot know which of its sequence numbers are used there
      */
-    public record Route(
-            PartitionSpec partition,
-            Durability policy,
-            Durability level,
-            boolean byKey,
-            StoredCompression compression) {}
+    public record Route(PartitionSpec partition, Durability policy, Durability level, StoredCompression compression) {}
 
     /** How messages with used sequence numbers compare with those that are stored, from best to worst. */
     public enum Content {
@@ -177,6 +171,7 @@ public final class ProduceService {
         SAME,
         /** The stored messages are deleted or cannot be read. */
         NOT_COMPARED,
+        /** No receipt has this, because such messages are refused. */
         DIFFERS;
 
         Content and(Content other) {
@@ -208,7 +203,6 @@ public final class ProduceService {
                 partition,
                 policy,
                 wanted == null ? least : least.atLeast(wanted),
-                partitioning instanceof Partitioning.MessagesKey,
                 entry.options().storedCompression());
     }
 

@@ -114,7 +114,7 @@ public final class SequenceLogs {
                 .getBytes(UTF_8);
         TopicEntry.PartitionEntry partition = log.partitions().getFirst();
         var route = new ProduceService.Route(
-                log.spec(partition), Durability.PERSISTED, Durability.PERSISTED, false, StoredCompression.NONE);
+                log.spec(partition), Durability.PERSISTED, Durability.PERSISTED, StoredCompression.NONE);
         try (var batch = new BatchBuilder(BufferPool.UNPOOLED, RecordLayout.HEADER_BYTES + payload.length)) {
             batch.begin();
             batch.payload(payload, 0, payload.length);

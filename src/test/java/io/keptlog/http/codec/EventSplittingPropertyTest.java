@@ -77,7 +77,7 @@ class EventSplittingPropertyTest {
     }
 
     private static EventForm form(Split split, KeyPointer pointer, boolean atomic) {
-        return new EventForm(split, EventAttributes.NONE, pointer, null, null, atomic);
+        return new EventForm(split, EventAttributes.NONE, pointer, null, null, atomic, true, false);
     }
 
     private static <T> T oneOf(List<T> all, Random random) {
@@ -107,7 +107,9 @@ class EventSplittingPropertyTest {
     @Test
     void linesAreThoseOfTheTextInEveryEncodingAndHoweverItArrives() {
         Seeds.check(1_000, random -> {
-            String text = "a" + text(random);
+            String any = "a" + text(random);
+            // Without a line feed, a CR would make the body one whose lines end in CR alone.
+            String text = any.contains("\r") && !any.contains("\n") ? any + "\n" : any;
             Charset charset = oneOf(List.of(UTF_8, StandardCharsets.UTF_16LE, StandardCharsets.UTF_16BE), random);
             byte[] body = (charset.equals(UTF_8) && random.nextBoolean() ? text : "\uFEFF" + text).getBytes(charset);
             assertThat(split(body, form(Split.LINES, null, random.nextBoolean()), random).stream()

@@ -52,7 +52,7 @@ class RawProduceTest {
 
     private long readLines(String body) {
         byte[] bytes = body.getBytes(UTF_8);
-        return codec.readNdjson(new ByteArrayInputStream(bytes), bytes.length, EventAttributes.NONE, this::take);
+        return codec.readNdjson(new ByteArrayInputStream(bytes), bytes.length, EventAttributes.NONE, true, this::take);
     }
 
     /** Ndjson that is refused after this many lines were stored. */
@@ -203,7 +203,7 @@ class RawProduceTest {
             }
             byte[] bytes = file.toByteArray();
             var back = new ByteArrayOutputStream();
-            codec.readNdjson(pieces(bytes, random), -1, EventAttributes.NONE, batch -> {
+            codec.readNdjson(pieces(bytes, random), -1, EventAttributes.NONE, true, batch -> {
                 for (StoredMessage message : StoredMessage.of(batch)) {
                     back.writeBytes(HexFormat.of().parseHex(message.payloadHex()));
                     back.write('\n');
@@ -244,10 +244,13 @@ class RawProduceTest {
                 ErrorCode.INVALID_FORMAT,
                 1000,
                 () -> codec.readNdjson(
-                        new ByteArrayInputStream(bytes), bytes.length + 10L, EventAttributes.NONE, this::take));
+                        new ByteArrayInputStream(bytes), bytes.length + 10L, EventAttributes.NONE, true, this::take));
         InputStream failing = new SequenceInputStream(new ByteArrayInputStream(bytes), failing());
         lines.clear();
-        refused(ErrorCode.INVALID_FORMAT, 1000, () -> codec.readNdjson(failing, -1, EventAttributes.NONE, this::take));
+        refused(
+                ErrorCode.INVALID_FORMAT,
+                1000,
+                () -> codec.readNdjson(failing, -1, EventAttributes.NONE, true, this::take));
         assertThat(lines).hasSize(1000);
     }
 
@@ -272,7 +275,7 @@ class RawProduceTest {
         KeptlogException full = refused(
                 ErrorCode.NO_SPACE,
                 2000,
-                () -> codec.readNdjson(body, -1, EventAttributes.NONE, batch -> {
+                () -> codec.readNdjson(body, -1, EventAttributes.NONE, true, batch -> {
                     if (seen.size() == 2) {
                         throw KeptlogException.retryable(ErrorCode.NO_SPACE, "full", 3);
                     }

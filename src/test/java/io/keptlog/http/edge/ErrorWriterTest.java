@@ -42,7 +42,7 @@ class ErrorWriterTest {
             405: 405 method_not_allowed
             406: 406 not_acceptable
             408: 408 request_timeout
-            409: 409 sequence_gap, 409 sequence_reused, 409 producer_fenced
+            409: 409 sequence_gap, 409 sequence_reused, 409 sequence_not_compared, 409 producer_fenced
             409: 409 claim_expired, 409 inbox_name_already_exists, 409 ack_out_of_order
             409: 409 group_takes_no_offset, 409 nothing_to_repeat, 409 job_ends_forgotten
             409: 409 access_key_name_already_exists, 409 user_still_sends

@@ -39,7 +39,7 @@ class ExtrasTest {
         var response = new MockHttpServletResponse();
         Warning.IGNORED.add(response, "a\r\n\"ü");
         for (int i = 0; i < 100; i++) {
-            Warning.NO_KEY.add(response, i / 2 + "x".repeat(1000));
+            Warning.IGNORED.add(response, i / 2 + "x".repeat(1000));
         }
         assertThat(response.getHeaders("Keptlog-Warning"))
                 .hasSize(8)

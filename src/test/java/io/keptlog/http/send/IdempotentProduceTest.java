@@ -14,6 +14,7 @@ import io.keptlog.http.codec.ProduceCodec;
 import io.keptlog.http.edge.ErrorAdviceFixture;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.service.send.EventSendService;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import jakarta.servlet.http.HttpServletRequest;
@@ -61,6 +62,7 @@ class IdempotentProduceTest {
             handler = new ProduceHandler(
                     new ProduceCodec(2_000_000, new BufferPool(), server.clock),
                     server.produce,
+                    new EventSendService(server.catalogStore, server.produce, new BufferPool(), server.clock),
                     new Confirmations(ArchiveService.NONE));
         }
 
@@ -276,12 +278,15 @@ class IdempotentProduceTest {
     }
 
     @Test
-    void withAnExplicitPartitionTheReplySaysThatTheContentDiffers() {
+    void otherPayloadsUnderAUsedSequenceAreRefusedInANamedPartition() {
         produce("7 0 0", "a", "b").expect(201);
-        assertThat(produce("7 0 0", "a", "b").expect(200).text()).doesNotContain("content_differs");
-        Reply other = produce("7 0 0", "a", "x").expect(200).has("/confirmations/0/content_differs", true);
-        assertThat(other.header("Keptlog-Warning")).startsWith("content_differs");
-        produce("7 0 1", "x", "c").expect(201).has("/confirmations/0/content_differs", true);
-        assertThat(stored()).isEqualTo(3);
+        produce("7 0 0", "a", "b").expect(200);
+        produce("7 0 0", "a", "x").refused(409, 409, "sequence_reused");
+        produce("7 0 1", "x", "c").refused(409, 409, "sequence_reused");
+        send("7 0 1", Client.NDJSON, "x\nc", "Keptlog-Partition", "0", "Keptlog-Expected-Offset", "1")
+                .refused(409, 409, "sequence_reused");
+        assertThat(stored()).isEqualTo(2);
+        send("7 0 1", Client.NDJSON, "b\nc", "Keptlog-Partition", "0", "Keptlog-Expected-Offset", "1")
+                .expect(201);
     }
 }

@@ -38,7 +38,11 @@ final class InFlightBatch {
         }
 
         void failed(Throwable failure) {
-            sender.complete(new Result(this, Answer.NOTHING, failure, false));
+            if (failure instanceof ServerRefused refused && refused.confirmsRetry()) {
+                confirmed(refused.error().path("confirmations").path(0));
+            } else {
+                sender.complete(new Result(this, Answer.NOTHING, failure, false));
+            }
         }
 
         /** The server has refused only the form or the size of the request that carried this batch. */

@@ -279,13 +279,6 @@ final class PartitionSender {
     }
 
     private void confirm(JsonNode confirmation) {
-        if (confirmation.path("content_differs").asBoolean(false)) {
-            fail(
-                    queue.inFlight(),
-                    new KeptlogException(
-                            "sequence_reused", 0, "The server has other messages under the same numbers.", null));
-            return;
-        }
         InFlightBatch batch = batches.removeFirst();
         sequence.advance(batch.hasSequence() ? batch.messages.size() : 0);
         lastFailure = null;

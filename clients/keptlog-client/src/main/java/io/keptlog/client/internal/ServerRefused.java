@@ -82,6 +82,14 @@ public final class ServerRefused extends IOException {
         return isCode("shutting_down");
     }
 
+    /**
+     * Whether all sequence numbers of the request are used, although the server could not compare the messages. For a producer that
+     * never sends other messages under the same numbers, the request has succeeded, and the error has its {@code confirmations}.
+     */
+    public boolean confirmsRetry() {
+        return isCode("sequence_not_compared") && !body.has("expected_sequence");
+    }
+
     public boolean isDamage() {
         return isCode("partition_damaged");
     }
