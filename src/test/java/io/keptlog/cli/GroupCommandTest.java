@@ -186,6 +186,8 @@ class GroupCommandTest {
         done("skip", "--before now --yes");
         done("reset", "--to first --yes");
         group.get().has("/lag_messages", 0);
+        done("reset", "--to first --include-skipped --yes");
+        group.get().has("/lag_messages", 2);
         assertThat(run("delete", "").exitCode()).isEqualTo(2);
         done("delete", "--yes");
         root.get(group.path()).expect(404);

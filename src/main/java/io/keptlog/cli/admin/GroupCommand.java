@@ -220,42 +220,37 @@ public final class GroupCommand {
         }
     }
 
-    @Command(name = "reset", description = "Moves a group in all partitions, and ends its open claims.")
+    @Command(
+            name = "reset",
+            description =
+                    "Runs a group's jobs from some time on again, and ends its open claims. Older jobs stay as they are.")
     static final class Reset extends Subcommand {
         @Option(
                 names = "--to",
                 required = true,
                 paramLabel = "WHERE",
-                description = "first, now, a time such as 2026-11-30T16:00:00Z, or an age such as 15m.")
+                description = "first, a time such as 2026-11-30T16:00:00Z, or an age such as 15m.")
         private String to = "";
 
-        @Option(names = "--yes", description = "Confirm that messages are repeated or skipped.")
+        @Option(names = "--yes", description = "Confirm that jobs run again.")
         private boolean sure;
 
         @Option(
-                names = "--keep-scheduled",
-                description = "Still run the events that were sent before that time and scheduled for after it.")
-        private boolean keepScheduled;
+                names = "--include-skipped",
+                description = "Also run skipped and cancelled jobs, and those whose end the group has forgotten.")
+        private boolean includeSkipped;
 
-        @Option(
-                names = "--dry-run",
-                description = "Change nothing, and warn of the scheduled events that would not run.")
+        @Option(names = "--dry-run", description = "Only check that the reset is possible.")
         private boolean dryRun;
 
         @Override
         protected void run(ServerClient client) throws IOException, InterruptedException {
             if (!sure && !dryRun) {
-                throw new Misuse("Nothing was changed. Add --yes to reset " + title()
-                        + ", which repeats or skips messages. --dry-run counts the scheduled ones.");
+                throw new Misuse("Nothing was changed. Add --yes to reset " + title() + ", which runs jobs again.");
             }
-            Map<String, Object> body = new HashMap<>(Map.of("to", to.replaceFirst(" ago$", "")));
-            // An earlier server refuses these members.
-            if (keepScheduled) {
-                body.put("keep_scheduled", true);
-            }
-            if (dryRun) {
-                body.put("dry_run", true);
-            }
+            // A server before 0.9.0 would discard jobs. It refuses include_skipped, so that member is always sent.
+            Map<String, Object> body =
+                    Map.of("to", to.replaceFirst(" ago$", ""), "include_skipped", includeSkipped, "dry_run", dryRun);
             change(client, "POST", "/reset", body);
             if (dryRun) {
                 output.printDone("checked", group, "Would reset " + title() + " to " + to + ".");
