@@ -318,10 +318,9 @@ def test_a_queue_can_limit_each_key(api):
 def test_the_start_sets_what_differs_and_keeps_pauses(api, proxy, caplog):
     caplog.set_level(logging.INFO)
     api.create_queue("jobs", lease="1m", rate_limit="10/s", paused=True, max_in_flight=5)
-    for name in ("nightly", "dropped"):
-        api.call(
-            "PUT", f"topics/jobs/schedules/{name}", {"cron": "@daily", "task": "t", "payload": "{}", "paused": True}
-        )
+    for name, paused in (("nightly", True), ("by-hand", False)):
+        settings = {"cron": "@yearly", "task": "t", "payload": "{}", "paused": paused}
+        api.call("PUT", f"topics/jobs/schedules/{name}", settings)
     queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url), lease=60, rate_limit="10/1s", max_deliveries=4)
     task = queue.task(name="t")(lambda n=0: None)
     task.schedule("nightly", cron="0 3 * * *", zone="Europe/Berlin", arguments={"n": 1})
@@ -340,8 +339,25 @@ def test_the_start_sets_what_differs_and_keeps_pauses(api, proxy, caplog):
     schedules = {one["name"]: one for one in api.call("GET", "topics/jobs/schedules")}
     expected = {"cron": "0 3 * * *", "zone": "Europe/Berlin", "payload": '{"n":1}', "task": "t", "paused": True}
     assert expected.items() <= schedules["nightly"].items()
-    assert set(schedules) == {"nightly", "hourly", "dropped"}
-    assert "the schedule 'dropped', which the code does not declare" in caplog.text
+    assert schedules["by-hand"]["paused"] is False
+    assert "by-hand" not in caplog.text
+
+
+def test_a_renamed_schedule_is_paused_until_the_code_declares_it_again(api, proxy, caplog):
+    def paused_after_start(**tasks_by_schedule):
+        queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
+        tasks = {name: queue.task(name=name)(lambda: None) for name in ("report", "sweep")}
+        for name, task in tasks_by_schedule.items():
+            tasks[task].schedule(name, cron="@yearly")
+        proxy.requests.clear()
+        with working(queue):
+            eventually(lambda: proxy.paths("/claims"))
+        return [one["name"] for one in api.call("GET", "topics/jobs/schedules") if one["paused"]]
+
+    assert paused_after_start(nightly="report", early="sweep", late="sweep") == []
+    assert paused_after_start(daily="report") == ["nightly"]
+    assert caplog.text.count("does not declare: early, late.") == 1
+    assert paused_after_start(nightly="report") == ["daily"]
 
 
 def test_a_schedule_runs_its_task(queue):
@@ -357,15 +373,38 @@ def test_a_schedule_runs_its_task(queue):
 
 def test_a_user_who_may_change_nothing_gets_warnings_and_works(api, own_clients, caplog):
     api.create_queue("jobs", max_deliveries=2)
+    for name in ("nightly", "yearly"):
+        api.call("PUT", f"topics/jobs/schedules/{name}", {"cron": "@yearly", "task": "t", "payload": "{}"})
     client = keptlog.Client(username=api.create_user("worker", "poll_messages"), password="a-long-password")
-    queue = keptlog.Queue("jobs", client=client, max_deliveries=5)
-    queue.task(name="t")(lambda: "done").schedule("nightly", cron="@daily")
+    queue = keptlog.Queue("jobs", client=client, max_deliveries=5, rate_limit="none")
+    task = queue.task(name="t")(lambda: "done")
+    task.schedule("nightly", cron="@daily")
+    task.schedule("yearly", cron="@yearly")
 
     with working(queue):
         assert queue.job(keptlog.Queue("jobs", client=keptlog.Client()).send("t").id).result(PATIENCE) == "done"
 
     assert "max_deliveries from 2 to 5" in caplog.text
-    assert "may not set the schedules" in caplog.text
+    assert "'nightly' of the queue jobs does not run as the code says" in caplog.text
+    assert "'yearly'" not in caplog.text
+
+
+def test_a_worker_does_not_start_without_a_limit_or_schedule_that_it_may_not_set(api, own_clients):
+    api.create_queue("jobs")
+    client = keptlog.Client(username=api.create_user("worker", "poll_messages"), password="a-long-password")
+    limited, scheduled = keptlog.Queue("jobs", client=client, rate_limit="5/s"), keptlog.Queue("jobs", client=client)
+    limited.task(name="t")(lambda: None)
+    scheduled.task(name="t")(lambda: None).schedule("nightly", cron="@daily")
+
+    for queue, lacking in ((limited, "the limit rate_limit"), (scheduled, "the schedule 'nightly'")):
+        stop = threading.Event()
+        deadline = threading.Timer(PATIENCE, stop.set)
+        deadline.start()
+        try:
+            with pytest.raises(keptlog.RequestFailed, match=f"lacks {lacking}"):
+                keptlog.work([queue], stop=stop)
+        finally:
+            deadline.cancel()
 
 
 def test_the_trace_continues_into_the_handler(keptlog_server, queue, monkeypatch):

@@ -11,7 +11,7 @@ test("a worker's start sets the options and schedules that differ, and keeps the
   await api("POST", `/streams/${f.stream}/queues`, { name: "dead" });
   const schedules = `${f.topicPath()}/schedules`;
   await api("PUT", `${schedules}/nightly`, { cron: "0 1 * * *", payload: "{}", task: "report", paused: true });
-  await api("PUT", `${schedules}/dropped`, { cron: "0 1 1 1 *", payload: "{}", task: "report" });
+  await api("PUT", `${schedules}/by-hand`, { cron: "0 1 1 1 *", payload: "{}", task: "report" });
   const proxy = await startProxy(t);
   const start = async () => {
     const options = {
@@ -38,10 +38,42 @@ test("a worker's start sets the options and schedules that differ, and keeps the
   assert.deepEqual(await f.options("max_deliveries", "lease", "paused"), ["5", "45s", "true"]);
   const { cron, zone, payload, paused } = await api("GET", `${schedules}/nightly`);
   assert.deepEqual([cron, zone, payload, paused], ["0 3 * * *", "Europe/Berlin", '{"kind":"night"}', true]);
-  await api("GET", `${schedules}/dropped`);
-  assert.deepEqual(f.warnings, f.warningsWith('schedule "dropped" that the code does not declare'));
-  assert.equal(f.warnings.length, 1);
+  assert.equal((await api("GET", `${schedules}/by-hand`)).paused, false);
+  assert.deepEqual(f.warnings, []);
   assert.deepEqual(await start(), []);
+});
+
+test("a renamed schedule is paused until the code declares it again", async (t) => {
+  const f = new Fixture(t);
+  const proxy = await startProxy(t);
+  const pausedAfterStart = async (reports: string[], sweeps: string[]) => {
+    const queue = f.queue({ client: f.client({ url: proxy.url }) });
+    const [report, sweep] = [queue.task("report", () => 1), queue.task("sweep", () => 1)];
+    for (const name of reports) report.schedule(name, { cron: "@yearly" });
+    for (const name of sweeps) sweep.schedule(name, { cron: "@yearly" });
+    proxy.seen.splice(0);
+    const stop = f.work(queue);
+    await eventually(() => proxy.seen.some(({ url }) => url.includes("/claims")));
+    await stop();
+    const all = (await api("GET", `${f.topicPath()}/schedules`)) as unknown as { name: string; paused: boolean }[];
+    return all.filter(({ paused }) => paused).map(({ name }) => name);
+  };
+
+  assert.deepEqual(await pausedAfterStart(["nightly"], ["early", "late"]), []);
+  assert.deepEqual(await pausedAfterStart(["daily"], []), ["nightly"]);
+  assert.equal(f.warningsWith("does not declare: early, late.").length, 1);
+  assert.deepEqual(await pausedAfterStart(["nightly"], []), ["daily"]);
+});
+
+test("a worker does not start without a limit or a schedule that it may not set", async (t) => {
+  const f = new Fixture(t);
+  await f.createPlainQueue({ max_deliveries: 3 });
+  const client = f.client(await f.user("poll_messages"));
+  const [limited, scheduled] = [f.queue({ client, rateLimit: "5/s" }), f.queue({ client })];
+  limited.task("a", () => 1);
+  scheduled.task("a", () => 1).schedule("nightly", { cron: "@daily" });
+  await assert.rejects(limited.work(), { status: 403, message: /lacks the limit rate_limit/ });
+  await assert.rejects(scheduled.work(), { status: 403, message: /lacks the schedule "nightly"/ });
 });
 
 test("a schedule's job has its input and its time", async (t) => {
@@ -69,17 +101,24 @@ test("a worker does not start with an invalid schedule", async (t) => {
 test("a sender needs only send_messages, and a worker with only poll_messages warns of differences", async (t) => {
   const f = new Fixture(t);
   await f.createPlainQueue({ max_deliveries: 3 });
+  for (const name of ["nightly", "yearly"]) {
+    await api("PUT", `${f.topicPath()}/schedules/${name}`, { cron: "@yearly", payload: "{}", task: "quick" });
+  }
   const [sending, polling] = [f.client(await f.user("send_messages")), f.client(await f.user("poll_messages"))];
   const sender = f.queue({ client: sending });
   const worker = f.queue({ client: polling, maxDeliveries: 5 });
-  worker.task("quick", () => 1).schedule("nightly", { cron: "@daily" });
+  worker
+    .task("quick", () => 1)
+    .schedule("nightly", { cron: "@daily" })
+    .schedule("yearly", { cron: "@yearly" });
   f.work(worker);
 
   const job = await sender.send("quick");
   assert.equal(await worker.job(job.id).result(PATIENCE), 1);
   await assert.rejects(job.status(), { name: "RequestFailed", status: 403 });
   assert.equal(f.warningsWith("max_deliveries is 3 instead of 5").length, 1);
-  assert.equal(f.warningsWith("may not set: nightly").length, 1);
+  assert.equal(f.warningsWith('"nightly" that does not run as the code says').length, 1);
+  assert.equal(f.warningsWith('"yearly"').length, 0);
   await assert.rejects(f.queue({ client: sending }, "missing").send("quick"), { status: 403, message: /missing/ });
   sender.task("quick", () => 1);
   await assert.rejects(sender.work(), { status: 403, message: /poll_messages/ });

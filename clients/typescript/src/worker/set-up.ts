@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { parseDuration } from "../duration.js";
+import { RequestFailed } from "../errors.js";
 import { isRefusal } from "../http/replies.js";
 import type { Request } from "../http/server.js";
 import type { Queue } from "../queue.js";
@@ -8,11 +9,18 @@ import type { Place, RemoteQueue } from "../remote-queue.js";
 import type { Schedule } from "../schedule.js";
 import { validate } from "../schema.js";
 
-type WireSchedule = Record<keyof Schedule | "problem", string | null> & { name: string; paused: boolean };
+type WireSchedule = Record<keyof Schedule | "problem" | "declared_by", string | null> & {
+  name: string;
+  paused: boolean;
+  dropped: boolean;
+};
+
+const LIMITS = ["max_deliveries", "rate_limit", "max_in_flight", "rate_limit_per_key", "max_in_flight_per_key"];
+const NO_LIMIT = /^\s*(|0|none|off|unlimited)\s*$/i;
 
 /**
  * Tries once to make a queue on the server match the code: it creates the queue, and sets the options and schedules
- * that differ. It never changes whether something is paused, and deletes nothing.
+ * that differ. It keeps the pauses that users have made, and deletes nothing.
  */
 export async function setUp(queue: Queue, withSchedules: boolean, signal: AbortSignal): Promise<Place> {
   const { remote } = queue;
@@ -30,35 +38,77 @@ async function setOptions(remote: RemoteQueue, signal: AbortSignal): Promise<Pla
   const changes = remote.options.filter((option) => differs(option, place.options[option.name]));
   if (changes.length === 0) return place;
   const body = JSON.stringify({ options: asMembers(changes) });
-  if (await ifAllowed(remote, { method: "PUT", path: place.groupPath, body, signal })) {
+  const refusal = await refusalOf(remote, { method: "PUT", path: place.groupPath, body, signal });
+  if (refusal === undefined) {
     remote.forget();
     return remote.place(signal);
   }
+  const lacking = changes
+    .filter(({ name, value }) => LIMITS.includes(name) && !NO_LIMIT.test(String(value)))
+    .filter(({ name }) => NO_LIMIT.test(place.options[name] ?? ""));
+  if (lacking.length > 0) throw lacks(remote, `the limit ${lacking.map(({ name }) => name).join(", ")}`, refusal);
   const list = changes.map(({ name, value }) => `${name} is ${place.options[name] || "not set"} instead of ${value}`);
   warn(remote, `differs from the code, and this user may not change it: ${list.join(", ")}.`);
   return place;
 }
 
-async function setSchedules({ remote, schedules, tasks }: Queue, place: Place, signal: AbortSignal): Promise<void> {
+async function setSchedules(queue: Queue, place: Place, signal: AbortSignal): Promise<void> {
+  const { remote, schedules, tasks } = queue;
   const path = `${place.topicPath}/schedules`;
-  const listed = await ifAllowed(remote, { method: "GET", path, signal });
-  const present = new Map((listed?.body as WireSchedule[] | undefined)?.map((one) => [one.name, one]));
-  const refused: string[] = [];
+  let listed: WireSchedule[];
+  try {
+    listed = (await remote.transport.call({ method: "GET", path, signal })) as WireSchedule[];
+  } catch (error) {
+    // Such a user may not claim jobs either, and the first claim names the missing permission.
+    if (isRefusal(error, 403) && schedules.size === 0) return;
+    throw error;
+  }
+  const present = new Map(listed.map((one) => [one.name, one]));
   for (const { name, ...schedule } of schedules.values()) {
     const schema = tasks.get(schedule.task)?.schema;
     if (schema !== undefined) await validate(schema, JSON.parse(schedule.payload), schedule.task);
     const old = present.get(name);
     // A schedule whose user may no longer send has a problem, and setting it again takes it over.
-    if (old !== undefined && !old.problem && isSame(schedule, old)) continue;
-    const body = JSON.stringify({ ...schedule, paused: old?.paused ?? false });
-    const request = { method: "PUT", path: `${path}/${encodeURIComponent(name)}`, body, signal } as const;
-    if (!(listed && (await ifAllowed(remote, request)))) refused.push(name);
+    const runsAsDeclared = old !== undefined && !old.problem && !old.dropped && isSame(schedule, old);
+    if (runsAsDeclared && old.declared_by === "code") continue;
+    const body = JSON.stringify({ ...schedule, declared_by: "code" });
+    const own = `${path}/${encodeURIComponent(name)}`;
+    const refusal = await refusalOf(remote, { method: "PUT", path: own, body, signal });
+    if (refusal === undefined || runsAsDeclared) continue;
+    if (old === undefined) throw lacks(remote, `the schedule "${name}"`, refusal);
+    warn(remote, `has a schedule "${name}" that does not run as the code says, and this user may not set it.`);
   }
-  if (refused.length > 0) warn(remote, `may lack these schedules, which this user may not set: ${refused.join(", ")}.`);
-  for (const { name, task } of present.values()) {
-    if (task && !schedules.has(name)) {
-      warn(remote, `has a schedule "${name}" that the code does not declare. It sends jobs until you delete it.`);
+  await dropLeftovers(queue, path, listed, signal);
+}
+
+/** Pauses the schedules that the code has replaced, until it declares them again, and warns of its other leftovers. */
+async function dropLeftovers(
+  { remote, schedules }: Queue,
+  path: string,
+  present: WireSchedule[],
+  signal: AbortSignal,
+): Promise<void> {
+  const scheduledTasks = new Set<string | null>([...schedules.values()].map(({ task }) => task));
+  const body = JSON.stringify({ dropped_by: "code" });
+  const running: string[] = [];
+  for (const { name, task, declared_by, paused } of present) {
+    if (declared_by !== "code" || paused || schedules.has(name)) continue;
+    // If the code has no schedule for the task, this may be an old worker that does not know the new schedule.
+    if (!scheduledTasks.has(task)) {
+      running.push(name);
+      continue;
     }
+    const request = { method: "POST", path: `${path}/${encodeURIComponent(name)}/pause`, body, signal } as const;
+    // A 404 means that somebody has just deleted the schedule.
+    const refusal = await refusalOf(remote, request, 404);
+    if (refusal?.status === 403) running.push(name);
+    else if (!refusal) warn(remote, `has paused its schedule "${name}", because the code declares another instead.`);
+  }
+  if (running.length > 0) {
+    warn(
+      remote,
+      `has schedules that the code does not declare: ${running.join(", ")}. They run until you delete them.`,
+    );
   }
 }
 
@@ -73,14 +123,27 @@ function isSame(wanted: Omit<Schedule, "name">, present: WireSchedule): boolean 
   );
 }
 
-/** Returns undefined if the user lacks the permission for the request. */
-async function ifAllowed(remote: RemoteQueue, request: Request): Promise<{ body: unknown } | undefined> {
+/** Sends a request. Returns its error if the user lacks the permission, or if the reply has one of these statuses. */
+async function refusalOf(
+  remote: RemoteQueue,
+  request: Request,
+  ...statuses: number[]
+): Promise<RequestFailed | undefined> {
   try {
-    return { body: await remote.transport.call(request) };
+    await remote.transport.call(request);
+    return undefined;
   } catch (error) {
-    if (isRefusal(error, 403)) return undefined;
+    if (isRefusal(error, 403, ...statuses)) return error;
     throw error;
   }
+}
+
+function lacks(remote: RemoteQueue, what: string, refusal: RequestFailed): RequestFailed {
+  return new RequestFailed(
+    `The queue "${remote.name}" lacks ${what}, which the code declares and this user may not set. ` +
+      `Declare it in a definitions file, or give the user the permission. ${refusal.message}`,
+    refusal,
+  );
 }
 
 function warn(remote: RemoteQueue, predicate: string): void {

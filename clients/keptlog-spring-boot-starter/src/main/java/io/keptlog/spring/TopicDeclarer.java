@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
+import java.util.Locale;
 import io.keptlog.client.Admin;
 import io.keptlog.client.KeptlogException;
 import io.keptlog.client.TopicInfo;
@@ -18,6 +19,10 @@ final class TopicDeclarer {
     private static final String COPIES = "replication_factor";
     /** A restart must not move a group's start, or undo what an operator has decided. */
     private static final Set<String> ONLY_FOR_NEW_GROUPS = Set.of("start", "paused");
+
+    private static final List<String> LIMITS =
+            List.of("max_deliveries", "max_in_flight", "max_in_flight_per_key", "rate_limit", "rate_limit_per_key");
+    private static final Set<String> NO_LIMIT = Set.of("", "0", "none", "off", "unlimited");
 
     private final Admin admin;
     private final Map<GroupName, String> starts;
@@ -87,13 +92,26 @@ final class TopicDeclarer {
         try {
             admin.updateGroup(topic.stream, topic.name, group, changes);
         } catch (KeptlogException e) {
-            // The values may only be spelled differently, such as 60s and 1m, which is no reason to demand
-            // manage_topic.
             if (e.status() != HttpURLConnection.HTTP_FORBIDDEN) {
                 throw e;
             }
+            List<String> lacking = LIMITS.stream()
+                    .filter(limit -> sets(changes, limit) && !sets(actual, limit))
+                    .toList();
+            if (!lacking.isEmpty()) {
+                throw new IllegalStateException(
+                        "The group " + topic + "/" + group + " lacks the limit " + String.join(", ", lacking)
+                                + ", which the code declares and this user may not set."
+                                + " Declare it in a definitions file, or give the user manage_topic.",
+                        e);
+            }
+            // The values may only be spelled differently, such as 60s and 1m, which is no reason to demand manage_topic.
             LOG.warn("This user may not change a group's options: group=" + topic + "/" + group + " declared=" + changes
                     + " actual=" + actual);
         }
+    }
+
+    private static boolean sets(Map<String, String> options, String limit) {
+        return !NO_LIMIT.contains(options.getOrDefault(limit, "").strip().toLowerCase(Locale.ROOT));
     }
 }
