@@ -11,6 +11,7 @@ import io.keptlog.service.sns.SnsRules;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 
 /** Drafts the SNS topics of a file, with their subscriptions. */
@@ -73,11 +74,15 @@ public final class SnsPlanner {
                 old == null,
                 Draft.differences(old == null ? Map.of() : SnsRules.attributesOf(old), values));
         draft.leaves(resource, values.keySet(), declared.members().keySet());
-        if (!stream.queues().containsKey(queue)) {
-            throw declared.invalid(
+        requireQueue(declared, stream.queues().keySet());
+        return changed;
+    }
+
+    static void requireQueue(Entry subscription, Set<String> queues) {
+        if (!queues.contains(subscription.name())) {
+            throw subscription.invalid(
                     "The stream has no such queue, so the subscription would drop its copies. Declare it under 'queues'.");
         }
-        return changed;
     }
 
     private static StreamEntry saved(Entry declared, SnsTopicEntry topic, StreamEntry stream, Draft draft) {

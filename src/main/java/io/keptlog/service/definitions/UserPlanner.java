@@ -189,9 +189,7 @@ public final class UserPlanner {
         var wanted = new LinkedHashSet<Identity>();
         var toCheck = new ArrayList<IdentityService.Wanted>();
         for (Entry one : declared.members().values()) {
-            var identity = new Identity(
-                    Strings.nullToEmpty(one.text(Shape.ISSUER)),
-                    new TreeMap<>(one.get(Shape.CLAIMS).texts()));
+            Identity identity = wanted(one).identity();
             Secret noted = Secret.ofIdentity(user, identity);
             if (user.identities().contains(identity)) {
                 draft.secrets.confirm(noted);
@@ -206,7 +204,7 @@ public final class UserPlanner {
                 draft.secrets.replace(null, noted);
             }
             if (wanted.add(identity)) {
-                toCheck.add(new IdentityService.Wanted(identity, Boolean.parseBoolean(one.text(Shape.ALLOW_ANYBODY))));
+                toCheck.add(wanted(one));
             }
         }
         var present = new LinkedHashSet<>(user.identities());
@@ -216,6 +214,13 @@ public final class UserPlanner {
         Sets.difference(wanted, present).forEach(one -> differences.add("+identity " + one));
         Sets.difference(present, wanted).forEach(one -> differences.add("-identity " + one));
         return declared.located(() -> user.withIdentities(identities.checked(user, toCheck)));
+    }
+
+    static IdentityService.Wanted wanted(Entry declared) {
+        var identity = new Identity(
+                Strings.nullToEmpty(declared.text(Shape.ISSUER)),
+                new TreeMap<>(declared.get(Shape.CLAIMS).texts()));
+        return new IdentityService.Wanted(identity, Boolean.parseBoolean(declared.text(Shape.ALLOW_ANYBODY)));
     }
 
     static Tree written(Identity identity) {

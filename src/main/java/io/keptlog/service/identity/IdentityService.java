@@ -177,8 +177,13 @@ public final class IdentityService implements AutoCloseable {
                         + " characters, and no control characters.");
             }
         });
-        if (isBroad(identity) && !wanted.allowAnybody) {
-            throw invalid("Anybody with an account at the issuer may be able to match the identity " + identity
+        requireNarrow(wanted);
+    }
+
+    /** @throws KeptlogException BAD_REQUEST: the identity is {@link #isBroad broad} without saying so */
+    public static void requireNarrow(Wanted wanted) {
+        if (isBroad(wanted.identity) && !wanted.allowAnybody) {
+            throw invalid("Anybody with an account at the issuer may be able to match the identity " + wanted.identity
                     + ". Add a claim that names who is meant, such as 'sub' or 'groups'. If everybody there is meant,"
                     + " set the identity's 'allow_anybody' to true.");
         }

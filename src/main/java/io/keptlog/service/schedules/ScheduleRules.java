@@ -89,10 +89,9 @@ public final class ScheduleRules {
         boolean declares = declarer != Declarer.NONE && format.isOpen(Format.MANAGE_JOBS);
         boolean staysPaused = old != null && old.settings().paused() && !(declares && old.dropped());
         Settings settings = check(written, Objects.requireNonNullElse(written.paused, staysPaused));
-        // A stored expression stays valid, so that the schedule's other settings can still be changed.
         String cron = settings.cron();
-        if (cron != null && (old == null || !cron.equals(old.settings().cron()))) {
-            requireStepsWithinFields(cron);
+        if (cron != null) {
+            requireStepsWithinFields(cron, old);
         }
         ScheduleEntry entry = entry(state, topic, name, settings, userId);
         if (declares) {
@@ -124,7 +123,27 @@ public final class ScheduleRules {
                 : old;
     }
 
-    private static void requireStepsWithinFields(String cron) {
+    /**
+     * Makes those checks of {@link #set} that concern only the times.
+     *
+     * @throws KeptlogException BAD_REQUEST
+     */
+    public static void requireClearTimes(@Nullable String cron, @Nullable String every, @Nullable ScheduleEntry old) {
+        if (cron != null) {
+            String expression = withSingleSpaces(cron);
+            var unused = CronFields.parse(expression);
+            requireStepsWithinFields(expression, old);
+        }
+        if (every != null) {
+            var unused = everyMillis(every);
+        }
+    }
+
+    /** A stored expression stays valid, so that the schedule's other settings can still be changed. */
+    private static void requireStepsWithinFields(String cron, @Nullable ScheduleEntry old) {
+        if (old != null && cron.equals(old.settings().cron())) {
+            return;
+        }
         CronSteps.beyondItsField(cron).ifPresent(reason -> {
             throw invalid(reason, "cron");
         });

@@ -47,6 +47,11 @@ public final class AccessKeyService {
     /** The value of that setting which accepts that an archive reveals the keys. */
     public static final String NO_MASTER_SECRET = "none";
 
+    /** Why a new key is refused beside an archive. */
+    public static final String EXPOSED_BY_ARCHIVE =
+            "Anybody who can read the server's archive could use this access key. Start the server with "
+                    + MASTER_SECRET_SETTING + " set to a random text, or to none to accept that.";
+
     private static final Logger LOG = LoggerFactory.getLogger(AccessKeyService.class);
     private static final int NAME_MAX_BYTES = 64;
     private static final int SALT_BYTES = 32;
@@ -182,10 +187,7 @@ public final class AccessKeyService {
 
     private void requireProtection() {
         if (masterSecret == null && !acceptsUnprotected && hasArchive.getAsBoolean()) {
-            throw new KeptlogException(
-                    ErrorCode.BAD_REQUEST,
-                    "Anybody who can read the server's archive could use this access key. Start the server with "
-                            + MASTER_SECRET_SETTING + " set to a random text, or to none to accept that.");
+            throw new KeptlogException(ErrorCode.BAD_REQUEST, EXPOSED_BY_ARCHIVE);
         }
     }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
-import java.util.Locale;
 import io.keptlog.client.Admin;
 import io.keptlog.client.KeptlogException;
 import io.keptlog.client.TopicInfo;
 import java.net.HttpURLConnection;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import org.apache.commons.logging.Log;
@@ -105,7 +105,8 @@ final class TopicDeclarer {
                                 + " Declare it in a definitions file, or give the user manage_topic.",
                         e);
             }
-            // The values may only be spelled differently, such as 60s and 1m, which is no reason to demand manage_topic.
+            // The values may only be spelled differently, such as 60s and 1m, which is no reason to demand
+            // manage_topic.
             LOG.warn("This user may not change a group's options: group=" + topic + "/" + group + " declared=" + changes
                     + " actual=" + actual);
         }
