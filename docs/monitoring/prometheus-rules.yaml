@@ -241,6 +241,12 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} has lost {{ $value }} messages before it had finished them"
           description: "The server's log and 'keptlog recovery list' say why. Send them again from their source, and end this alert with 'keptlog group clear-lost'."
+      - alert: KeptlogGroupLostResults
+        expr: max by (job, stream, topic, group) (keptlog_attention{reason="results_lost"})
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} has lost results of jobs before their expiry"
+          description: "'keptlog status' names the cause, which is a short disk, the limit of partitions or a damaged log. The alert ends a day after the last loss."
       - alert: KeptlogGroupHindered
         expr: max by (job, stream, topic, group) (keptlog_attention{reason="hindered"})
         for: 5m

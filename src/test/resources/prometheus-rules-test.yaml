@@ -265,6 +265,15 @@ tests:
       - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="KeptlogGroupLostMessages", group="billing"}', value: 1}]
+  - name: KeptlogGroupLostResults
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_attention{job="keptlog", instance="broker-1", reason="results_lost", stream="shop", topic="orders", group="billing"}', values: '_x21 1x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogGroupLostResults", group="billing"}', value: 1}]
   - name: KeptlogGroupHindered
     interval: 1m
     input_series:

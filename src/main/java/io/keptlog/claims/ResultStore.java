@@ -279,6 +279,9 @@ final class ResultStore {
             }
             try {
                 found = log.find(lookup.index, lookup.offset);
+                if (JobResult.GONE.equals(found) && log.retains(lookup.index, lookup.offset)) {
+                    noteDamage(deadline);
+                }
             } catch (LostNodeException e) {
                 found = log.find(repaired(lookup.index, deadline), lookup.offset);
             }
@@ -287,6 +290,19 @@ final class ResultStore {
             return lookup.mayBeDropped ? JobResult.GONE : null;
         }
         return found.endedMillis() > lookup.expiredUpToMillis ? found : JobResult.GONE;
+    }
+
+    /** A recent loss is reported already, so repeated lookups write nothing. A lookup must not fail for its note. */
+    private void noteDamage(Deadline deadline) {
+        try {
+            executor.run(Caller.READ_ONLY, deadline, machine -> {
+                if (machine.state().results.recentLoss(machine.now()) == null) {
+                    machine.ends.results.noteLoss(ResultLoss.Cause.DAMAGE);
+                }
+            });
+        } catch (KeptlogException e) {
+            LOG.warn("A result is damaged, and its group cannot record that: {}: {}", partition, e.reason());
+        }
     }
 
     ResultOffsets list(ClaimCall.ListResults call, Deadline deadline) {

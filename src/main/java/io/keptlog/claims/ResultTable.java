@@ -16,6 +16,7 @@ import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +34,8 @@ final class ResultTable {
 
     /** Beyond this number, the first ranges of dropped results are joined, with the jobs between them. */
     private static final int DROPPED_RANGES_MAX = 100;
+
+    private static final long REPORTED_MILLIS = TimeUnit.DAYS.toMillis(1);
 
     private final NavigableMap<Long, JobResult> pending = new TreeMap<>();
     private long jsonBytes;
@@ -65,9 +68,10 @@ final class ResultTable {
                 index.endOffset(), dropped.isEmpty() ? 0 : dropped.span().upperEndpoint());
     }
 
+    /** Returns the last loss for as long as it needs attention, and otherwise null. */
     @Nullable
-    ResultLoss lastLoss() {
-        return lastLoss;
+    ResultLoss recentLoss(Now now) {
+        return lastLoss != null && Math.abs(now.wallMillis() - lastLoss.millis()) < REPORTED_MILLIS ? lastLoss : null;
     }
 
     void add(Change.Results change) {

@@ -15,6 +15,8 @@ import io.keptlog.service.carry.RetriedCopies;
 import io.keptlog.service.groups.RemovedJobs;
 import io.keptlog.service.retention.DeletionGuard;
 import io.keptlog.service.retention.DiskSpace;
+import io.keptlog.service.retention.ResultEviction;
+import io.keptlog.service.retention.ResultLogs;
 import io.keptlog.service.retention.ResultRetention;
 import io.keptlog.service.retention.RetentionService;
 import io.keptlog.service.retention.SpaceGate;
@@ -34,7 +36,15 @@ import org.springframework.context.annotation.Primary;
 
 /** Deleting old messages, carrying the jobs that still wait, and refusing the topics that cannot shrink while the disk is short. */
 @Configuration(proxyBeanMethods = false)
-@Import({Needs.class, RetriedCopies.class, Carrier.class, DeletionGuard.class, RemovedJobs.class, ResultRetention.class
+@Import({
+    Needs.class,
+    RetriedCopies.class,
+    Carrier.class,
+    DeletionGuard.class,
+    RemovedJobs.class,
+    ResultLogs.class,
+    ResultRetention.class,
+    ResultEviction.class
 })
 class RetentionConfiguration {
     /** Soon after the start, because the dead letters of an earlier release depend on their copies until then. */
@@ -105,7 +115,7 @@ class RetentionConfiguration {
     }
 
     @Bean
-    BackgroundWork resultSpace(ResultRetention results) {
+    BackgroundWork resultSpace(ResultEviction results) {
         return BackgroundWork.every("result-space", Stage.HOUSEKEEPING, DISK_CHECK, results::makeRoom);
     }
 

@@ -50,6 +50,7 @@ public record Finding(Reason reason, Severity severity, String text, @Nullable S
         BLOCKED,
         DEAD_LETTERS,
         LOST,
+        RESULTS_LOST,
         HINDERED,
         NO_WORKER,
         BEHIND,

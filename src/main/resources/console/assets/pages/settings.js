@@ -45,7 +45,7 @@ function options(frame, again) {
 const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
 function danger({stream, topic, at}, again) {
-  const carried = topic.carried_size ? ` (plus ${format.size(topic.carried_size)} of older jobs that still wait)` : '';
+  const carried = topic.carried_size ? ` (plus ${format.size(topic.carried_size)} of older jobs that wait or have a result)` : '';
   const messages = format.plural(topic.messages_count, 'message') + carried;
   const purge = () =>
     confirmByName({

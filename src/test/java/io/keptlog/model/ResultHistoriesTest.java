@@ -4,12 +4,14 @@ package io.keptlog.model;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.collect.Maps;
+import io.keptlog.model.server.Machine;
 import io.keptlog.model.server.Server;
 import io.keptlog.model.server.SimulatedServer;
 import io.keptlog.system.harness.Reply;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
@@ -29,6 +31,10 @@ class ResultHistoriesTest extends WrittenHistory {
     /** Returns the reply to the job's acknowledgement. */
     private Reply runWithResult(Group group) {
         send(group.topic);
+        return acknowledgeWith(group, LARGE);
+    }
+
+    private Reply acknowledgeWith(Group group, String result) {
         Claim claim = (Claim) Claim.take(group, "");
         Reply reply = model.api
                 .http(
@@ -36,7 +42,7 @@ class ResultHistoriesTest extends WrittenHistory {
                         claim.path() + "/ack",
                         Map.of(
                                 "results",
-                                List.of(Map.of("offset", claim.offsets().getFirst(), "result", LARGE))))
+                                List.of(Map.of("offset", claim.offsets().getFirst(), "result", result))))
                 .once();
         claim.jobs().forEach(job -> claim.acknowledged(job, true));
         return reply;
@@ -55,6 +61,16 @@ class ResultHistoriesTest extends WrittenHistory {
         assertThat(job.has("result_gone"))
                 .isNotEqualTo(job.path("result").asString("").equals(LARGE));
         return job.has("result");
+    }
+
+    /** Returns the group's findings as JSON, or an empty text if it has none. */
+    private String findings(Group group) {
+        JsonNode found = show(group).required("attention");
+        return found.isEmpty() ? "" : found.toString();
+    }
+
+    private Set<String> payloads(Topic topic) {
+        return Space.names(model.node().machine.segments(Space.directory(topic)).values());
     }
 
     private List<Path> filesWithResults(Topic topic) {
@@ -87,31 +103,226 @@ class ResultHistoriesTest extends WrittenHistory {
     }
 
     @Test
-    void onAShortDiskTheOldestResultsGoFirst() {
-        Group group = group(topic("t0"), "g", "order", "none");
-        runWithResults(group, 20);
-        model.node().machine.leaveFree(50 << 20);
-        idle("5s");
-        assertThat(hasResult(group, 0)).isTrue();
+    void aResultOutlastsTheRetentionOfItsQueueButOtherPayloadsDoNot() {
+        Group queue = queue("q0");
+        set(queue, "result_expiry", "30d");
+        runWithResults(queue, 1);
+        Message plain = send(queue.topic);
+        work(queue);
+        String id = model.api.get(queue.path + "/jobs/0/0").path("message_id").asString();
 
-        runWithResults(group, 20);
-        assertThat(hasResult(group, 0)).isFalse();
-        assertThat(hasResult(group, 39)).isTrue();
+        idle("5d");
+        model.node().end(Server.Ending.STOP);
+        model.node().start();
+        idle("24d");
+
+        assertThat(hasResult(queue, 0)).isTrue();
+        assertThat(model.api
+                        .get(model.stream + "/jobs?scan=false&id=" + id)
+                        .at("/jobs/0/state")
+                        .asString())
+                .isEqualTo("done");
+        assertThat(payloads(queue.topic)).hasSize(1).doesNotContain(plain.name);
+        assertThat(findings(queue)).isEmpty();
+
+        idle("2d");
+        idle("1d");
+        assertThat(payloads(queue.topic)).isEmpty();
+        delete(queue);
+    }
+
+    @Test
+    void theResultOfAJobThatWasDelayedBeyondTheRetentionLastsADay() {
+        Group group = group(topic("t0", "message_expiry", "60s"), "g", "order", "none");
+        send(group.topic, "a", 900);
+        idle("16m");
+        acknowledgeWith(group, LARGE);
+
+        for (int i = 0; i < 4; i++) {
+            idle("350m");
+            assertThat(hasResult(group, 0)).isTrue();
+        }
         delete(group);
     }
 
     @Test
-    void aShortDiskSoonGetsTheSpaceOfALargeSegmentThoughNoNewerResultsFollow() {
+    void resultsStayOnAShortDiskIfTheirSpaceWouldNotEndTheShortage() {
         Group group = group(topic("t0"), "g", "order", "none");
         runWithResults(group, 80);
         model.node().machine.leaveFree(50 << 20);
+        model.disturbed = true;
+
+        idle("2h");
+
+        assertThat(hasResult(group, 0)).isTrue();
+        assertThat(findings(group)).isEmpty();
+        model.calm();
+        delete(group);
+    }
+
+    @Test
+    void theOldestResultsGoIfThatEndsTheShortageAndAFindingSaysSo() {
+        Group group = group(topic("t0"), "g", "order", "none");
+        runWithResults(group, 20);
+        model.node().machine.leaveShortBy(100_000);
+        model.disturbed = true;
+        idle("5s");
+        assertThat(hasResult(group, 0)).isTrue();
+
+        model.calm();
+        runWithResults(group, 20);
+        model.node().machine.leaveShortBy(100_000);
+        model.disturbed = true;
+        idle("5s");
+        assertThat(hasResult(group, 0)).isFalse();
+        assertThat(hasResult(group, 39)).isTrue();
+
+        model.calm();
+        model.node().end(Server.Ending.STOP);
+        model.node().start();
+        assertThat(findings(group)).contains("results_lost", "disk");
+        idle("25h");
+        assertThat(findings(group)).isEmpty();
+        delete(group);
+    }
+
+    /** The model knows nothing of these jobs. */
+    private void runLargeJobsWithSmallResults(Group group, int jobs) {
+        for (int i = 0; i < jobs; i++) {
+            model.api.http("POST", group.topic.path + "/events", LARGE).insist();
+            JsonNode claim =
+                    model.api.http("POST", group.path + "/claims", "").insist().json();
+            model.api
+                    .http(
+                            "POST",
+                            group.path + "/claims/" + claim.path("claim_id").asString() + "/ack",
+                            Map.of(
+                                    "results",
+                                    List.of(Map.of(
+                                            "offset",
+                                            claim.at("/events/0/offset").asLong(),
+                                            "result",
+                                            1))))
+                    .insist();
+        }
+    }
+
+    @Test
+    void jobsThatAFullDiskCannotCarryDoNotStopRetention() {
+        Group group = group(topic("t0", "message_expiry", "20m"), "g", "order", "none");
+        runLargeJobsWithSmallResults(group, 40);
+        idle("10m");
+        model.node().machine.leaveFree(0);
+        model.disturbed = true;
+
+        idle("20m");
+
+        assertThat(filesWithResults(group.topic)).isEmpty();
+        assertThat(findings(group)).contains("results_lost", "disk");
+        model.calm();
+        delete(group);
+    }
+
+    @Test
+    void aShortageCostsNoMoreCarriedJobsThanEndIt() {
+        Group group = group(topic("t0", "max_topic_size", "1MiB", "segment_size", "1MiB"), "g", "order", "none");
+        for (int round = 0; round < 3; round++) {
+            runLargeJobsWithSmallResults(group, 60);
+            idle("1m");
+            idle("370m");
+        }
+        model.node().machine.leaveShortBy(1 << 20);
+        model.disturbed = true;
+
+        for (int i = 0; i < 4; i++) {
+            idle("20m");
+        }
+
+        assertThat(LongStream.of(59, 60).mapToObj(offset -> model.api
+                        .http("GET", group.path + "/jobs/0/" + offset, "")
+                        .insist(404)
+                        .json()
+                        .has("result")))
+                .containsExactly(false, true);
+        model.calm();
+        model.api.http("DELETE", group.topic.path, "").insist();
+        group.topic.deleted();
+    }
+
+    @Test
+    void theMessagesThatStayForResultsCountAsTheirSpace() {
+        Group group = group(topic("t0", "message_expiry", "60s"), "g", "order", "none");
+        runLargeJobsWithSmallResults(group, 40);
+        idle("10m");
+        assertThat(model.api.get(group.path + "/jobs/0/0").has("result")).isTrue();
+        assertThat(findings(group)).isEmpty();
+        model.node().machine.leaveShortBy(1 << 20);
+        model.disturbed = true;
+
+        idle("2h");
+        idle("10m");
+
+        assertThat(filesWithResults(group.topic)).isEmpty();
+        assertThat(findings(group)).contains("results_lost");
+        model.calm();
+        delete(group);
+    }
+
+    @Test
+    void aFullDiskSoonGetsTheSpaceOfALargeSegmentThoughNoNewerResultsFollow() {
+        Group group = group(topic("t0"), "g", "order", "none");
+        runWithResults(group, 80);
+        model.node().machine.leaveFree(10 << 20);
         model.disturbed = true;
 
         idle("2m");
 
         assertThat(filesWithResults(group.topic)).isEmpty();
         assertThat(hasResult(group, 0)).isFalse();
+        assertThat(findings(group)).contains("results_lost");
         model.calm();
+        delete(group);
+    }
+
+    @Test
+    void aFlippedBitCostsOnlyTheResultsBesideIt() {
+        Group group = group(topic("t0"), "g", "order", "none");
+        for (int i = 0; i < 5; i++) {
+            runWithResults(group, 1);
+        }
+        Path file = filesWithResults(group.topic).getFirst();
+        model.node().end(Server.Ending.STOP);
+        // The last result lies beside the root of the tree.
+        Machine machine = model.node().machine;
+        machine.write(file, machine.segments(file.getParent()).get(file).lastIndexOf(LARGE), new byte[] {'s'});
+        model.node().start();
+
+        assertThat(LongStream.range(0, 5).mapToObj(offset -> hasResult(group, offset)))
+                .containsExactly(true, true, true, true, false);
+        assertThat(findings(group)).contains("results_lost", "damaged");
+        Disturbances.resolveReports(model);
+        runWithResults(group, 20);
+        model.node().end(Server.Ending.STOP);
+        model.node().start();
+        assertThat(LongStream.range(0, 25).filter(offset -> !hasResult(group, offset)))
+                .containsExactly(4L);
+        delete(group);
+    }
+
+    @Test
+    void aDamagedResultIsReportedThoughItsTreeIsIntact() {
+        Group group = group(topic("t0"), "g", "order", "none");
+        runWithResults(group, 1);
+        runWithResults(group, 1);
+        Path file = filesWithResults(group.topic).getFirst();
+        model.node().end(Server.Ending.STOP);
+        Machine machine = model.node().machine;
+        machine.write(file, machine.segments(file.getParent()).get(file).indexOf(LARGE), new byte[] {'s'});
+        model.node().start();
+
+        assertThat(hasResult(group, 0)).isFalse();
+        assertThat(hasResult(group, 1)).isTrue();
+        assertThat(findings(group)).contains("results_lost", "damaged");
         delete(group);
     }
 
@@ -124,6 +335,7 @@ class ResultHistoriesTest extends WrittenHistory {
         assertThat(runWithResult(group).expect(200).header("Keptlog-Warning"))
                 .contains("result_not_kept", "nearly full");
         assertThat(hasResult(group, 0)).isFalse();
+        assertThat(findings(group)).contains("results_lost", "disk");
 
         model.calm();
         runWithResults(group, 1);

@@ -81,8 +81,53 @@ final class Results {
         certain = null;
     }
 
-    /** Asks for the newest jobs of the group that workers have acknowledged. */
+    /** Returns whether the job may have a result that is not older than this, and that keeps its message. */
+    boolean mayHaveOneSince(long millis) {
+        return possible.stream().anyMatch(one -> one.json != null && one.millis >= millis);
+    }
+
     static void check(Group group) {
+        checkNewest(group);
+        requireLasting(group);
+    }
+
+    /** Asks for the oldest results that must still exist, whether or not retention has deleted their jobs' segments. */
+    private static void requireLasting(Group group) {
+        List<Job> owed = group.jobs()
+                .filter(job -> job.results.mustLast())
+                .limit(ASKED_MAX)
+                .toList();
+        for (Job job : owed) {
+            Reply reply = group.topic
+                    .model
+                    .api
+                    .http("GET", group.path + "/jobs/" + job.message.partition + "/" + job.message.offset, "")
+                    .insist(404);
+            // The call may have taken time, or have met a crash.
+            if (job.results.mustLast()) {
+                Rule.RESULT_IS_THE_JOBS_OWN.require(
+                        reply.json().has("result"), "%s has not kept its result: %s", job, reply);
+                job.results.require(reply);
+            }
+        }
+    }
+
+    private boolean mustLast() {
+        return certain != null
+                && certain.json != null
+                && !mayBeGone(certain)
+                && isKnown()
+                && job.message.stored
+                && job.message.offset != Message.UNKNOWN;
+    }
+
+    /** Returns whether the model knows all acknowledgements of the job's only message. */
+    private boolean isKnown() {
+        return job.appends() == 1 && job.message.addressedAppends == 0 && !job.group.topic.inherited;
+    }
+
+    /** Asks for the newest jobs of the group that workers have acknowledged. */
+    private static void checkNewest(Group group) {
         List<JsonNode> events = group.topic.events().reversed().stream()
                 .filter(event ->
                         !group.job(group.topic.identify(event)).results.possible.isEmpty())
@@ -106,7 +151,7 @@ final class Results {
         JsonNode shown = reply.json();
         boolean isDone = shown.path("state").asString().equals("done");
         Rule.RESULT_IS_THE_JOBS_OWN.require(isDone || !shown.has("result"), "%s is not done, but has a result", job);
-        if (!isDone || job.appends() != 1 || job.message.addressedAppends > 0 || job.group.topic.inherited) {
+        if (!isDone || !isKnown()) {
             return;
         }
         List<Sent> allowed = certain == null ? possible : List.of(certain);
@@ -128,10 +173,10 @@ final class Results {
 
     private boolean mayBeGone(Sent sent) {
         Model model = job.group.topic.model;
-        return sent.json == null
-                ? job.group.hasResults
-                : sent.mayBeDropped
+        // Even a job without a result may show that it is gone, but only when a result could be.
+        return (sent.json != null || job.group.hasResults)
+                && (sent.mayBeDropped
                         || model.diskWasShort
-                        || model.latest() - sent.millis >= job.group.shortestResultExpiryMillis;
+                        || model.latest() - sent.millis >= job.group.shortestResultExpiryMillis);
     }
 }

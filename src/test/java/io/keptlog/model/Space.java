@@ -21,6 +21,9 @@ final class Space {
     /** Retention checks once a minute. A message may need two checks to leave its partition, and two to leave the carry log. */
     private static final Duration CHECKS = Duration.ofMinutes(5);
 
+    /** A result leaves within a quarter of its expiry after that has passed. */
+    private static final Duration RESULT_LEAVES = CHECKS.plusSeconds(Swarm.LONGEST_SECONDS * 5L / 4);
+
     private static final int ROUNDS = 4;
 
     private Space() {}
@@ -73,7 +76,6 @@ final class Space {
         model.awaitLatest();
         model.node().machine.leaveFree(50 << 20);
         model.disturbed = true;
-        model.diskWasShort = true;
         long begun = model.now();
         model.idle(Duration.ofMinutes(10));
         for (Topic topic : model.topics().toList()) {
@@ -120,7 +122,8 @@ final class Space {
         List<Message> finished = topic.messages()
                 .filter(message -> !message.copy
                         && message.dueMillis < model.now()
-                        && message.jobs().allMatch(Job::isFinished))
+                        && message.jobs().allMatch(Job::isFinished)
+                        && message.jobs().noneMatch(Space::mayStayForItsResult))
                 .toList();
         for (int round = 0; round < ROUNDS; round++) {
             model.idle(timeToLeave(topic).dividedBy(2));
@@ -130,6 +133,11 @@ final class Space {
         Set<String> kept = onDisk(topic);
         kept.retainAll(finished.stream().map(message -> message.name).toList());
         Rule.HOLDER_PAYS.require(kept.isEmpty(), "%s keeps the finished %s while %s fails", topic, kept, failing);
+    }
+
+    private static boolean mayStayForItsResult(Job job) {
+        return job.results.mayHaveOneSince(
+                job.group.topic.model.now() - RESULT_LEAVES.multipliedBy(2).toMillis());
     }
 
     private static Duration timeToLeave(Topic topic) {
@@ -143,6 +151,9 @@ final class Space {
         model.topics()
                 .filter(topic -> topic.expiryMillis() == 0)
                 .forEach(topic -> Topics.set(topic, Map.of("message_expiry", "60s")));
+        if (model.groups().anyMatch(group -> group.hasResults)) {
+            letResultsExpire(model, model.groups().toList());
+        }
         // An event for later expires only after it is due.
         long untilDue = model.topics()
                 .flatMap(Topic::messages)
@@ -172,15 +183,19 @@ final class Space {
         model.calm();
         Disturbances.resolveReports(model);
         model.awaitLatest();
-        for (int round = 0; round < 2; round++) {
-            // Looking at a group loads it, which moves its last results to their log.
-            topic.groups.forEach(group -> model.api.get(group.path + "/jobs"));
-            model.idle(CHECKS.plusSeconds(Swarm.LONGEST_SECONDS * 5L / 4));
-        }
+        letResultsExpire(model, topic.groups);
         model.node()
                 .machine
                 .segments(directory(topic))
                 .forEach((file, content) -> Rule.FINISHED_IS_GONE.require(
                         !content.contains("padding"), "expired results are still in %s", file));
+    }
+
+    private static void letResultsExpire(Model model, List<Group> groups) {
+        for (int round = 0; round < 2; round++) {
+            // Looking at a group loads it, which moves its last results to their log.
+            groups.forEach(group -> model.api.get(group.path + "/jobs"));
+            model.idle(RESULT_LEAVES);
+        }
     }
 }

@@ -293,7 +293,7 @@ class CarriedJobsIT {
     /** Of one copy. The carried jobs count twice, which is the most that they take. */
     private long bytesInLedgers() {
         return Quantities.bytes(root.get(jobs.topic).expect(200).text("/size")).orElseThrow()
-                + 2L * JOB_BYTES * jobs.waiting.size();
+                + 2L * JOB_BYTES * (jobs.waiting.size() + (waitsForRetention ? jobs.sent / JOBS_PER_MEGABYTE : 0));
     }
 
     /** A topic with one group, whose jobs have their offset as their key. */
@@ -359,21 +359,21 @@ class CarriedJobsIT {
             String results = json.path("events")
                     .valueStream()
                     .map(event -> event.path("offset").asLong())
-                    .filter(offset -> waitsForRetention && !isDead(offset))
+                    .filter(offset -> waitsForRetention && offset == sent - 1)
                     .map(offset -> "{'offset': " + offset + ", 'result': '" + result(offset) + "'}")
                     .collect(Collectors.joining(",", "{'results': [", "]}"));
             group().post(below + "/ack", results).expect(200);
         }
 
-        /** The results of one megabyte of jobs are enough to be moved to the result log. */
+        /** Only the last job of each megabyte has a result, which keeps it. Two results are enough to be moved to their log. */
         private static String result(long offset) {
-            return text(offset).substring(0, 300);
+            return text(offset).repeat(10);
         }
 
-        /** Checks a result that may still be in the group's records, and an older one. */
+        /** Checks a result that may still be in the group's records, and the first one, whose job was carried long ago. */
         void requireLastResults() {
             if (waitsForRetention && sent > 0) {
-                for (long offset : List.of(sent - 1, sent - 3 * JOBS_PER_MEGABYTE - 1)) {
+                for (long offset : List.of(sent - 1, JOBS_PER_MEGABYTE - 1L)) {
                     String job = group().path() + "/jobs/0/" + offset;
                     // The result log can have another owner than its partition, and so can fail over later.
                     Await.until(

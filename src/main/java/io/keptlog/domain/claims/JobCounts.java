@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param balance null from such a broker
  * @param limited ready jobs and due retries that wait for the limit of their key; null from a broker before 0.8.0
  * @param stalled those of them whose key has long been full of running jobs, which may hang; null from a broker before 0.9.0
+ * @param resultLoss the last one of the past day; null if there was none, and from a broker before 0.9.0
  */
 public record JobCounts(
         long scheduled,
@@ -26,8 +27,9 @@ public record JobCounts(
         @Nullable Boolean atLimit,
         @Nullable Balance balance,
         @Nullable Long limited,
-        @Nullable Long stalled) {
-    public static final JobCounts NONE = new JobCounts(0, 0, 0, 0, 0, 0, false, null, 0L, 0L);
+        @Nullable Long stalled,
+        @Nullable ResultLoss resultLoss) {
+    public static final JobCounts NONE = new JobCounts(0, 0, 0, 0, 0, 0, false, null, 0L, 0L, null);
 
     public boolean waitsForLimit() {
         return Boolean.TRUE.equals(atLimit);
@@ -47,7 +49,8 @@ public record JobCounts(
     }
 
     public JobCounts waitingForLimit() {
-        return new JobCounts(scheduled, held, dead, done, failed, hinderedPartitions, true, balance, limited, stalled);
+        return new JobCounts(
+                scheduled, held, dead, done, failed, hinderedPartitions, true, balance, limited, stalled, resultLoss);
     }
 
     public Balance balanceOrNone() {
@@ -68,7 +71,8 @@ public record JobCounts(
                         atLimit,
                         Balance.of(done, lost, lagBesidesDead + scheduled + dead),
                         limited,
-                        stalled);
+                        stalled,
+                        resultLoss);
     }
 
     public JobCounts plus(JobCounts other) {
@@ -82,6 +86,7 @@ public record JobCounts(
                 waitsForLimit() || other.waitsForLimit(),
                 balanceOrNone().plus(other.balanceOrNone()),
                 limitedJobs() + other.limitedJobs(),
-                stalledJobs() + other.stalledJobs());
+                stalledJobs() + other.stalledJobs(),
+                ResultLoss.later(resultLoss, other.resultLoss));
     }
 }

@@ -3,6 +3,7 @@ package io.keptlog.service.carry;
 
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
+import com.google.common.primitives.Longs;
 import io.keptlog.claims.GroupStart;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
@@ -24,10 +25,12 @@ import io.keptlog.service.retention.WaitingJobs;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
+import io.keptlog.storage.PartitionLog.SealedSegment;
 import io.keptlog.storage.carry.CarryLog;
 import io.keptlog.storage.carry.CarryWriter;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -44,6 +47,9 @@ public final class Carrier implements WaitingJobs {
     /** Their directories are in memory at once. */
     private static final int CHECKED_BATCHES = 64;
 
+    /** A full disk costs no results if retention has less than this to delete. */
+    private static final long WORTH_RESULTS_BYTES = 1 << 20;
+
     private final Catalog catalog;
     private final OpenLogs openLogs;
     private final Needs needs;
@@ -54,6 +60,10 @@ public final class Carrier implements WaitingJobs {
     /** The events before this offset that are not due yet are in the carry log. Segments that wait for the archive are thus read only once. */
     private final Cache<Opened, Long> scannedEnds =
             Caffeine.newBuilder().expireAfterAccess(Duration.ofHours(1)).build();
+
+    /** By the incarnation of the partition; see {@link #bytesForResults}. */
+    private final Cache<Long, Long> bytesForResults =
+            Caffeine.newBuilder().expireAfterWrite(Duration.ofHours(1)).build();
 
     /** The options and groups decide which events must be carried, so a scan with others does not count. */
     private record Opened(long incarnation, long epoch, TopicEntry.TopicOptions options, Set<Integer> groups) {}
@@ -110,17 +120,16 @@ public final class Carrier implements WaitingJobs {
         LogStatus status = log.status();
         long first = status.firstOffset();
         long end = Math.min(endOffset, retriedCopies.oldestNeeded(spec));
-        var pass = new Pass(
-                topic,
-                log,
-                new Opened(
-                        spec.incarnation(),
-                        status.epoch(),
-                        topic.options(),
-                        Set.copyOf(topic.groups().keySet())),
-                first,
-                end);
+        var opened = new Opened(
+                spec.incarnation(),
+                status.epoch(),
+                topic.options(),
+                Set.copyOf(topic.groups().keySet()));
+        var pass = new Pass(topic, log, opened, first, end, true);
         pass.run();
+        if (pass.failure != null && pass.failure.code() == ErrorCode.NO_SPACE) {
+            pass = makeRoom(pass);
+        }
         CarryLog carry = openLogs.carryLog(catalog, spec);
         if (carry == null) {
             return new Cleared(pass.reached, pass.outOfTime, pass.failure);
@@ -133,6 +142,33 @@ public final class Carrier implements WaitingJobs {
                 ? carry.firstWrittenSince(archive.deletableEnd(stored.spec()), first, pass.reached)
                 : pass.reached;
         return new Cleared(safe, pass.outOfTime || safe < pass.reached, pass.failure);
+    }
+
+    /**
+     * A full disk has no room to carry the jobs that have results. If those keep even the first segment, they go with it,
+     * because acknowledgements need the space. That makes room to carry the jobs of the other segments.
+     */
+    private Pass makeRoom(Pass failed) {
+        List<SealedSegment> due = failed.log.sealedSegments().stream()
+                .filter(segment -> segment.endOffset() <= failed.end)
+                .toList();
+        if (due.stream().mapToLong(SealedSegment::sizeBytes).sum() < WORTH_RESULTS_BYTES
+                || failed.reached >= due.getFirst().endOffset()) {
+            return failed;
+        }
+        var pass = new Pass(
+                failed.topic,
+                failed.log,
+                failed.opened,
+                failed.reached,
+                due.getFirst().endOffset(),
+                false);
+        pass.run();
+        if (pass.reached < pass.end) {
+            return failed;
+        }
+        needs.giveUpResults(failed.topic, failed.log.spec(), failed.reached, pass.end);
+        return pass;
     }
 
     /** Only the messages in the log show that it was cut below a group's start, so that is stored before they go. */
@@ -165,6 +201,7 @@ public final class Carrier implements WaitingJobs {
         private final PartitionLog log;
         private final Opened opened;
         private final long end;
+        private final boolean keepsResults;
         private final Deadline enough = Deadline.inMillis(READING_MAX_MILLIS);
         /** Everything before it that is needed is in the carry log. */
         private long reached;
@@ -175,12 +212,13 @@ public final class Carrier implements WaitingJobs {
         private boolean outOfTime;
         private @Nullable KeptlogException failure;
 
-        Pass(TopicEntry topic, PartitionLog log, Opened opened, long first, long end) {
+        Pass(TopicEntry topic, PartitionLog log, Opened opened, long first, long end, boolean keepsResults) {
             this.topic = topic;
             this.log = log;
             this.opened = opened;
             this.reached = first;
             this.end = end;
+            this.keepsResults = keepsResults;
         }
 
         void run() {
@@ -207,13 +245,15 @@ public final class Carrier implements WaitingJobs {
             if (carry != null && carry.has(reached)) {
                 scanned = Math.min(scanned, Math.max(carry.endOfBatches(reached, CHECKED_BATCHES), reached + 1));
             }
-            Needs.Page page = needs.page(topic, log.spec(), reached, reached < scanned ? scanned : end, dueAfterMillis);
+            Needs.Page all = needs.page(topic, log.spec(), reached, reached < scanned ? scanned : end, dueAfterMillis);
+            Needs.Page page = keepsResults ? all : all.withoutResults();
             // A group was reset a moment ago, and holds the rest.
             long pageEnd = Math.min(page.endOffset(), page.unseenOffset());
             if (pageEnd <= reached) {
                 return false;
             }
-            boolean needsNone = dueAfterMillis == Long.MAX_VALUE && page.offsets().length == 0;
+            boolean needsNone =
+                    dueAfterMillis == Long.MAX_VALUE && page.offsets().length == 0 && page.withResults().length == 0;
             if (needsNone || (pageEnd <= scanned && hasAll(carry, page, pageEnd))) {
                 reached = pageEnd;
                 return true;
@@ -243,12 +283,13 @@ public final class Carrier implements WaitingJobs {
         }
 
         private boolean hasAll(@Nullable CarryLog carry, Needs.Page page, long pageEnd) {
-            Set<Long> carried = carry == null || page.offsets().length == 0
+            long[] needed = Longs.concat(page.offsets(), page.withResults());
+            Set<Long> carried = carry == null || needed.length == 0
                     ? Set.of()
                     : carry.list(reached, pageEnd).stream()
                             .map(CarryLog.Entry::offset)
                             .collect(Collectors.toSet());
-            return Arrays.stream(page.offsets()).allMatch(offset -> offset >= pageEnd || carried.contains(offset));
+            return Arrays.stream(needed).allMatch(offset -> offset >= pageEnd || carried.contains(offset));
         }
 
         private CarryLog createLog() {
@@ -268,11 +309,22 @@ public final class Carrier implements WaitingJobs {
 
     @Override
     public long carriedBytes(TopicEntry topic) {
-        return topic.carrySpecs().stream()
+        long all = topic.carrySpecs().stream()
                 .map(openLogs::statusNow)
                 .filter(Objects::nonNull)
                 .mapToLong(LogStatus::sizeBytes)
                 .sum();
+        return Math.max(
+                0, all - topic.specs().stream().mapToLong(this::bytesForResults).sum());
+    }
+
+    @Override
+    public long bytesForResults(PartitionSpec partition) {
+        return Objects.requireNonNullElse(bytesForResults.getIfPresent(partition.incarnation()), 0L);
+    }
+
+    void countedForResults(PartitionSpec partition, long bytes) {
+        bytesForResults.put(partition.incarnation(), bytes);
     }
 
     /** Of the partition with the largest carry log. */

@@ -49,7 +49,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A job can be looked up only while its message exists, so a finished job's message stays for a {@link JobGrace grace period}. The
  * cleaner notes which messages are finished, and drops those only when that note is as old as the period. Then it takes
- * the next note, so a message stays for one to two periods. A restart loses the notes, which only keeps messages longer.
+ * the next note, so a message stays for one to two periods. A job with a result counts as finished only once retention
+ * has deleted that result. A restart loses the notes, which only keeps messages longer.
  *
  * <p>It also carries the dead letters whose originals an earlier release has deleted, from their copies.
  */
@@ -66,6 +67,12 @@ public final class CarryCleaner implements AutoCloseable {
     private static final long PAUSE_MAX_MICROS = TimeUnit.MINUTES.toMicros(15);
     /** A pass that is quicker than this is made in every round. */
     private static final long QUICK_MICROS = 200_000;
+
+    /** A rewrite deletes the segments that it has emptied whenever it has written this much, so that it needs little space. */
+    private static final long DELETES_AFTER_BYTES = 64 << 20;
+
+    /** On a short disk, a rewrite is worth its cost if it ends the shortage, or frees one part in so many of the log. */
+    private static final int SHORT_DISK_PARTS = 8;
 
     private static final Duration SEAL_WAIT = Duration.ofSeconds(5);
 
@@ -192,6 +199,8 @@ public final class CarryCleaner implements AutoCloseable {
             boolean isShort = disk.isShort();
             Predicate<Entry> mayGo = entry -> isShort || state.afterGrace.contains(entry.offset());
             Count count = count(topic, log, carry, mayGo);
+            double storedShare = (double) status.sizeBytes() / (status.sizeBytes() + status.savedBytes());
+            carrier.countedForResults(log.spec(), (long) (storedShare * count.resultBytes));
             if (state.inGrace == null && count.inGrace > 0) {
                 state.inGrace = count.finished;
                 state.notedAtMicros = needs.nowMicros();
@@ -202,13 +211,23 @@ public final class CarryCleaner implements AutoCloseable {
             boolean isDue = !isShort
                     && count.droppable > 0
                     && isOlder(carry, leaveMicros - 2 * JobGrace.micros(topic.options()));
-            if (status.sizeBytes() + status.savedBytes() > 2 * count.keptBytes
+            long storedBytes = status.sizeBytes() + status.savedBytes();
+            // Results that were deleted to end a shortage free most of their space only through a rewrite.
+            boolean freesSpace = isShort
+                    && count.droppable > 0
+                    && storedBytes - count.keptBytes >= Math.min(disk.missingBytes(), storedBytes / SHORT_DISK_PARTS);
+            if (storedBytes > 2 * count.keptBytes
+                    || freesSpace
                     || (storedMessages > count.kept && isOlder(carry, leaveMicros))
                     || isDue) {
-                state.rewritten = rewrite(log, stored, mayGo);
+                rewrite(log, stored, mayGo, state);
             }
             state.tookMicros = needs.nowMicros() - state.countedAtMicros;
         }
+        deleteRewritten(log, stored, state);
+    }
+
+    private void deleteRewritten(PartitionLog log, PartitionLog stored, Progress state) {
         Rewritten rewritten = state.rewritten;
         if (rewritten != null && archive.deletableEnd(stored.spec()) >= rewritten.endPosition) {
             CarryWriter.awaitDurable(
@@ -261,11 +280,13 @@ public final class CarryCleaner implements AutoCloseable {
 
     /**
      * @param kept the messages that a rewrite would keep, including those in their grace period
+     * @param resultBytes the part of {@code keptBytes} that only results need
      * @param inGrace the finished messages that must still stay
      * @param droppable the finished messages that may go
      * @param finished both of these kinds
      */
-    private record Count(long kept, long keptBytes, long inGrace, long droppable, FinishedCopies finished) {}
+    private record Count(
+            long kept, long keptBytes, long resultBytes, long inGrace, long droppable, FinishedCopies finished) {}
 
     private Count count(TopicEntry topic, PartitionLog log, CarryLog carry, Predicate<Entry> mayGo) {
         long first = log.status().firstOffset();
@@ -273,16 +294,21 @@ public final class CarryCleaner implements AutoCloseable {
         var finished = new FinishedCopies.Builder();
         long keptCount = 0;
         long keptBytes = 0;
+        long resultBytes = 0;
         long inGrace = 0;
         long droppable = 0;
         for (long from = carry.firstOffset(); carry.has(from); ) {
             Needs.Page page =
                     needs.page(topic, log.spec(), from, carry.endOfBatches(from, PAGE_BATCHES), dueAfterMillis);
             var kept = new ArrayList<Entry>();
+            var forResults = new ArrayList<Entry>();
             for (Entry entry : list(log, carry, from, page)) {
                 if (isNeeded(entry, page, first)) {
                     finished.addNeeded();
                     kept.add(entry);
+                    if (entry.offset() < first && !page.mustRun(entry.offset(), entry.deliverAtMillis())) {
+                        forResults.add(entry);
+                    }
                 } else if (mayGo.test(entry)) {
                     finished.addFinished(entry.offset());
                     droppable++;
@@ -294,9 +320,10 @@ public final class CarryCleaner implements AutoCloseable {
             }
             keptCount += kept.size();
             keptBytes += CarryWriter.storedBytes(kept);
+            resultBytes += CarryWriter.storedBytes(forResults);
             from = page.endOffset();
         }
-        return new Count(keptCount, keptBytes, inGrace, droppable, finished.build());
+        return new Count(keptCount, keptBytes, resultBytes, inGrace, droppable, finished.build());
     }
 
     private static List<Entry> list(PartitionLog log, CarryLog carry, long fromOffset, Needs.Page page) {
@@ -315,7 +342,7 @@ public final class CarryCleaner implements AutoCloseable {
         return status.state() == LogStatus.State.OPEN ? status.endOffset() : Long.MAX_VALUE;
     }
 
-    private Rewritten rewrite(PartitionLog log, PartitionLog stored, Predicate<Entry> mayGo) {
+    private void rewrite(PartitionLog log, PartitionLog stored, Predicate<Entry> mayGo, Progress state) {
         guard.requireNoDoubt(log.spec());
         guard.requireRestoreSeen(log.spec());
         stored.sealActive(Deadline.in(SEAL_WAIT));
@@ -323,6 +350,7 @@ public final class CarryCleaner implements AutoCloseable {
         CarryLog carry = carryLog(log);
         // What the carrier adds meanwhile is new already.
         long end = carry.endOfBatches(0, Integer.MAX_VALUE);
+        long sizeAfterDeleting = stored.status().sizeBytes();
         for (long from = carry.firstOffset(); from < end; ) {
             RewindLock.Stamp stamp = openLogs.rewindLock(log.spec()).stamp();
             TopicEntry topic = needs.latestTopic(log.spec());
@@ -342,8 +370,17 @@ public final class CarryCleaner implements AutoCloseable {
                     () -> needs.latestTopic(log.spec()).keepsMessagesLike(topic), RewindLock.DELETION_WAIT_MILLIS);
             stamp.ifValid(() -> write(writer, log, page, kept, new long[0]));
             from = page.endOffset();
+            if (stored.status().sizeBytes() - sizeAfterDeleting >= DELETES_AFTER_BYTES) {
+                if (state.rewritten == null) {
+                    state.rewritten = new Rewritten(
+                            carry.firstUsedPosition(), stored.status().endOffset());
+                }
+                deleteRewritten(log, stored, state);
+                sizeAfterDeleting = stored.status().sizeBytes();
+            }
         }
-        return new Rewritten(carry.firstUsedPosition(), stored.status().endOffset());
+        state.rewritten =
+                new Rewritten(carry.firstUsedPosition(), stored.status().endOffset());
     }
 
     /** Those whose copies are gone or damaged are left to their groups. */

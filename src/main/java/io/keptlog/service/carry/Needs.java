@@ -12,10 +12,13 @@ import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.DeadLetterCopy;
+import io.keptlog.domain.claims.ResultLoss;
+import io.keptlog.domain.claims.ResultOffsets;
 import io.keptlog.domain.claims.Unfinished;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.service.Micros;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.InstantSource;
 import java.util.Arrays;
@@ -24,7 +27,10 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 
-/** Finds out which messages of a partition must outlive their segments: the jobs of its groups, and the events that have not had their time. Thread-safe. */
+/**
+ * Finds out which messages of a partition must outlive their segments: the unfinished jobs of its groups, the jobs whose
+ * results are still kept, and the events that have not had their time. Thread-safe.
+ */
 public final class Needs {
     private static final int ASKING_MAX_MILLIS = 5_000;
 
@@ -71,11 +77,26 @@ public final class Needs {
     /**
      * What all groups together need in the first part of a range; see {@link Unfinished}.
      *
+     * @param withResults the jobs whose results are kept, in ascending order. A job is found only through its message
      * @param dueAfterMillis an event whose time is later is needed too, for the groups that have not begun
      */
     record Page(
-            long[] offsets, long endOffset, long unseenOffset, Map<Long, DeadLetterCopy> copies, long dueAfterMillis) {
+            long[] offsets,
+            long[] withResults,
+            long endOffset,
+            long unseenOffset,
+            Map<Long, DeadLetterCopy> copies,
+            long dueAfterMillis) {
         boolean includes(long offset, long deliverAtMillis) {
+            return mustRun(offset, deliverAtMillis) || Arrays.binarySearch(withResults, offset) >= 0;
+        }
+
+        Page withoutResults() {
+            return new Page(offsets, new long[0], endOffset, unseenOffset, copies, dueAfterMillis);
+        }
+
+        /** Returns whether the message is needed for more than a result. */
+        boolean mustRun(long offset, long deliverAtMillis) {
             return deliverAtMillis > dueAfterMillis
                     || offset >= unseenOffset
                     || Arrays.binarySearch(offsets, offset) >= 0;
@@ -85,6 +106,7 @@ public final class Needs {
     /** @param dueAfterMillis from {@link #dueAfterMillis} */
     Page page(TopicEntry topic, PartitionSpec partition, long fromOffset, long toOffset, long dueAfterMillis) {
         var offsets = LongStream.builder();
+        var withResults = LongStream.builder();
         Map<Long, DeadLetterCopy> copies = new HashMap<>();
         long end = toOffset;
         long unseen = Long.MAX_VALUE;
@@ -96,14 +118,48 @@ public final class Needs {
                 end = Math.min(end, one.endOffset());
                 unseen = Math.min(unseen, one.unseenOffset());
             }
+            // This question comes second, so that a job that ends between the two is in one of the replies.
+            if (fromOffset < end && keepsResults(group)) {
+                ResultOffsets results = results(partition, group, fromOffset, end);
+                Arrays.stream(results.offsets()).forEach(withResults);
+                end = Math.min(end, results.endOffset());
+            }
         }
-        long pageEnd = end;
-        return new Page(
-                offsets.build().filter(o -> o < pageEnd).sorted().distinct().toArray(),
-                pageEnd,
-                unseen,
-                copies,
-                dueAfterMillis);
+        return new Page(before(end, offsets), before(end, withResults), end, unseen, copies, dueAfterMillis);
+    }
+
+    private boolean keepsResults(GroupEntry group) {
+        return group.protectsJobs() && catalog.uses(Format.MANAGE_JOBS);
+    }
+
+    private ResultOffsets results(PartitionSpec partition, GroupEntry group, long fromOffset, long toOffset) {
+        return router.call(
+                partition,
+                group.id(),
+                new ClaimCall.ListResults(fromOffset, toOffset),
+                Deadline.inMillis(ASKING_MAX_MILLIS));
+    }
+
+    /** Records a loss in each group that has results in this range, because their jobs are about to be deleted. */
+    void giveUpResults(TopicEntry topic, PartitionSpec partition, long fromOffset, long toOffset) {
+        for (GroupEntry group : topic.groups().values()) {
+            if (keepsResults(group)
+                    && results(partition, group, fromOffset, toOffset).offsets().length > 0) {
+                boolean unused = router.call(
+                        partition,
+                        group.id(),
+                        new ClaimCall.NoteResultLoss(ResultLoss.Cause.DISK_SPACE),
+                        Deadline.inMillis(ASKING_MAX_MILLIS));
+            }
+        }
+    }
+
+    private static long[] before(long end, LongStream.Builder offsets) {
+        return offsets.build()
+                .filter(offset -> offset < end)
+                .sorted()
+                .distinct()
+                .toArray();
     }
 
     /**

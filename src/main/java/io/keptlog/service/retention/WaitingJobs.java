@@ -2,6 +2,7 @@
 package io.keptlog.service.retention;
 
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.storage.PartitionLog;
@@ -21,7 +22,7 @@ public interface WaitingJobs {
     long oldestJob(PartitionLog log, GroupEntry group, long endOffset);
 
     /**
-     * Carries the waiting jobs, and the events that are not due yet, out of the first segments.
+     * Carries the waiting jobs, the jobs whose results are kept, and the events that are not due yet, out of the first segments.
      *
      * @param endOffset that of a sealed segment
      * @param awaitsArchive whether the segments must stay until the archive has what was carried
@@ -35,8 +36,14 @@ public interface WaitingJobs {
      */
     record Cleared(long endOffset, boolean moreSoon, @Nullable KeptlogException failure) {}
 
-    /** The stored size of all that was carried out of the topic. */
+    /** The stored size of all that was carried out of the topic, except for {@link #bytesForResults}. */
     long carriedBytes(TopicEntry topic);
+
+    /**
+     * Returns the stored size of the carried messages that stay only because their jobs have results, as of the last
+     * count. Only the server that owns the carry log counts them, and the others return 0.
+     */
+    long bytesForResults(PartitionSpec partition);
 
     /** Who needs the oldest carried message; null if there is none. */
     @Nullable

@@ -15,6 +15,7 @@ import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.ResultLoss;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.groups.LagService;
 import io.keptlog.service.groups.LagService.GroupLag;
@@ -22,6 +23,8 @@ import io.keptlog.service.groups.Queue;
 import io.keptlog.service.workers.WorkerCounts;
 import io.keptlog.storage.Catalog;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -133,6 +136,10 @@ public final class GroupAttention {
             if (lag.lost() > 0) {
                 found.add(critical(Reason.LOST, "lost " + count(lag.lost(), "message")));
             }
+            ResultLoss resultLoss = lag.jobs().resultLoss();
+            if (resultLoss != null) {
+                found.add(ofResults(resultLoss));
+            }
             if (lag.jobs().hinderedPartitions() > 0) {
                 found.add(critical(
                         Reason.HINDERED, "hindered in " + count(lag.jobs().hinderedPartitions(), "partition")));
@@ -192,6 +199,19 @@ public final class GroupAttention {
                     ? Optional.of(critical(Reason.DEAD_LETTERS, count(unreported, "dead letter") + " to decide"))
                     : Optional.empty();
         }
+    }
+
+    private static Finding ofResults(ResultLoss loss) {
+        String cause =
+                switch (loss.cause()) {
+                    case DISK_SPACE -> "the disk was short";
+                    case PARTITION_LIMIT -> "the limit of partitions left no room for their log";
+                    case DAMAGE -> "their log was damaged or could not be written";
+                };
+        return warning(
+                Reason.RESULTS_LOST,
+                "lost results before their expiry, most recently at "
+                        + Instant.ofEpochMilli(loss.millis()).truncatedTo(ChronoUnit.SECONDS) + ", because " + cause);
     }
 
     /** A job that fails again and again holds up its key, in a queue without a limit of deliveries for ever. */

@@ -51,11 +51,7 @@ public final class ResultLog {
      * @throws LostNodeException if the index needs a repair
      */
     public @Nullable JobResult find(ResultIndex index, long offset) {
-        long position = offset < index.endOffset() ? index.root() : IndexNode.NONE;
-        for (int level = index.height(); level > 0 && position >= 0; level--) {
-            long within = offset % IndexNode.span(level);
-            position = slots(index, position, level, offset - within)[(int) (within / IndexNode.span(level - 1))];
-        }
+        long position = positionOf(index, offset);
         if (position == IndexNode.NONE) {
             return null;
         }
@@ -63,6 +59,24 @@ public final class ResultLog {
         return result == null
                 ? JobResult.GONE
                 : new JobResult(TimeUnit.MICROSECONDS.toMillis(result.timeMicros), result.payload);
+    }
+
+    /**
+     * Returns whether the job has a result that retention has not deleted. If {@link #find} says that it is gone, it is damaged.
+     *
+     * @throws LostNodeException if the index needs a repair
+     */
+    public boolean retains(ResultIndex index, long offset) {
+        return positionOf(index, offset) >= log.status().firstOffset();
+    }
+
+    private long positionOf(ResultIndex index, long offset) {
+        long position = offset < index.endOffset() ? index.root() : IndexNode.NONE;
+        for (int level = index.height(); level > 0 && position >= 0; level--) {
+            long within = offset % IndexNode.span(level);
+            position = slots(index, position, level, offset - within)[(int) (within / IndexNode.span(level - 1))];
+        }
+        return position;
     }
 
     /**

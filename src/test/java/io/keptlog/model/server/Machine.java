@@ -81,6 +81,12 @@ public final class Machine {
         files.setSpace(files.usedBytes() + bytes);
     }
 
+    /** Other programs fill a disk of 1,000 MiB until it lacks so many bytes of a free tenth. */
+    public void leaveShortBy(long bytes) {
+        totalBytes = 1_000L << 20;
+        files.setSpace(files.usedBytes() + totalBytes / 10 - bytes);
+    }
+
     public void makeRoom() {
         totalBytes = PLENTY_BYTES;
         files.setSpace(PLENTY_BYTES);
