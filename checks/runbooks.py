@@ -4,8 +4,9 @@
 
     mvn -DskipTests package && checks/compose.sh distribution && checks/runbooks.py [--older JAR] [--format-1 JAR] [--pulsar LIB]
 
-With an older jar, the cluster begins with that one, and the restart of its brokers is an upgrade. With one that has the catalog's format 1, an upgrade
-from that comes first. With the directory of Pulsar's jars, a Pulsar broker uses the cluster before Keptlog arrives; it runs on the java of the path.
+With the previous release as the older jar, the cluster begins with that one, and the restart of its brokers is an upgrade. With a jar that has the catalog's
+format 1, an upgrade from that after a full stop comes first.
+With the directory of Pulsar's jars, a Pulsar broker uses the cluster before Keptlog arrives; it runs on the java of the path.
 Each machine is a network namespace on this one, so it needs root, and about 6 GB of memory. It takes about ten minutes. At the end, every acknowledged
 message must be there. Data and logs are in target/runbooks. JAVA_HOME must be a JDK 25.
 """

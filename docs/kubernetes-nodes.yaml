@@ -7,7 +7,7 @@
 #   kubectl exec node-0 -- keptlog cluster status --wait
 #
 # Pods are never replaced by themselves, not even by 'kubectl rollout restart'. After a change, such as a new image, run this loop. Like a
-# drain, it takes the next node only when the cluster could lose one.
+# drain, it takes the next node only when the cluster could lose one. A cluster older than 0.8.0 needs a full stop instead (docs/upgrading.md).
 #
 #   namespace=$(kubectl get statefulset node -o jsonpath='{.metadata.namespace}')
 #   for pod in $(kubectl get pods -l app=keptlog -o jsonpath='{.items[*].metadata.name}'); do
