@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.compatibility;
 
+import java.util.regex.Pattern;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.harness.Client;
@@ -33,6 +34,10 @@ import tools.jackson.databind.node.ObjectNode;
 record Answers(Instant time, List<Exchange> exchanges) {
     private static final JsonMapper JSON = JsonMapper.shared();
 
+    /** Since 0.9.0, an inbox syncs each event, whatever the durability of its topic is. */
+    private static final Pattern SYNCED_NOW = Pattern.compile("POST /inboxes/\\S+ /confirmations/\\d+/"
+            + "(durability is \"persisted\"|stored_in is \"stable_storage\") instead of .*");
+
     void write(Path file) throws IOException {
         Files.writeString(
                 file,
@@ -44,6 +49,7 @@ record Answers(Instant time, List<Exchange> exchanges) {
         assertThat(exchanges).isNotEmpty();
         var found = new ArrayList<String>();
         exchanges.forEach(exchange -> found.addAll(exchange.differences(server, client)));
+        found.removeIf(SYNCED_NOW.asMatchPredicate());
         return found;
     }
 

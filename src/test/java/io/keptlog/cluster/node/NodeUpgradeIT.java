@@ -32,7 +32,7 @@ class NodeUpgradeIT {
 
     /** The bodies, by their paths, of requests that the last release does not know. They must wait for the last node. */
     private static final Map<String, String> NEW_FEATURES =
-            Map.of(TOPIC + "/consumer-groups", "{'name': 'thumbnails', 'options': {'result_expiry': '1h'}}");
+            Map.of("/users", "{'username': 'operator', 'password': 'a word', 'permissions': {'global': {'manage_jobs': true}}}");
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     Path directory;
