@@ -347,7 +347,7 @@ final class DeadLetterCopies {
         }
         for (FinishedOffsets page = first; page != null; ) {
             var finished = new OffsetRanges(page.bounds());
-            boolean hasLost = Boolean.TRUE.equals(page.hasLost());
+            boolean hasLost = page.hasLost();
             forEachBatch(place, finished, deadline, letters -> settle(place, queue, letters, hasLost, deadline));
             page = page.more()
                     ? call(queue, new ClaimCall.ListFinished(finished.end(), null, 0, null, null), deadline)

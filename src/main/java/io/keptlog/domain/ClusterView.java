@@ -5,7 +5,6 @@ import io.keptlog.domain.DepthReport.KeptDepth;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -24,8 +23,7 @@ public final class ClusterView {
      * The partitions of one broker, counted by {@link SecondCopy}. Brokers exchange this as JSON, so its names must not change.
      *
      * @param bookies the live ones, for which the counts hold
-     * @param unfit the findings of its {@link Fitness}, and why it cannot open some partitions; a broker of 0.4.0 sends none
-     * @param findings a broker of 0.4.0 sends none
+     * @param unfit the findings of its {@link Fitness}, and why it cannot open some partitions
      */
     public record BrokerCopies(
             String broker,
@@ -34,10 +32,6 @@ public final class ClusterView {
             int missing,
             List<String> unfit,
             @Nullable CopyFindings findings) {
-        public BrokerCopies {
-            unfit = Objects.requireNonNullElse(unfit, List.of());
-        }
-
         public BrokerCopies(String broker, Set<String> bookies, int present, int missing, List<String> unfit) {
             this(broker, bookies, present, missing, unfit, null);
         }

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param repeated all of their copies were stored already
  * @param failed their call got an error, but some queues may have them
  * @param queues for the published ones, by the queue of each subscription
- * @param refusals null if there were none. A broker of release 0.6.0 reports none either
+ * @param refusals null if there were none
  */
 public record SnsCounts(
         long published,

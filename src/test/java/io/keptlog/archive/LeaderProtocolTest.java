@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** During a rolling upgrade, brokers of release 0.2.0 are at the other end. */
+/** During a rolling upgrade, brokers of the previous release are at the other end. */
 class LeaderProtocolTest {
     private static final JsonMapper JSON = JsonMapper.shared();
 

@@ -20,7 +20,7 @@ final class PartitionRecords {
     }
 
     /**
-     * Stored as {@code openings}, {@code openings,ledger} or {@code openings,ledger,mark}. Brokers of release 0.2.0 ignore the mark, and drop it when they write.
+     * Stored as {@code openings}, {@code openings,ledger} or {@code openings,ledger,mark}. Release 0.2.0 stored no mark.
      *
      * @param openings how often the partition was opened for writing
      * @param newestLedger the newest ledger that is known to have messages, or −1

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * Jobs of one group in one partition that have ended together, such as those of one acknowledgement.
  *
  * @param timeMillis Unix time
- * @param worker who has acknowledged the jobs; null if no worker has ended them, or its broker has an earlier release
+ * @param worker who has acknowledged the jobs; null if no worker has ended them
  */
 public record Ending(long timeMillis, JobEnd end, List<Run> runs, @Nullable Worker worker) {
 

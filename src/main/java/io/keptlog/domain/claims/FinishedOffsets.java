@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.claims;
 
-import org.jspecify.annotations.Nullable;
-
 /**
  * The reply to {@link ClaimCall.ListFinished}.
  *
@@ -10,7 +8,6 @@ import org.jspecify.annotations.Nullable;
  * @param more whether further ranges may follow behind the last one
  * @param version changes when the group finishes a message
  * @param firstJobOffset the group has never had the messages before it
- * @param hasLost whether some of the finished messages may have been lost. Null from a broker of an earlier release
+ * @param hasLost whether some of the finished messages may have been lost
  */
-public record FinishedOffsets(
-        long[] bounds, boolean more, long version, long firstJobOffset, @Nullable Boolean hasLost) {}
+public record FinishedOffsets(long[] bounds, boolean more, long version, long firstJobOffset, boolean hasLost) {}

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param offsets ascending, except that a receive has them key by key; empty if there was nothing to claim
  * @param deliveries for each offset, how often it was delivered, including this time
  * @param gaps messages that the group found missing since its last claim in this partition
- * @param past what happened to these messages before; null if nothing special did, and from a broker of an earlier release
+ * @param past what happened to these messages before; null if nothing special did
  * @param messages contains all of these, if another broker has sent them with the grant. It pins no memory, and is not
  *     part of the JSON
  */

@@ -15,8 +15,8 @@ public record JobPage(List<Listed> jobs, @Nullable Long nextOffset) {
      * @param userId who has claimed it; null unless it is running
      * @param moved whether it is a dead letter that went to the dead letter topic
      * @param copy null unless it was ever moved
-     * @param running null unless it is running, and from a broker before 0.8.0
-     * @param heldBy the offset of the job that a held job waits for; null in other states, and from a broker before 0.8.0
+     * @param running null unless it is running
+     * @param heldBy the offset of the job that a held job waits for; null in other states
      */
     public record Listed(
             long offset,

@@ -15,11 +15,9 @@ import org.jspecify.annotations.Nullable;
  * @param blocked dead letters that are still in the partition; {@code blockedMessages} has the oldest of them
  * @param blockingKeys the messages behind which most others wait
  * @param hindrance why the group hands out no new messages here, or cannot move its dead letters; null if nothing hinders it
- * @param jobs null from a broker of an earlier release
- * @param oldestDue the oldest message of the lag, or an offset behind the log; null from such a broker
- * @param delayed whether messages wait for the group's delay, and not for a later time of their own; null from such a broker
- * @param backlog null from such a broker
- * @param limitedKeys the keys at their limit with the most waiting jobs, each as its oldest job; null from a broker before 0.8.0
+ * @param oldestDue the oldest message of the lag, or an offset behind the log
+ * @param delayed whether messages wait for the group's delay, and not for a later time of their own
+ * @param limitedKeys the keys at their limit with the most waiting jobs, each as its oldest job
  */
 public record Progress(
         long nextOffset,
@@ -33,21 +31,15 @@ public record Progress(
         List<DeadLetter> blockedMessages,
         List<Blocking> blockingKeys,
         @Nullable String hindrance,
-        @Nullable JobCounts jobs,
-        @Nullable Long oldestDue,
-        @Nullable Boolean delayed,
-        @Nullable Backlog backlog,
-        @Nullable List<Blocking> limitedKeys) {
-
-    /** A broker of an earlier release cannot tell, and then all scheduled jobs count. */
-    public boolean waitsForDelay() {
-        return delayed != null ? delayed : jobs != null && jobs.scheduled() > 0;
-    }
+        JobCounts jobs,
+        long oldestDue,
+        boolean delayed,
+        Backlog backlog,
+        List<Blocking> limitedKeys) {
 
     /**
      * @param copy null unless it was moved and retried before
-     * @param mark of its last delivery, which tells this death from the job's others. Null from a broker of an earlier
-     *     release
+     * @param mark of its last delivery, which tells this death from the job's others.
      */
     public record DeadLetter(
             long offset, int deliveries, String reason, @Nullable DeadLetterCopy copy, @Nullable Integer mark) {}
@@ -61,13 +53,9 @@ public record Progress(
      * @param dueRetries retrying jobs whose pause is over
      * @param dueMillis the earliest Unix time at which one of them was retried, or its pause, schedule or lease has ended
      * @param firstOffset of those that have no such time, and have waited since their message was due. It may lie behind the log
-     * @param untouchedOffset the first of those that no worker has had, which is older if the message at {@code firstOffset} was scheduled; null from a broker of release 0.4.0
-     * @param holderOffset the oldest retrying job behind which other jobs of its key wait; null if there is none, and from a broker before 0.8.0
+     * @param untouchedOffset the first of those that no worker has had, which is older if the message at {@code firstOffset} was scheduled
+     * @param holderOffset the oldest retrying job behind which other jobs of its key wait; null if there is none
      */
     public record Backlog(
-            int dueRetries,
-            long dueMillis,
-            long firstOffset,
-            @Nullable Long untouchedOffset,
-            @Nullable Long holderOffset) {}
+            int dueRetries, long dueMillis, long firstOffset, long untouchedOffset, @Nullable Long holderOffset) {}
 }

@@ -214,7 +214,7 @@ final class GroupReplies {
                     ClaimCounts.of(one.lag()),
                     one.hindrance(),
                     one.holder() == null ? null : one.holder().text(),
-                    one.claims() != null && one.claims().waitsForDelay());
+                    one.claims() != null && one.claims().delayed());
         }
     }
 

@@ -24,7 +24,6 @@ import java.util.Comparator;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -130,10 +129,7 @@ public final class LagService {
                         Progress.DeadLetter::offset,
                         deadline),
                 busiestKeys(group, listed(standings, Progress::blockingKeys), deadline),
-                busiestKeys(
-                        group,
-                        listed(standings, claims -> Objects.requireNonNullElse(claims.limitedKeys(), List.of())),
-                        deadline));
+                busiestKeys(group, listed(standings, Progress::limitedKeys), deadline));
     }
 
     private List<Named<Progress.Blocking>> busiestKeys(

@@ -33,7 +33,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -232,7 +231,7 @@ public final class PartitionLags {
                 }
                 ageMillis = claims == null || group == null
                         ? ageMillis(next, null, false)
-                        : ageMillis(Objects.requireNonNullElse(claims.oldestDue(), next), group, claims.lag() > 0);
+                        : ageMillis(claims.oldestDue(), group, claims.lag() > 0);
                 readyAgeMillis = group == null ? 0 : readyAgeMillis(claims, next, group);
                 heldAgeMillis = group == null || claims == null ? 0 : heldAgeMillis(claims, group, ageMillis);
                 atLimit = group != null && claims != null && waitsForLimit(group, claims);
@@ -243,8 +242,7 @@ public final class PartitionLags {
                     ? retention.heldBy(log.spec(), consumer, next)
                     : null;
             Progress.Backlog backlog = claims == null ? null : claims.backlog();
-            JobCounts jobs =
-                    claims == null ? JobCounts.NONE : Objects.requireNonNullElse(claims.jobs(), JobCounts.NONE);
+            JobCounts jobs = claims == null ? JobCounts.NONE : claims.jobs();
             long messages = claims == null ? Math.max(0, status.visibleEnd() - next) : claims.lag();
             jobs = claims == null
                     ? jobs.withBalance(0, messages)
@@ -291,10 +289,10 @@ public final class PartitionLags {
          * the age of the oldest retrying job that holds others is read instead.
          */
         private long heldAgeMillis(Progress claims, GroupEntry group, long oldestAgeMillis) {
-            if (claims.jobs() == null || claims.jobs().limitedJobs() == 0) {
+            if (claims.jobs().limitedJobs() == 0) {
                 return oldestAgeMillis;
             }
-            Long holder = claims.backlog() == null ? null : claims.backlog().holderOffset();
+            Long holder = claims.backlog().holderOffset();
             return holder == null ? 0 : ageMillis(holder, group, false);
         }
 
@@ -374,10 +372,7 @@ public final class PartitionLags {
                 return ageMillis(next, group, false);
             }
             Progress.Backlog backlog = claims.backlog();
-            if (backlog == null) {
-                return 0;
-            }
-            long untouched = Objects.requireNonNullElse(backlog.untouchedOffset(), backlog.firstOffset());
+            long untouched = backlog.untouchedOffset();
             return Longs.max(
                     ageMillis(backlog.firstOffset(), group, true),
                     ageMillis(untouched, group, true),

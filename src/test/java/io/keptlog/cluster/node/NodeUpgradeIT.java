@@ -31,8 +31,9 @@ class NodeUpgradeIT {
     private static final String TOPIC = Client.topic("shop", "orders");
 
     /** The bodies, by their paths, of requests that the last release does not know. They must wait for the last node. */
-    private static final Map<String, String> NEW_FEATURES =
-            Map.of("/users", "{'username': 'operator', 'password': 'a word', 'permissions': {'global': {'manage_jobs': true}}}");
+    private static final Map<String, String> NEW_FEATURES = Map.of(
+            "/users",
+            "{'username': 'operator', 'password': 'a word', 'permissions': {'global': {'manage_jobs': true}}}");
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     Path directory;

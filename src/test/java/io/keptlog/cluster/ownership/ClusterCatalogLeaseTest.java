@@ -282,8 +282,6 @@ class ClusterCatalogLeaseTest {
 
         assertThat(told).startsWith(changer.metadata.get(HEAD).version()).endsWith(1L, 0L);
         changer.lease.confirm(told, soon());
-        // A broker of 0.7.0 sends no versions.
-        behind.lease.confirm(List.of(), soon());
     }
 
     @Test

@@ -6,8 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.Mockito.mock;
-import static org.mockito.Mockito.never;
-import static org.mockito.Mockito.verify;
 import static org.mockito.Mockito.when;
 
 import com.nimbusds.jose.JOSEObjectType;
@@ -366,22 +364,9 @@ class IdentityServiceTest {
     }
 
     @Test
-    void aClusterWithOlderBrokersStoresNeitherIdentitiesNorKeys() {
-        Catalog mixed = mock();
-        when(mixed.state()).thenReturn(CatalogState.EMPTY);
-        new KeyCache(issuer, mixed, () -> now).refresh();
-
-        verify(mixed, never()).change(any());
-        try (var gated = new IdentityService(List.of(issuer), mixed, () -> now)) {
-            assertThatThrownBy(() -> gated.checked(null, List.of())).hasMessageContaining("until every broker");
-        }
-    }
-
-    @Test
     void keysThatTheCatalogRefusesStillReplaceTheStoredOnes() {
         Catalog full = mock();
         when(full.state()).thenReturn(node.catalog.state());
-        when(full.uses(any())).thenReturn(true);
         when(full.change(any())).thenThrow(new KeptlogException(ErrorCode.NO_SPACE, "Full."));
         var cache = new KeyCache(issuer, full, () -> now);
         published = TestTokens.jwks(SECOND);

@@ -32,7 +32,6 @@ import java.util.Set;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import tools.jackson.databind.json.JsonMapper;
 
 /** Three nodes with one partition, which the first one owns. */
 class RedundancyServiceTest {
@@ -124,13 +123,6 @@ class RedundancyServiceTest {
         when(cluster.brokers())
                 .thenReturn(List.of(new BrokerView("one", "one", true), new BrokerView("two", "two", false)));
         assertThat(service.check().reasons()).containsExactly("The disk of node three is low.");
-    }
-
-    @Test
-    void aBrokerOfTheLastReleaseCountsAsFit() {
-        String reply = "{\"broker\":\"three\",\"bookies\":[\"one\",\"two\",\"three\"],\"present\":0,\"missing\":0}";
-        replies.set(2, JsonMapper.shared().readValue(reply, BrokerCopies.class));
-        assertThat(service.check().reasons()).isEmpty();
     }
 
     @Test
