@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { drain } from "keptlog/testing";
@@ -196,4 +198,15 @@ test("a result that a proxy finds too large makes a dead letter that says why", 
 
 test("a retryTimeout that no request could meet, or that no timer can count, fails at once", (t) => {
   for (const retryTimeout of [0, "30d"]) assert.throws(() => new Fixture(t).client({ retryTimeout }), RangeError);
+});
+
+test("a send moves on from a server that accepts a connection but never completes it", async (t) => {
+  const silent = createServer((socket) => socket.resume()).listen(0, "127.0.0.1");
+  await once(silent, "listening");
+  t.after(() => silent.close());
+  const f = new Fixture(t);
+  const url = [`https://127.0.0.1:${(silent.address() as AddressInfo).port}`, SERVER];
+  const queue = f.queue({ client: f.client({ url, retryTimeout: "25s" }) });
+
+  assert.equal((await (await queue.task("t", () => {}).send()).status()).state, "ready");
 });

@@ -1,12 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 import { RequestFailed } from "../errors.js";
 import { isObject, tryParse } from "../json.js";
-import type { Reply } from "./response-reader.js";
+
+export interface Reply {
+  readonly status: number;
+  /** By their names in lower case. The values of a repeated header are joined with line feeds. */
+  readonly headers: ReadonlyMap<string, string>;
+  readonly body: Buffer;
+}
 
 /** The code of a reply that does not come from Keptlog. */
 const FOREIGN = "http_error";
 /** A slow request, too many requests, a proxy without its server, an unavailable server, a timeout, a full disk. */
 const TRANSIENT_STATUSES = [408, 429, 502, 503, 504, 507];
+
+/** @param list the headers' names and values in turn */
+export function replyHeaders(list: readonly string[]): Map<string, string> {
+  const headers = new Map<string, string>();
+  for (let at = 0; at < list.length; at += 2) {
+    const [name, value = ""] = [(list[at] as string).toLowerCase(), list[at + 1]];
+    const earlier = headers.get(name);
+    headers.set(name, earlier === undefined ? value : `${earlier}\n${value}`);
+  }
+  return headers;
+}
 
 /**
  * The parsed body of a successful reply, or undefined for a 204.

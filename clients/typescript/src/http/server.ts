@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-import net from "node:net";
+import http from "node:http";
+import https from "node:https";
 import tls from "node:tls";
-import { RequestFailed } from "../errors.js";
-import { Connection } from "./connection.js";
-import type { Reply } from "./response-reader.js";
+import { urlToHttpOptions } from "node:url";
+import { KeptlogError, RequestFailed } from "../errors.js";
+import { exchange } from "./exchange.js";
+import type { Reply } from "./replies.js";
 
 export interface Request {
   readonly method: "GET" | "POST" | "PUT";
@@ -23,7 +25,6 @@ export const REQUEST_TIMEOUT = 30_000;
 
 /** This is less than the time after which Keptlog and common load balancers close an idle connection. */
 const IDLE_TIME = 15_000;
-const IDLE_CONNECTIONS_MAX = 256;
 
 /** The failure of a request that has certainly not reached the server. */
 export class NotSent extends RequestFailed {}
@@ -32,10 +33,10 @@ export class NotSent extends RequestFailed {}
 export class Server {
   readonly #url: URL;
   readonly #prefix: string;
-  readonly #headerLines: string;
-  readonly #certificates: (() => string) | undefined;
-  /** The connection that was used last is at the end. */
-  readonly #idle: Connection[] = [];
+  readonly #headers: Record<string, string>;
+  readonly #address: http.RequestOptions;
+  /** An agent of our own ignores the proxy that Node's global agent may have. */
+  readonly #agent: http.Agent;
 
   /**
    * @param headers the headers that every request gets
@@ -44,8 +45,11 @@ export class Server {
   constructor(url: string, headers: Record<string, string>, certificates: (() => string) | undefined) {
     this.#url = new URL(url);
     this.#prefix = this.#url.pathname.replace(/\/+$/, "");
-    this.#headerLines = headerLines({ Host: this.#url.host, ...headers });
-    this.#certificates = certificates;
+    this.#headers = headers;
+    const { protocol, hostname, port } = urlToHttpOptions(this.#url);
+    const options = { keepAlive: true, timeout: IDLE_TIME };
+    this.#agent = protocol === "https:" ? secureAgent(options, certificates) : new http.Agent(options);
+    this.#address = { protocol, hostname, port, agent: this.#agent };
   }
 
   /**
@@ -56,39 +60,20 @@ export class Server {
   async exchange(request: Request, authorization?: string): Promise<Reply> {
     const { method, path, body, type = "application/json", timeout = REQUEST_TIMEOUT, signal } = request;
     signal?.throwIfAborted();
-    let text = `${method} ${this.#prefix}${path} HTTP/1.1\r\n${this.#headerLines}${headerLines(request.headers)}`;
-    if (authorization !== undefined) text += `Authorization: ${authorization}\r\n`;
-    if (body !== undefined) text += `Content-Type: ${type}\r\n`;
-    if (method !== "GET") text += `Content-Length: ${Buffer.byteLength(body ?? "")}\r\n`;
-    const connection = this.#takeIdle() ?? this.#connect();
+    const headers = { ...this.#headers, ...request.headers };
+    if (authorization !== undefined) headers["Authorization"] = authorization;
+    if (body !== undefined) headers["Content-Type"] = type;
+    const outgoing = http.request({ ...this.#address, method, path: this.#prefix + path, headers, signal });
+    let hasConnected = false;
     try {
-      const reply = await connection.exchange(`${text}\r\n${body ?? ""}`, timeout, signal);
-      if (this.#idle.length >= IDLE_CONNECTIONS_MAX) this.#idle.shift()?.close();
-      this.#idle.push(connection);
-      return reply;
+      return await exchange(outgoing, body, timeout, () => (hasConnected = true));
     } catch (error) {
       signal?.throwIfAborted();
+      if (error instanceof KeptlogError) throw error;
       // Whatever has ended this connection has probably ended the idle ones too.
-      for (const idle of this.#idle.splice(0)) idle.close();
-      throw this.#noReply(error as NodeJS.ErrnoException, connection.hasConnected);
+      for (const idle of Object.values(this.#agent.freeSockets).flat()) idle?.destroy();
+      throw this.#noReply(error as NodeJS.ErrnoException, hasConnected);
     }
-  }
-
-  #takeIdle(): Connection | undefined {
-    for (let connection = this.#idle.pop(); connection !== undefined; connection = this.#idle.pop()) {
-      if (connection.isOpen && performance.now() - connection.idleSince < IDLE_TIME) return connection;
-      connection.close();
-    }
-    return undefined;
-  }
-
-  #connect(): Connection {
-    const isSecure = this.#url.protocol === "https:";
-    const host = this.#url.hostname.replace(/^\[|\]$/g, "");
-    const port = Number(this.#url.port || (isSecure ? 443 : 80));
-    if (!isSecure) return new Connection(net.connect({ host, port }), "connect");
-    const name = net.isIP(host) === 0 ? { servername: host } : {};
-    return new Connection(tls.connect({ host, port, ca: this.#certificates?.(), ...name }), "secureConnect");
   }
 
   #noReply(cause: NodeJS.ErrnoException, hasConnected: boolean): RequestFailed {
@@ -103,9 +88,7 @@ export class Server {
   }
 }
 
-/** Headers in the form that they have in a request. */
-export function headerLines(headers: Readonly<Record<string, string>> = {}): string {
-  let lines = "";
-  for (const [name, value] of Object.entries(headers)) lines += `${name}: ${value}\r\n`;
-  return lines;
+function secureAgent(options: http.AgentOptions, certificates: (() => string) | undefined): https.Agent {
+  const createConnection = (target: tls.ConnectionOptions) => tls.connect({ ...target, ca: certificates?.() });
+  return Object.assign(new https.Agent(options), { createConnection });
 }

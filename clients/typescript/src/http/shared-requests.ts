@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { RequestFailed } from "../errors.js";
-import { failureOf, isTransient } from "./replies.js";
-import { parseHeaders, type Reply } from "./response-reader.js";
-import { headerLines, NotSent, REQUEST_TIMEOUT } from "./server.js";
+import { failureOf, isTransient, type Reply, replyHeaders } from "./replies.js";
+import { NotSent, REQUEST_TIMEOUT } from "./server.js";
 import type { Transport } from "./transport.js";
 
 /** A POST with a JSON body. */
@@ -136,7 +135,9 @@ function until(deadline: number): number {
 }
 
 function encodeCall({ path, headers, body }: Call): string {
-  return `${path} ${Buffer.byteLength(body)}\r\nContent-Type: application/json\r\n${headerLines(headers)}\r\n${body}`;
+  let head = `${path} ${Buffer.byteLength(body)}\r\nContent-Type: application/json\r\n`;
+  for (const [name, value] of Object.entries(headers)) head += `${name}: ${value}\r\n`;
+  return `${head}\r\n${body}`;
 }
 
 /** Each answer has a line with its call's index, its status and its length, then headers, an empty line and a body. */
@@ -148,7 +149,8 @@ function decodeAnswers(bytes: Buffer, count: number): Reply[] {
     const [index = NaN, status = NaN, length = NaN] = first.split(" ", 3).map(Number);
     at = end + 2 + length;
     if (!(index < count && length >= 0 && at <= bytes.length)) break;
-    replies[index] = { status, headers: parseHeaders(lines), body: bytes.subarray(end + 2, at) };
+    const headers = replyHeaders(lines.flatMap((line) => line.split(/: (.*)/, 2)));
+    replies[index] = { status, headers, body: bytes.subarray(end + 2, at) };
   }
   if (replies.every((reply) => reply !== undefined)) return replies;
   throw new RequestFailed("The reply does not answer all calls.", { status: 0, code: "no_reply" });

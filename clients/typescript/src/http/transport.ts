@@ -3,8 +3,7 @@ import { RequestFailed, TimeoutError } from "../errors.js";
 import { type Credentials, credentialsOf, type Login } from "./credentials.js";
 import type { Log } from "./log.js";
 import { reloadedFile } from "./reloaded-file.js";
-import { bodyOf, failureOf, isUnavailable } from "./replies.js";
-import type { Reply } from "./response-reader.js";
+import { bodyOf, failureOf, isUnavailable, type Reply } from "./replies.js";
 import { abortable } from "./retry.js";
 import { type Request, Server } from "./server.js";
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { RequestFailed } from "../errors.js";
-import { bodyOf, isRefusal } from "../http/replies.js";
-import type { Reply } from "../http/response-reader.js";
+import { bodyOf, isRefusal, type Reply } from "../http/replies.js";
 import { retrying } from "../http/retry.js";
 import { REQUEST_TIMEOUT } from "../http/server.js";
 import type { Transport } from "../http/transport.js";
@@ -132,13 +131,6 @@ export class Claims {
       if (results === "" || !isRefusal(error, 400, 413)) {
         this.#unconfirmed(held, offsets, error);
         return;
-      }
-      if (error.code === "invalid_command" && error.field === "results") {
-        this.transport.log.atTimes("results", "The server is older than 0.8.0, so it keeps no results.");
-        return this.acknowledge(
-          held,
-          offsets.map((offset) => ({ offset, result: undefined })),
-        );
       }
       // One result is at fault, for example because it is nested too deeply. Halving the list finds it.
       if (jobs.length > 1) return this.#acknowledgeHalves(held, jobs);
