@@ -66,11 +66,14 @@ def test_annotated_values_come_back_as_they_were_sent(keptlog_server, queue):
         (("a", 1, None, 4), {}, "takes 3 positional arguments"),
         (("a",), {"url": "b"}, "url is given twice"),
         (("a",), {"height": 1}, "height: this name is not expected"),
-        (("a",), {"width": "wide"}, "width: expected int, but got str"),
-        (("a",), {"mode": "slow"}, "mode: expected one of ('fast',)"),
-        (("a",), {"extra": {1}}, "set cannot be JSON"),
-        (("a",), {"extra": math.nan}, "cannot be encoded"),
-        (("\ud800",), {}, "cannot be encoded"),
+        (("a",), {"width": "wide"}, "width: Input should be a valid integer"),
+        (("a",), {"mode": "slow"}, "mode: Input should be 'fast'"),
+        (("a",), {"extra": {1}}, "extra: the set would arrive as list"),
+        (("a",), {"extra": math.nan}, "extra: a value of the type float would arrive changed"),
+        (("\ud800",), {}, "url: Invalid JSON"),
+        (("a",), {"width": 1.0}, "width: Input should be a valid integer"),
+        ((uuid.UUID(int=0),), {}, "url: the UUID would arrive as str"),
+        (("a",), {"extra": {7: "pear"}}, "extra: the int would arrive as str"),
         (("a" * 2**20,), {}, "the limit is 1,048,576"),
     ],
 )
@@ -134,7 +137,7 @@ def test_any_sender_can_make_a_job(keptlog_server, api, queue):
     bad = {
         "is not JSON": post(b"\xff{"),
         "must be a JSON object": post(b"[3]"),
-        "expected int, but got str": post(b'{"n": "3"}'),
+        "n: Input should be a valid integer": post(b'{"n": "3"}'),
         "names no task": post(b"{}", ""),
     }
     keptlog_server.drain(queue)
@@ -210,7 +213,7 @@ def test_a_member_of_a_union_never_arrives_as_another_class(queue, keptlog_serve
     keptlog_server.drain(queue)
 
     assert [job.result() for job in jobs] == messages
-    with pytest.raises(TypeError, match="a Refund would arrive as a Charge"):
+    with pytest.raises(TypeError, match="the Refund would arrive as Charge"):
         book.send(Refund(1))
 
 
@@ -223,3 +226,47 @@ def test_a_secret_is_refused_instead_of_arriving_as_asterisks(queue):
         queue.send("t", {"login": Login(passwords=["hunter2"])})
 
     assert queue.send("t", {"mail": Mail(to="*" * 10)}).status().arguments == {"mail": {"to": "*" * 10}}
+
+
+class Price(pydantic.BaseModel):
+    cents: int = pydantic.Field(0, serialization_alias="amount")
+
+
+def test_a_model_that_would_arrive_with_another_value_is_refused(queue):
+    @queue.task
+    def charge(price: Price) -> None: ...
+
+    with pytest.raises(TypeError, match="price: cents: a value of the type int would arrive changed"):
+        charge.send(Price(cents=950))
+
+
+@dataclass
+class Upload:
+    size: float
+    source: "Unknown"  # noqa: F821
+    made: date | str
+    tries: int = field(default=0, init=False)
+
+
+def test_a_dataclass_keeps_every_field_and_every_type(keptlog_server, queue):
+    received = []
+
+    @queue.task
+    def store(upload: Upload, amount: Decimal | int, count: int) -> None:
+        received.append(repr((upload, amount, count)))
+
+    upload = Upload(5, ["any"], "2024")
+    upload.tries = 2
+    store.send(upload, 7, True)
+    # 0.8.0 sent no field with init=False.
+    fields = {"size": 1.5, "source": None, "made": "2020-02-29"}
+    queue.send("store", {"upload": fields, "amount": "7.0", "count": 1})
+    unknown = queue.send("store", {"upload": {**fields, "owner": "anna"}, "amount": 1, "count": 1})
+    keptlog_server.drain(queue)
+
+    assert sorted(received) == [
+        repr((Upload(1.5, None, date(2020, 2, 29)), Decimal("7.0"), 1)),
+        repr((upload, 7, True)),
+    ]
+    with pytest.raises(keptlog.JobFailed, match="owner: this name is not expected"):
+        unknown.result()

@@ -50,8 +50,7 @@ def test_the_address_of_another_web_server_fails_at_once(proxy, kind):
         keptlog.Queue("jobs", client=keptlog.Client(proxy.url)).send("t")
 
 
-def test_a_connection_that_was_closed_while_idle_costs_no_attempt(proxy, monkeypatch):
-    monkeypatch.setattr("keptlog._http._TRUSTED_IDLE_SECONDS", 0, raising=False)
+def test_a_connection_that_was_closed_while_idle_costs_no_attempt(proxy):
     queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url, retry_timeout=0))
     first = queue.send("t")
     proxy.requests[-1].connection.shutdown(socket.SHUT_RDWR)

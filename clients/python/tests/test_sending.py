@@ -236,8 +236,7 @@ def new_certificate(directory, name):
     return certificate, key
 
 
-def test_https_follows_a_replaced_ca_file(keptlog_server, own_clients, tmp_path, monkeypatch):
-    monkeypatch.setattr("keptlog._http._TRUSTED_IDLE_SECONDS", 0, raising=False)
+def test_https_follows_a_replaced_ca_file(keptlog_server, own_clients, tmp_path):
     (trusted, _), (certificate, key) = new_certificate(tmp_path, "old"), new_certificate(tmp_path, "new")
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(certificate, key)

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Turns arguments and results into JSON and back, as their annotations say. No name from a message is ever imported."""
 
-import collections.abc
 import contextlib
 import dataclasses
 import datetime
@@ -14,31 +13,70 @@ import sys
 import types
 import typing
 import uuid
+from collections import abc
 from collections.abc import Callable, Mapping
-from typing import Any, TypeAlias
+from typing import Annotated, Any, TypeAlias
+
+import pydantic
+import pydantic_core
 
 Converter: TypeAlias = Callable[[Any], Any]
 """Converts a value in one direction, and raises TypeError or ValueError if it does not fit."""
 
-_SEQUENCES: dict[type, Converter] = {
-    list: list,
-    set: set,
+# Each container's annotation, and the class in which its values arrive.
+_CONTAINERS: dict[Any, Any] = {
+    **dict.fromkeys((list, abc.Sequence, abc.Collection, abc.Iterable), list),
+    **dict.fromkeys((set, abc.Set), set),
+    **dict.fromkeys((dict, abc.Mapping, abc.MutableMapping), dict),
     frozenset: frozenset,
     tuple: tuple,
-    collections.abc.Sequence: list,
-    collections.abc.Collection: list,
-    collections.abc.Iterable: list,
-    collections.abc.Set: set,
 }
-_TIMES = (datetime.datetime, datetime.date, datetime.time)
+_SCALARS: dict[Any, Any] = {
+    **{kind: kind for kind in (str, bool, types.NoneType, uuid.UUID)},
+    # As for a type checker, a bool is an int, and an int will do for a float. Each arrives as what it was.
+    int: int | bool,
+    float: Annotated[float | int | bool, pydantic.Field(union_mode="smart")],
+    # Pydantic would also make a Decimal of a number.
+    decimal.Decimal: Annotated[str, pydantic.AfterValidator(pydantic.TypeAdapter(decimal.Decimal).validate_python)],
+}
 # Pydantic writes this in the place of a SecretStr or SecretBytes.
 _MASKED_SECRET = "*" * 10
+
+
+class Codec:
+    """Converts the values of one annotation. Pydantic writes and reads them, in its strict mode."""
+
+    def __init__(self, hint: Any) -> None:
+        self._hint = hint
+
+    @functools.cached_property
+    def _adapter(self) -> pydantic.TypeAdapter[Any] | None:
+        """It is built at the first use, because a dataclass or an alias may refer to itself."""
+        checked = _checked_part(self._hint)
+        return None if checked is Any else pydantic.TypeAdapter(checked)
+
+    def dump(self, value: Any) -> Any:
+        """Returns the value in JSON's types, after reading it back to see that it will arrive unchanged."""
+        dumped = _in_json_types(value)
+        arrived = self.load(dumped)
+        if change := _change(value, arrived, is_annotated=self._adapter is not None):
+            raise TypeError(change)
+        return dumped
+
+    def load(self, value: Any) -> Any:
+        if self._adapter is None:
+            return value
+        try:
+            # The strict mode accepts a text for a date, or an array for a set, only if it comes as JSON.
+            return self._adapter.validate_json(json.dumps(value), strict=True)
+        except pydantic.ValidationError as error:
+            raise TypeError(_problem(error)) from None
 
 
 def _plain(value: Any) -> Any:
     """Lets dataclasses and Pydantic models be sent even where no annotation names them."""
     if _has_fields(type(value)):
-        return converter(type(value), dump=True)(value)
+        return _in_json_types(value)
     raise TypeError(f"a value of the type {type(value).__name__} cannot be JSON")
 
 
@@ -65,39 +103,6 @@ def resolve(hint: Any, namespace: dict[str, Any]) -> Any:
         return Any
 
 
-def converter(hint: Any, *, dump: bool) -> Converter:
-    """Returns the conversion to JSON's types if `dump` is set, and otherwise the one from them."""
-    kind, parameters = typing.get_origin(hint) or hint, typing.get_args(hint)
-    if hasattr(hint, "__supertype__"):  # A NewType.
-        return converter(hint.__supertype__, dump=dump)
-    if type(hint).__name__ == "TypeAliasType":
-        # The alias may refer to itself, so its conversion is built at the first use.
-        aliased = functools.cache(lambda: converter(hint.__value__, dump=dump))
-        return lambda value: aliased()(value)
-    if kind in (typing.Union, types.UnionType):
-        return _union_of(hint, dump)
-    if kind is typing.Literal:
-        return lambda value: value if value in parameters else _refuse(value, f"one of {parameters}")
-    if not isinstance(kind, type):
-        return _unchanged
-    if kind in (str, int, bool, float, types.NoneType):
-        accepted = (int, float) if kind is float else kind
-        return lambda value: value if isinstance(value, accepted) else _refuse(value, kind.__name__)
-    if kind in _SEQUENCES:
-        return _sequence(kind, parameters, dump)
-    if kind in (dict, collections.abc.Mapping, collections.abc.MutableMapping):
-        return _mapping(parameters or (Any, Any), dump)
-    if _is_model(kind):
-        return _model(kind, dump)
-    if dataclasses.is_dataclass(kind):
-        return _dataclass(kind, dump)
-    if issubclass(kind, enum.Enum):
-        return (lambda value: _expect(value, kind).value) if dump else kind
-    if kind in (*_TIMES, uuid.UUID, decimal.Decimal):
-        return _text(kind, dump)
-    return _unchanged
-
-
 def convert_members(members: Mapping[str, Any], converters: Mapping[str, Converter], rest: Converter) -> dict[str, Any]:
     converted = {}
     for name, value in members.items():
@@ -112,144 +117,156 @@ def unexpected(value: Any) -> Any:
     raise TypeError("this name is not expected")
 
 
-def _unchanged(value: Any) -> Any:
-    return value
+def _checked_part(hint: Any) -> Any:
+    """Returns the annotation that Pydantic checks. It has Any for every type that the manual leaves open."""
+    kind, parameters = typing.get_origin(hint) or hint, typing.get_args(hint)
+    if hasattr(hint, "__supertype__"):  # A NewType.
+        return _checked_part(hint.__supertype__)
+    if type(hint).__name__ == "TypeAliasType":
+        return _read_by(Codec(hint.__value__).load)
+    if kind in (typing.Union, types.UnionType):
+        return _union(parameters)
+    if kind is typing.Literal or hint is ...:
+        return hint
+    if not isinstance(kind, type):
+        return Any
+    if kind in _CONTAINERS:
+        return _CONTAINERS[kind][tuple(map(_checked_part, parameters))] if parameters else _CONTAINERS[kind]
+    if issubclass(kind, pydantic.BaseModel):
+        # A model's own configuration says how strict it is.
+        return _read_by(lambda value: kind.model_validate_json(json.dumps(value)))
+    if dataclasses.is_dataclass(kind):
+        return _read_by(_dataclass_reader(kind))
+    if kind in (datetime.datetime, datetime.date, datetime.time):
+        return Annotated[str, pydantic.AfterValidator(functools.partial(_time, kind))]
+    return kind if issubclass(kind, enum.Enum) else _SCALARS.get(kind, Any)
 
 
-def _refuse(value: object, expected: str) -> typing.NoReturn:
-    # The value itself stays out of the message, which goes into logs and onto the job board.
-    raise TypeError(f"expected {expected}, but got {type(value).__name__}")
+def _time(kind: Any, text: str) -> Any:
+    """Pydantic would also take a text of digits for a Unix time."""
+    try:
+        return kind.fromisoformat(text)
+    except ValueError:
+        raise ValueError(f"the text is not a valid {kind.__name__}") from None
 
 
-def _expect(value: Any, kind: type) -> Any:
-    return value if isinstance(value, kind) else _refuse(value, kind.__name__)
+def _read_by(load: Converter) -> Any:
+    def validate(value: Any) -> Any:
+        try:
+            return load(value)
+        except (TypeError, ValueError) as error:
+            # Only a ValueError lets Pydantic try a union's next member.
+            raise ValueError(_problem(error)) from None
+
+    return Annotated[Any, pydantic.AfterValidator(validate)]
 
 
-def _union_of(hint: Any, dump: bool) -> Converter:
-    """JSON names no class. So if a union has several dataclasses or models, an object's fields choose among them."""
-    members = typing.get_args(hint)
-    first_fit = _first_fit(hint, [converter(member, dump=dump) for member in members])
-    classes = [member for member in members if _has_fields(typing.get_origin(member) or member)]
-    if len(classes) < 2:
-        return first_fit
-    pairs = [(converter(kind, dump=False), converter(kind, dump=True)) for kind in classes]
-    load_first_fit = _first_fit(hint, [converter(member, dump=False) for member in members])
+def _union(members: tuple[Any, ...]) -> Any:
+    """JSON names no class. The first member that fits counts, unless a class has exactly the fields of the value."""
+    checked: Any = tuple(map(_checked_part, members))
+    if set(checked) <= {Any, types.NoneType}:
+        return Any
+    classes = [Codec(member) for member in members if _has_fields(typing.get_origin(member) or member)]
 
-    def load(value: Any) -> Any:
-        # A model ignores unknown fields, so the first class that fits is not always the one that was sent.
-        for load_class, dump_class in pairs:
-            with contextlib.suppress(TypeError, ValueError):
-                if dump_class(loaded := load_class(value)) == value:
+    def exact_class(value: Any) -> Any:
+        for codec in classes:
+            with contextlib.suppress(TypeError):
+                if _in_json_types(loaded := codec.load(value)) == value:
                     return loaded
-        return load_first_fit(value)
+        raise TypeError("no class of the union has these fields")
 
-    def checked_dump(value: Any) -> Any:
-        dumped = first_fit(value)
-        if type(value) in classes and (arrives_as := type(load(dumped))) is not type(value):
-            raise TypeError(
-                f"a {type(value).__name__} would arrive as a {arrives_as.__name__}. "
-                "Give each class a Literal field that tells them apart"
-            )
-        return dumped
-
-    return checked_dump if dump else load
+    if len(classes) > 1:
+        checked = (_read_by(exact_class), *checked)
+    union = typing.Union[checked]  # noqa: UP007
+    has_choice = len(set(checked) - {types.NoneType}) > 1
+    return Annotated[union, pydantic.Field(union_mode="left_to_right")] if has_choice else union
 
 
-def _has_fields(kind: Any) -> bool:
-    return isinstance(kind, type) and (dataclasses.is_dataclass(kind) or _is_model(kind))
+def _dataclass_reader(kind: Any) -> Converter:
+    """Pydantic's own reader would drop unknown fields, and refuse a class that has a field of an unknown type."""
+    namespace = {kind.__name__: kind}
+    for base in reversed(kind.__mro__):
+        namespace |= getattr(sys.modules.get(base.__module__), "__dict__", {})
+    readers = {field.name: Codec(resolve(field.type, namespace)).load for field in dataclasses.fields(kind)}
+    computed = [field.name for field in dataclasses.fields(kind) if not field.init]
+
+    def read(value: Any) -> Any:
+        if not isinstance(value, dict):
+            raise TypeError(f"Input should be an object with the fields of {kind.__name__}")
+        fields = convert_members(value, readers, unexpected)
+        later = {name: fields.pop(name) for name in computed if name in fields}
+        instance = kind(**fields)
+        for name, member in later.items():
+            object.__setattr__(instance, name, member)
+        return instance
+
+    return read
 
 
-def _first_fit(hint: Any, members: list[Converter]) -> Converter:
-    def convert(value: Any) -> Any:
-        problems = []
-        for member in members:
-            try:
-                return member(value)
-            except (TypeError, ValueError) as error:
-                problems.append(str(error))
-        raise TypeError(f"nothing in {hint} fits: {'; '.join(problems)}")
-
-    return convert
+def _problem(error: Exception) -> str:
+    """The value itself stays out of the text, which goes into logs and onto the job board."""
+    if not isinstance(error, pydantic.ValidationError):
+        return str(error)
+    first = error.errors()[0]
+    # The place of an error also names the members of unions that were tried, so only that of a model is of use.
+    place = ".".join(map(str, first["loc"])) + ": " if first["loc"] and error.title.isidentifier() else ""
+    return place + first["msg"].removeprefix("Value error, ")
 
 
-def _sequence(kind: type, parameters: tuple[Any, ...], dump: bool) -> Converter:
-    build = list if dump else _SEQUENCES[kind]
-    items = [converter(parameter, dump=dump) for parameter in parameters or (Any,)]
-    is_fixed = kind is tuple and bool(parameters) and parameters[-1] is not ...
+def _in_json_types(value: Any) -> Any:
+    def other(unknown: Any) -> Any:
+        if isinstance(unknown, range | Mapping):
+            return dict(unknown) if isinstance(unknown, Mapping) else list(unknown)
+        raise TypeError(f"a value of the type {type(unknown).__name__} cannot be JSON")
 
-    def convert(value: Any) -> Any:
-        if not isinstance(value, list | tuple | set | frozenset | range):
-            _refuse(value, kind.__name__)
-        if not is_fixed:
-            return build(map(items[0], value))
-        if len(value) != len(items):
-            raise TypeError(f"expected {len(items)} items, but got {len(value)}")
-        return build(item(member) for item, member in zip(items, value, strict=True))
-
-    return convert
-
-
-def _mapping(parameters: tuple[Any, ...], dump: bool) -> Converter:
-    # JSON's names are texts, so the encoder writes a number as one.
-    key = parameters[0] if parameters[0] in (int, float) and not dump else converter(parameters[0], dump=dump)
-    item = converter(parameters[-1], dump=dump)
-    return lambda value: {key(name): item(member) for name, member in _expect(value, Mapping).items()}
-
-
-def _is_model(kind: type) -> bool:
-    pydantic = sys.modules.get("pydantic")
-    return pydantic is not None and issubclass(kind, pydantic.BaseModel)
-
-
-def _model(kind: Any, dump: bool) -> Converter:
-    def write(value: Any) -> Any:
-        dumped = _expect(value, kind).model_dump(mode="json", by_alias=True, round_trip=True)
-        if _MASKED_SECRET in repr(dumped) and _has_secret(value.model_dump()):
-            raise TypeError(f"{kind.__name__} has a secret, which would arrive as asterisks. Send its name instead")
-        return dumped
-
-    if dump:
-        return write
-    # A strict model accepts a text for a date only if it comes as JSON.
-    return lambda value: kind.model_validate_json(json.dumps(value))
+    dumped = pydantic_core.to_jsonable_python(value, by_alias=True, round_trip=True, fallback=other)
+    if _MASKED_SECRET in repr(dumped) and _has_secret(value):
+        raise TypeError("a secret would arrive as asterisks. Send its name instead")
+    return dumped
 
 
 def _has_secret(value: Any) -> bool:
+    if _has_fields(type(value)):
+        value = _fields(value)
     if isinstance(value, dict | list | tuple | set | frozenset):
         return any(map(_has_secret, value.values() if isinstance(value, dict) else value))
     return hasattr(value, "get_secret_value")
 
 
-def _dataclass(kind: Any, dump: bool) -> Converter:
-    # A field may refer to its own class, so the fields' conversions are built at the first use.
-    @functools.cache
-    def fields() -> dict[str, Converter]:
-        namespace = {kind.__name__: kind}
-        for base in reversed(kind.__mro__):
-            namespace |= getattr(sys.modules.get(base.__module__), "__dict__", {})
-        own = [field for field in dataclasses.fields(kind) if field.init]
-        return {field.name: converter(resolve(field.type, namespace), dump=dump) for field in own}
+def _change(sent: Any, arrived: Any, is_annotated: bool) -> str | None:
+    """Says how a value would change on its way, apart from the changes that the manual allows."""
+    if sent == arrived or (_has_fields(type(sent)) and isinstance(arrived, dict)):
+        return None
+    pairs: abc.Iterable[tuple[Any, Any]]
+    if _has_fields(type(sent)) and type(sent) is type(arrived):
+        # A class need not define equality, so its fields decide.
+        ours, theirs = _fields(sent), _fields(arrived)
+        changes = ((name, _change(ours[name], theirs.get(name), is_annotated)) for name in ours)
+        return next((f"{name}: {change}" for name, change in changes if change), None)
+    if isinstance(sent, Mapping) and isinstance(arrived, dict) and len(sent) == len(arrived):
+        pairs = zip(sent.items(), arrived.items(), strict=True)
+    elif isinstance(sent, list | tuple | range | abc.Set) and isinstance(arrived, abc.Set) and set(sent) == arrived:
+        return None
+    elif _is_array(sent, is_annotated) and isinstance(arrived, list | tuple) and len(sent) == len(arrived):
+        pairs = zip(sent, arrived, strict=True)
+    elif type(sent) is type(arrived):
+        return f"a value of the type {type(sent).__name__} would arrive changed"
+    else:
+        is_mistaken = _has_fields(type(sent)) and _has_fields(type(arrived))
+        advice = "Tell the classes apart with a Literal field" if is_mistaken else "Convert it, or annotate its type"
+        return f"the {type(sent).__name__} would arrive as {type(arrived).__name__}. {advice}"
+    return next(filter(None, (_change(one, other, is_annotated) for one, other in pairs)), None)
 
-    def convert(value: Any) -> Any:
-        if dump:
-            _expect(value, kind)
-            return convert_members({name: getattr(value, name) for name in fields()}, fields(), unexpected)
-        return kind(**convert_members(_expect(value, dict), fields(), unexpected))
 
-    return convert
+def _is_array(value: Any, is_annotated: bool) -> bool:
+    return isinstance(value, list | tuple) or (is_annotated and isinstance(value, range | abc.Set))
 
 
-def _text(kind: Any, dump: bool) -> Converter:
-    def parse(value: Any) -> Any:
-        try:
-            return (kind.fromisoformat if kind in _TIMES else kind)(_expect(value, str))
-        except (ValueError, decimal.InvalidOperation):
-            raise ValueError(f"the text is not a valid {kind.__name__}") from None
+def _has_fields(kind: Any) -> bool:
+    return isinstance(kind, type) and (dataclasses.is_dataclass(kind) or issubclass(kind, pydantic.BaseModel))
 
-    def write(value: Any) -> str:
-        # A datetime is also a date, but its text is not.
-        if not isinstance(value, kind) or (kind is datetime.date and isinstance(value, datetime.datetime)):
-            _refuse(value, kind.__name__)
-        return str(value.isoformat() if kind in _TIMES else value)
 
-    return write if dump else parse
+def _fields(value: Any) -> dict[str, Any]:
+    if isinstance(value, pydantic.BaseModel):
+        return dict(value)
+    return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}

@@ -1,32 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
-"""HTTP/1.1 connections to one server.
-
-httptools parses the replies. A general client would take more processor time for a request than the server needs to
-store a job: docs/reference/performance.md has the measurement.
-"""
+"""Requests to one server."""
 
 import asyncio
-import collections
+import http.client
+import io
 import json
-import socket
 import ssl
-import time
-import weakref
-from collections.abc import Callable, Mapping
+import types
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
-import httptools
+import urllib3
 
 from ._errors import RequestFailed
 
 _CONNECT_SECONDS = 5
-# This is less than the time after which the server and common load balancers close an idle connection.
-_IDLE_SECONDS = 15
-# A connection that was used this recently is reused without a check, which saves a busy sender system calls.
-_TRUSTED_IDLE_SECONDS = 0.1
-_IDLE_CONNECTIONS_MAX = 64
-_READ_BYTES = 65_536
+_IDLE_CONNECTIONS_MAX = 1_024
 
 
 class Request(NamedTuple):
@@ -50,47 +40,6 @@ class Reply(NamedTuple):
             raise RequestFailed("The server's reply is not JSON. A proxy may have cut it off.") from error
 
 
-class _ReplyReader:
-    """Collects one reply. httptools calls the methods whose names begin with `on_`."""
-
-    def __init__(self) -> None:
-        self._headers: dict[bytes, bytes] = {}
-        self._chunks: list[bytes] = []
-        self._has_head = False
-        self._complete = False
-        self.keep_alive = False
-        self.on_body = self._chunks.append
-        self._parser = httptools.HttpResponseParser(self)
-
-    def on_header(self, name: bytes, value: bytes) -> None:
-        name = name.lower()
-        self._headers[name] = self._headers[name] + b"\n" + value if name in self._headers else value
-
-    def on_headers_complete(self) -> None:
-        self._has_head = self._parser.get_status_code() >= 200
-
-    def on_message_complete(self) -> None:
-        self._complete = self._has_head
-        self.keep_alive = self._parser.should_keep_alive()
-
-    def feed(self, data: bytes) -> Reply | None:
-        """Returns the reply once it is complete. Empty data means that the server has closed the connection."""
-        try:
-            self._parser.feed_data(data)
-        except (httptools.HttpParserError, httptools.HttpParserUpgrade) as error:
-            raise ConnectionError(f"the reply is not HTTP: {error}") from error
-        if not data:
-            # A reply that states no length ends with its connection.
-            if not self._has_head or self._headers.keys() & {b"content-length", b"transfer-encoding"}:
-                raise ConnectionError("the server has closed the connection")
-        elif not self._complete:
-            return None
-        status = self._parser.get_status_code()
-        # The parser refers to this object, and that cycle would keep the body until the next garbage collection.
-        del self._parser
-        return Reply(status, self._headers, b"".join(self._chunks))
-
-
 class Endpoint:
     """A server's address with its idle connections. It is thread-safe, and a failed exchange raises OSError."""
 
@@ -107,71 +56,60 @@ class Endpoint:
         self._prefix = parts.path.rstrip("/")
         self._load_tls = load_tls
         self._tls = load_tls() if parts.scheme == "https" else None
-        self._idle: collections.deque[tuple[socket.socket, float]] = collections.deque()
-        weakref.finalize(self, _close_all, self._idle)
+        self._pool = self._new_pool()
 
     def exchange(self, request: Request, headers: Mapping[str, str], timeout: float) -> Reply:
-        connection = self._take_idle() or self._connect(min(timeout, _CONNECT_SECONDS))
-        reader = _ReplyReader()
         try:
-            if connection.gettimeout() != timeout:
-                connection.settimeout(timeout)
-            connection.sendall(self._encode(request, headers))
-            while (reply := reader.feed(connection.recv(_READ_BYTES))) is None:
-                pass
-        except BaseException:
-            connection.close()
-            # If the server has restarted, the other connections are dead too, and each would cost a retry.
-            _close_all(self._idle)
-            raise
-        if reader.keep_alive and len(self._idle) < _IDLE_CONNECTIONS_MAX:
-            self._idle.append((connection, time.monotonic()))
-        else:
-            connection.close()
-        return reply
-
-    async def exchange_async(self, request: Request, headers: Mapping[str, str], timeout: float) -> Reply:
-        """Makes a request that may wait for long, on a connection of its own and without a thread."""
-        async with asyncio.timeout(timeout):
-            incoming, outgoing = await asyncio.open_connection(self._host, self._port, ssl=self._tls)
-            try:
-                outgoing.write(self._encode(request, headers))
-                reader = _ReplyReader()
-                while (reply := reader.feed(await incoming.read(_READ_BYTES))) is None:
-                    pass
-                return reply
-            finally:
-                outgoing.transport.abort()
-
-    def _encode(self, request: Request, headers: Mapping[str, str]) -> bytes:
-        return (
-            f"{request.method} {self._prefix}{request.path} HTTP/1.1\r\nHost: {self._authority}\r\n"
-            f"Content-Length: {len(request.body)}\r\n{header_lines({**headers, **request.headers})}\r\n"
-        ).encode() + request.body
-
-    def _take_idle(self) -> socket.socket | None:
-        while True:
-            try:
-                connection, since = self._idle.pop()
-            except IndexError:
-                return None
-            idle = time.monotonic() - since
-            if idle < _TRUSTED_IDLE_SECONDS or (idle < _IDLE_SECONDS and _is_still_open(connection)):
-                return connection
-            connection.close()
-
-    def _connect(self, timeout: float) -> socket.socket:
-        try:
-            return self._open(timeout)
+            return self._exchange(request, headers, timeout)
         except ssl.SSLCertVerificationError:
             # The server may have a new authority, which the file of trusted certificates has gained since it was read.
             self._tls = self._load_tls()
-            return self._open(timeout)
+            self._pool = self._new_pool()
+            return self._exchange(request, headers, timeout)
 
-    def _open(self, timeout: float) -> socket.socket:
-        connection = socket.create_connection((self._host, self._port), timeout)
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        return self._tls.wrap_socket(connection, server_hostname=self._host) if self._tls else connection
+    async def exchange_async(self, request: Request, headers: Mapping[str, str], timeout: float) -> Reply:
+        """Makes a request without a body that may wait for long. urllib3 would need a thread for that wait."""
+        lines = header_lines({"Host": self._authority, "Connection": "close", "Content-Length": "0", **headers})
+        async with asyncio.timeout(timeout):
+            incoming, outgoing = await asyncio.open_connection(self._host, self._port, ssl=self._tls)
+            try:
+                outgoing.write(f"{request.method} {self._prefix}{request.path} HTTP/1.1\r\n{lines}\r\n".encode())
+                received = io.BytesIO(await incoming.read())
+            finally:
+                outgoing.transport.abort()
+        connection: Any = types.SimpleNamespace(makefile=lambda mode: received)
+        response = http.client.HTTPResponse(connection)
+        try:
+            response.begin()
+            return _reply(response.status, response.getheaders(), response.read)
+        except http.client.HTTPException as error:
+            raise ConnectionError(f"the reply is not HTTP: {error!r}") from error
+
+    def _exchange(self, request: Request, headers: Mapping[str, str], timeout: float) -> Reply:
+        all_headers = {**headers, **request.headers, "Content-Length": str(len(request.body))}
+        try:
+            # urllib3 sends a file in pieces, each within the time for connecting, so a slow link can take a large body.
+            response = self._pool.urlopen(
+                request.method,
+                self._prefix + request.path,
+                io.BytesIO(request.body),
+                all_headers,
+                redirect=False,
+                timeout=urllib3.Timeout(connect=min(timeout, _CONNECT_SECONDS), read=timeout),
+                preload_content=False,
+            )
+            with response:
+                return _reply(response.status, response.headers.items(), response.read)
+        except urllib3.exceptions.HTTPError as error:
+            # If the server has restarted, the other connections are dead too, and each would cost a retry.
+            self._pool = self._new_pool()
+            raise _cause_of(error) from error
+
+    def _new_pool(self) -> urllib3.HTTPConnectionPool:
+        options: dict[str, Any] = {"maxsize": _IDLE_CONNECTIONS_MAX, "retries": False}
+        if self._tls:
+            return urllib3.HTTPSConnectionPool(self._host, self._port, ssl_context=self._tls, **options)
+        return urllib3.HTTPConnectionPool(self._host, self._port, **options)
 
 
 def header_lines(headers: Mapping[str, str]) -> str:
@@ -181,19 +119,17 @@ def header_lines(headers: Mapping[str, str]) -> str:
     return lines
 
 
-def _is_still_open(connection: socket.socket) -> bool:
-    """Checks an idle connection without waiting. Anything to read on it means that the other end is closing it."""
-    connection.setblocking(False)
-    try:
-        connection.recv(1)
-    except OSError as error:
-        return isinstance(error, BlockingIOError | ssl.SSLWantReadError)
-    return False
+def _reply(status: int, headers: Iterable[tuple[str, str]], read_body: Callable[[], bytes]) -> Reply:
+    if status < 200:
+        # http.client takes an interim reply for the last one, so the next request would get this one's real reply.
+        raise ConnectionError(f"the server has sent the interim reply {status}")
+    joined: dict[bytes, bytes] = {}
+    for name, value in headers:
+        key, text = name.lower().encode("latin-1"), value.encode("latin-1")
+        joined[key] = joined[key] + b"\n" + text if key in joined else text
+    return Reply(status, joined, read_body())
 
 
-def _close_all(idle: collections.deque[tuple[socket.socket, float]]) -> None:
-    while True:
-        try:
-            idle.pop()[0].close()
-        except IndexError:
-            return
+def _cause_of(error: urllib3.exceptions.HTTPError) -> OSError:
+    causes = (cause for cause in (*error.args, error.__cause__) if isinstance(cause, OSError))
+    return next(causes, ConnectionError(error))

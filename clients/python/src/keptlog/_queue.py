@@ -10,7 +10,7 @@ from typing import Any, ClassVar, ParamSpec, Protocol, TypeVar, Unpack, overload
 
 from ._async import in_thread
 from ._client import Client, variable
-from ._codec import to_json
+from ._codec import Codec, convert_members, to_json
 from ._durations import Duration
 from ._job import Job
 from ._latest import Latest
@@ -92,9 +92,8 @@ class Queue:
         check_names(options, SendOptions)
         if not isinstance(arguments, Mapping | None):
             raise TypeError(f"The arguments of {task} must be a mapping, but are a {type(arguments).__name__}.")
-        return self._send(
-            task, to_json(dict(arguments or {}), f"The arguments of {task}", ARGUMENTS_MAX_BYTES), options
-        )
+        members = convert_members(arguments or {}, {}, Codec(Any).dump)
+        return self._send(task, to_json(members, f"The arguments of {task}", ARGUMENTS_MAX_BYTES), options)
 
     async def send_async(
         self, task: str, arguments: Mapping[str, Any] | None = None, **options: Unpack[SendOptions]

@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 
-from ._codec import Converter, convert_members, converter, resolve, to_json, unexpected
+from ._codec import Codec, Converter, convert_members, resolve, to_json, unexpected
 from ._transport import log
 
 ARGUMENTS_MAX_BYTES = 1 << 20
@@ -28,17 +28,18 @@ class Signature:
             if parameter.kind in (parameter.POSITIONAL_ONLY, parameter.VAR_POSITIONAL):
                 raise TypeError(f"A job names its arguments, so the task {name} cannot have the parameter {parameter}.")
             if parameter.kind is parameter.VAR_KEYWORD:
-                self._dump_rest, self._load_rest = converter(hint, dump=True), converter(hint, dump=False)
+                rest = Codec(hint)
+                self._dump_rest, self._load_rest = rest.dump, rest.load
                 continue
             hints[parameter.name] = Optional[hint] if parameter.default is None else hint  # noqa: UP045
             if parameter.kind is parameter.POSITIONAL_OR_KEYWORD:
                 self._positional.append(parameter.name)
             if parameter.default is parameter.empty:
                 self._required.add(parameter.name)
-        self._dump = {name: converter(hint, dump=True) for name, hint in hints.items()}
-        self._load = {name: converter(hint, dump=False) for name, hint in hints.items()}
-        returned = resolve(signature.return_annotation, namespace)
-        self._dump_result, self._load_result = converter(returned, dump=True), converter(returned, dump=False)
+        codecs = {name: Codec(hint) for name, hint in hints.items()}
+        self._dump = {name: codec.dump for name, codec in codecs.items()}
+        self._load = {name: codec.load for name, codec in codecs.items()}
+        self._result = Codec(resolve(signature.return_annotation, namespace))
 
     def encode_arguments(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
         members = dict(zip(self._positional, args, strict=False))
@@ -53,10 +54,10 @@ class Signature:
         return self._convert(members, self._load, self._load_rest)
 
     def encode_result(self, result: Any) -> bytes:
-        return to_json(self._lenient(self._dump_result, result), "The result", RESULT_MAX_BYTES)
+        return to_json(self._lenient(self._result.dump, result), "The result", RESULT_MAX_BYTES)
 
     def decode_result(self, result: Any) -> Any:
-        return self._lenient(self._load_result, result)
+        return self._lenient(self._result.load, result)
 
     def _convert(
         self, members: Mapping[str, Any], converters: Mapping[str, Converter], rest: Converter

@@ -124,9 +124,6 @@ class Claim:
                 raise
             if not results or error.status not in (400, 413):
                 log.warning("Jobs that are done may run again: offsets=%s. %s", offsets.decode(), error)
-            elif error.code == "invalid_command" and error.field == "results":
-                self.feed.remote.transport.warn("This server is older than 0.8.0, and keeps no results.")
-                self._acknowledge([(offset, b"") for offset, _ in done], timeout)
             elif len(done) > 1:
                 for one in done:
                     self._acknowledge([one], timeout)
