@@ -1,8 +1,5 @@
 #!/usr/bin/env bash
-# Measures produce through a broker, and a restore into a cluster, against a raw BookKeeper client on the same bookies; the tables are printed and left in
-# target/cluster-bench.md and target/cluster-restore-bench.md. Only the restore: bench/cluster.sh -Dit.test=ClusterRestoreBenchIT
-# ClusterArchiveBenchIT measures what an archive costs, and leaves target/cluster-archive-bench.md.
-# Seconds per measurement: bench/cluster.sh -Dbench.seconds=5
+# Measures a restore into a cluster against a raw BookKeeper client on the same bookies, and leaves the table in target/cluster-restore-bench.md.
 # Beside a cluster of Kafka, through both Java clients: bench/cluster.sh --kafka --help
 # Many queues, beside RabbitMQ and NATS: bench/cluster.sh --queues --help
 set -euo pipefail
@@ -13,4 +10,4 @@ if [ "${1:-}" = --kafka ]; then
     exec python3 "$(dirname "$0")/kafka_cluster.py" "${@:2}"
 fi
 cd "$(dirname "$0")/.."
-exec mvn -B -ntp -Pbench verify -Dit.test=ClusterBenchIT,ClusterRestoreBenchIT,ClusterArchiveBenchIT "$@"
+exec mvn -B -ntp -Pbench verify -Dit.test=ClusterRestoreBenchIT "$@"

@@ -47,7 +47,6 @@ class NoLuckTest {
                 UNSEEDED,
                 "Take a seed from Seeds.",
                 // Benchmarks.
-                "storage/log/StoreBenchmark",
                 // The serial number of a certificate must be unique, and decides nothing.
                 "system/harness/TestAuthority");
     }
