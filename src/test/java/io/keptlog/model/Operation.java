@@ -79,6 +79,7 @@ enum Operation {
     DENY_DEAD_LETTERS(8, 1, Queues::denyDeadLetters),
 
     ACT_AS_A_USER(5, 2, Users::actAndLeave, "createUser"),
+    ACT_IN_A_ROLE(5, 2, Roles::act),
     USER_LEAVES(2, 1, Users::leave, "deleteUser", "updateUser", "changePermissions"),
 
     ACT_BY_IDENTITY(5, 2, Identities::act),
