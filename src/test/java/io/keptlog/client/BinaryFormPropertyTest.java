@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import tools.jackson.databind.JsonNode;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -138,11 +139,12 @@ class BinaryFormPropertyTest {
             try {
                 var text = new ByteArrayOutputStream();
                 new EventWriter(pool).writeJson(page, true, text);
-                Reply json = Reply.of(new Answer(200, Map.of(), text.toByteArray()));
+                JsonNode json = new Answer(200, Map.of(), text.toByteArray()).json();
+                List<Event> events = json.path("events").valueStream().map(Event::new).toList();
                 Reply binary = reply(binary(page));
-                assertThat(described(binary.events())).isEqualTo(described(json.events()));
-                assertThat(binary.eventCount()).isEqualTo(json.eventCount());
-                assertThat(Gap.allOf(binary.json())).isEqualTo(Gap.allOf(json.json()));
+                assertThat(described(binary.events())).isEqualTo(described(events));
+                assertThat(binary.eventCount()).isEqualTo(events.size());
+                assertThat(Gap.allOf(binary.json())).isEqualTo(Gap.allOf(json));
                 assertThat(binary.cursor()).isEqualTo(page.cursor());
             } catch (IOException e) {
                 throw new UncheckedIOException(e);

@@ -270,19 +270,6 @@ class ClientMultiBatchTest extends ClientFixture {
         assertThat(proxy.count(COMBINED)).isGreaterThan(3);
     }
 
-    private static Fault olderServer() {
-        return serverWithout("split");
-    }
-
-    private static Fault serverWithout(String parameter) {
-        return (exchange, body) -> {
-            exchange.sendResponseHeaders(400, 0);
-            exchange.getResponseBody()
-                    .write(("{\"code\":\"bad_request\",\"reason\":\"No.\",\"field\":\"" + parameter + "\"}")
-                            .getBytes(UTF_8));
-        };
-    }
-
     private static Message once(int number) {
         return Message.text("m" + number).withPartition(1).withIdempotencyKey("key " + number);
     }
@@ -295,10 +282,10 @@ class ClientMultiBatchTest extends ClientFixture {
     }
 
     @ParameterizedTest
-    @CsvSource({"nothing,1", "lost reply,8", "older server,8"})
+    @CsvSource({"nothing,1", "lost reply,8"})
     void messagesWithIdempotencyKeysShareARequestAndKeepTheirOrder(String trouble, int requests) {
         if (!trouble.equals("nothing")) {
-            proxy.next(COMBINED, trouble.equals("lost reply") ? proxy.loseReply() : serverWithout("follows"));
+            proxy.next(COMBINED, proxy.loseReply());
         }
         var results = sendTogether(patient(client).build(), ClientMultiBatchTest::once);
 
@@ -330,27 +317,6 @@ class ClientMultiBatchTest extends ClientFixture {
         assertThat(results).noneMatch(CompletableFuture::isCompletedExceptionally);
         assertThat(proxy.count(COMBINED)).isGreaterThan(1);
         assertThat(textsOfPartitionOne()).containsExactly("m1", "m2", "m3", "m4", "m5", "m6", "m7");
-    }
-
-    @Test
-    void anOlderServerGetsARequestForEachPartition() {
-        proxy.next(COMBINED, olderServer());
-        assertEachIsStoredOnce(sendTogether(patient(client).build(), ClientMultiBatchTest::text));
-        assertThat(proxy.count(COMBINED)).isOne();
-        assertThat(proxy.count(ALONE)).isEqualTo(PARTITIONS);
-    }
-
-    @Test
-    void anIdempotencyKeyIsRecognisedWhetherItCameAsJsonOrAsARecord() {
-        Message message = Message.json("{}").withKey("k").withHeader("a", "1").withIdempotencyKey(" \"once\"");
-        Receipt first = client.newProducer().build().send(stream, WIDE, message).join();
-        proxy.next(COMBINED, olderServer());
-        Receipt repeat =
-                client.newProducer().build().send(stream, WIDE, message).join();
-
-        assertThat(proxy.requests).last().asString().endsWith("/events");
-        assertThat(repeat).hasToString(first.toString());
-        assertThat(events()).hasSize(1);
     }
 
     @Test

@@ -108,7 +108,7 @@ class ClientOwnersTest extends ClientFixture {
 
     @Test
     @Tag("long")
-    void theOtherUrlsGetNothingWhileASingleNodeOrAnOlderReleaseAnswers() {
+    void theOtherUrlsGetNothingWhileTheFirstAnswersAsASingleNodeOrRefusesTheQuestion() {
         proxy.next(QUESTION, FaultyProxy.refuse(404, "not_found", 0));
         Producer producer = both.newProducer().build();
         until(() -> {

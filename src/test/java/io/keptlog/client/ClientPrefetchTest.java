@@ -232,19 +232,6 @@ class ClientPrefetchTest extends ClientFixture {
         assertThat(group().isPaused()).isFalse();
     }
 
-    /** A server before 0.2.0 refuses parameters that it does not know. */
-    @Test
-    void anOlderServerGetsSeparateRequestsForOneJobEach() {
-        direct.admin().createGroup(stream, TOPIC, GROUP, Map.of());
-        store("a", "b", "c", "d");
-        proxy.next("&ack=", FaultyProxy.refuse(400, "bad_request", 0));
-        worker(client).start(handled::add);
-        until(() -> handled.size() == 4 && group().lag() == 0);
-        assertThat(proxy.count("&ack=")).isOne();
-        assertThat(proxy.count("/ack")).isEqualTo(4);
-        assertThat(complaints).isEmpty();
-    }
-
     @Test
     void aLostReplyWithPrefetchedJobsCountsForNoneAndLosesNoAcknowledgement() {
         direct.admin().createGroup(stream, TOPIC, GROUP, Map.of());

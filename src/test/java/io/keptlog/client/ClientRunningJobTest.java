@@ -96,12 +96,8 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
         exchange.getResponseBody().write(body.getBytes(UTF_8));
     }
 
-    private void refuseLikeAnEarlierRelease(String uriPart, String member) {
-        refuse(
-                uriPart,
-                body -> body.contains('"' + member + '"'),
-                400,
-                "{\"code\":\"invalid_command\",\"field\":\"" + member + "\"}");
+    private void refuseAsTooLarge(String uriPart, String member) {
+        refuse(uriPart, body -> body.contains('"' + member + '"'), 413, "Request Entity Too Large");
     }
 
     @Test
@@ -292,9 +288,9 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
     }
 
     @Test
-    void aServerThatRefusesResultsAndProgressStillExtendsAndFinishesTheJobs() {
-        refuseLikeAnEarlierRelease("/extend", "progress");
-        refuseLikeAnEarlierRelease("/claims", "results");
+    void behindAProxyThatRefusesResultsAndProgressJobsAreStillExtendedAndFinished() {
+        refuseAsTooLarge("/extend", "progress");
+        refuseAsTooLarge("/claims", "results");
         storeJobs(20);
         worker().start(event -> {
             event.job().setProgress(1);

@@ -116,7 +116,7 @@ class ClientSharingTest extends ClientFixture {
         assertThat(proxy.count(SHARED)).isOne();
     }
 
-    /** As a server before 0.5.0, and as proxies that pass only the paths that they know. */
+    /** As proxies that pass only the paths that they know. */
     @ParameterizedTest
     @ValueSource(ints = {404, 403, 200})
     void withoutTheRouteEachTopicGetsItsOwnRequests(int status) {
@@ -254,8 +254,8 @@ class ClientSharingTest extends ClientFixture {
     }
 
     @Test
-    void anIdleWorkerOfAnOlderServerKeepsClaiming() {
-        proxy.next(IDLE_WAIT, FaultyProxy.refuse(400, "invalid_command", 0));
+    void anIdleWorkerWhoseWaitIsCutKeepsClaiming() {
+        proxy.next(IDLE_WAIT, (exchange, body) -> exchange.sendResponseHeaders(504, -1));
         idleWorker(event -> handled.add(event.text()));
         until(() -> proxy.count(IDLE_WAIT) == 1 && proxy.count("/claims") > 8);
 

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The binary form between a client and a server, with a proxy that damages it or plays an older release. */
+/** The binary form between a client and a server, with a proxy that damages it. */
 class ClientWireTest extends ClientFixture {
     private static final String BATCH = "partition_id=0&split=records";
 
@@ -118,47 +118,6 @@ class ClientWireTest extends ClientFixture {
         assertThat(read).containsExactly("a", "b", "precious", "c", "d", "e");
     }
 
-    @Test
-    void aBatchInDoubtThatMeetsAnOlderBrokerIsStoredOnce() {
-        proxy.next(
-                BATCH,
-                proxy.loseReply(),
-                (exchange, body) -> reply(
-                        exchange,
-                        400,
-                        "application/json",
-                        "{\"code\":\"bad_request\",\"reason\":\"'split' must be none, lines or array.\",\"field\":\"split\"}"
-                                .getBytes(UTF_8)));
-        try (Producer producer = client.newProducer().build()) {
-            assertThat(send(producer, "a").join().offset()).isEqualTo(0);
-            assertThat(send(producer, "b").join().offset()).isEqualTo(1);
-        }
-        assertThat(proxy.count(BATCH)).isEqualTo(2);
-        assertThat(texts(stored())).containsExactly("a", "b");
-    }
-
-    @Test
-    @Tag("long")
-    void readersAndWorkersGetTheSameFromAServerThatAnswersInJson() {
-        store(List.of(Message.json("{}").withKey("k").withHeader("a", "1"), Message.of(new byte[0])));
-        proxy.next("/events", inJson());
-        assertThat(described(
-                        client.newReader(stream, TOPIC).build().poll(PATIENCE).events()))
-                .hasSize(2)
-                .isEqualTo(described(stored()));
-        List<Event> binary = claimed("binary");
-        proxy.next("/claims", Collections.nCopies(10, inJson()).toArray(Fault[]::new));
-        assertThat(described(claimed("json"))).isEqualTo(described(binary));
-    }
-
-    private List<Event> claimed(String group) {
-        List<Event> events = new CopyOnWriteArrayList<>();
-        try (Worker worker = client.newWorker(stream, TOPIC, group).start(events::add)) {
-            until(() -> events.size() == 2);
-        }
-        return events;
-    }
-
     @ParameterizedTest
     @ValueSource(strings = {"lz4", "zstd"})
     void aCompressedTopicTravelsCompressed(String codec) {
@@ -224,10 +183,6 @@ class ClientWireTest extends ClientFixture {
                 200,
                 Records.TYPE,
                 change.apply(proxy.forward(exchange, body).body()));
-    }
-
-    private Fault inJson() {
-        return proxy.withHeader("Accept", "application/json");
     }
 
     private static void reply(HttpExchange exchange, int status, String type, byte[] body) throws IOException {

@@ -235,7 +235,7 @@ public final class Admin {
     /**
      * Makes sure that a job is never handed out again, unless its group is reset. A waiting job ends at once as
      * {@link JobEnding#SKIPPED}. A running one {@linkplain JobReport#isCancelled is cancelled}, and ends when its worker has stopped
-     * or finished it. A finished job and a dead letter stay as they are. The server must run 0.8.0 or later.
+     * or finished it. A finished job and a dead letter stay as they are.
      *
      * @return the job after the call
      * @throws KeptlogException as for {@link #job}

@@ -65,8 +65,7 @@ final class Claim {
                 ? CrashRisk.NONE
                 : CrashRisk.of(
                         leaseExpired,
-                        // A server before 0.6.0 does not say.
-                        reply.path("last_delivery").asBoolean(leaseExpired),
+                        reply.path("last_delivery").asBoolean(false),
                         events.get(0).deliveryCount());
         gaps = Gap.allOf(reply);
     }
@@ -154,7 +153,7 @@ final class Claim {
             if (body.isEmpty() || !refusesBody(e)) {
                 throw e;
             }
-            // A server before 0.8.0 refuses progress, which must not cost the jobs their lease.
+            // A proxy may refuse the size of the progress, which must not cost the jobs their lease.
             extend(List.of(), limit);
             return;
         }
@@ -238,14 +237,9 @@ final class Claim {
                     Retry.within(SETTLE_MAX, requests.outage::retriesResult),
                     isRetry -> requests.settle(request, partition)));
         } catch (IOException e) {
-            boolean mayBeOlder = e instanceof ServerRefused bad && bad.status() == HttpURLConnection.HTTP_BAD_REQUEST;
             if (refusesBody(e) && body.containsKey(RESULTS)) {
                 acknowledgeAfterRefusal(settled, e);
             } else if (refusesBody(e) && body.remove(DETAIL) != null) {
-                settle(call, settled, body, reportsExpiry);
-            } else if (mayBeOlder && body.containsKey(MIN_DELAY)) {
-                // A server before 0.2.0.
-                body.put(DELAY, body.remove(MIN_DELAY));
                 settle(call, settled, body, reportsExpiry);
             } else if (reportsExpiry || !(e instanceof ServerRefused refused && refused.isCode("claim_expired"))) {
                 listener.onUnconfirmed(settled, KeptlogException.of(e));
@@ -255,9 +249,9 @@ final class Claim {
 
     /** The jobs have run, so they are acknowledged in any case. Only the results that the server refuses are left out. */
     private void acknowledgeAfterRefusal(List<Event> done, IOException refusal) throws InterruptedException {
-        if (done.size() == 1 || (refusal instanceof ServerRefused refused && refused.isUnknown(RESULTS))) {
+        if (done.size() == 1) {
             settle("/ack", done, Map.of(), true);
-            resultNotKept("The server refuses them, and may be older than 0.8.0. " + refusal.getMessage());
+            resultNotKept("The server or a proxy refuses them. " + refusal.getMessage());
         } else {
             acknowledgeInHalves(done);
         }

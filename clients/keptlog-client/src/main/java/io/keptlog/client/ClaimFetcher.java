@@ -15,8 +15,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Requests one worker's claims, and acknowledges the previous claim in the same request. A server before 0.2.0 supports neither that nor
- * prefetching, so it gets separate requests. Thread-safe.
+ * Requests one worker's claims, and acknowledges the previous claim in the same request. Thread-safe.
  */
 final class ClaimFetcher {
     /** A shutdown lets a waiting claim end, because cancelling it could lose a reply and delay its events by a lease. */
@@ -24,8 +23,8 @@ final class ClaimFetcher {
     /** Of a request that only waits. Some proxies end a request after 15 s. */
     private static final Duration IDLE_WAIT = Duration.ofSeconds(10);
 
-    /** After this time an older server may have been upgraded. */
-    private static final Duration FALLBACK_TIME = Duration.ofMinutes(1);
+    /** For so long after a failed wait, as behind a proxy with a short timeout, the worker claims instead of waiting. */
+    private static final Duration AFTER_FAILED_WAIT = Duration.ofMinutes(1);
 
     private static final String PREFETCH_MAX_BYTES = "1MiB";
 
@@ -40,7 +39,6 @@ final class ClaimFetcher {
     private final @Nullable Request createGroup;
     private final WorkerListener listener;
     private volatile boolean groupExisted;
-    private volatile long fallbackUntilNanos = System.nanoTime();
     private volatile long noIdleWaitUntilNanos = System.nanoTime();
 
     /** @param parameters further query parameters of every claim request, each starting with an ampersand */
@@ -74,8 +72,7 @@ final class ClaimFetcher {
      */
     @Nullable
     Claim next(@Nullable Claim done, int prefetch) throws IOException, InterruptedException {
-        boolean fallback = System.nanoTime() - fallbackUntilNanos < 0;
-        if (done != null && (fallback || !done.isWhole() || !Claim.fitOneRequest(done.events))) {
+        if (done != null && (!done.isWhole() || !Claim.fitOneRequest(done.events))) {
             done.acknowledge(done.events);
             return null;
         }
@@ -84,7 +81,7 @@ final class ClaimFetcher {
         int partition = onlyPartition == ANY_PARTITION && done != null ? owners.nextPartition() : onlyPartition;
         String extras = (partition == onlyPartition ? "" : "&prefer_partition=" + partition)
                 + (done == null ? "" : "&ack=" + Request.encoded(done.id))
-                + (fallback || prefetch == 0 ? "" : "&prefetch=" + prefetch + "&max_bytes=" + PREFETCH_MAX_BYTES);
+                + (prefetch == 0 ? "" : "&prefetch=" + prefetch + "&max_bytes=" + PREFETCH_MAX_BYTES);
         Map<String, Object> results = done == null ? Map.of() : Claim.results(done.events);
         int owner = owners.serverOf(partition);
         Answer shared;
@@ -95,16 +92,8 @@ final class ClaimFetcher {
 
         } catch (IOException e) {
             Answer refusal = e instanceof ServerRefused refused ? refused.answer() : null;
-            // If the results were refused, the separate acknowledgement deals with that, and prefetching goes on.
-            boolean unsupported = !extras.isEmpty()
-                    && results.isEmpty()
-                    && refusal != null
-                    && refusal.status() == HttpURLConnection.HTTP_BAD_REQUEST;
-            if (unsupported) {
-                fallbackUntilNanos = System.nanoTime() + FALLBACK_TIME.toNanos();
-            }
             // Either part may have failed. Separate requests tell which.
-            if (acknowledgeIfOpen(done, refusal) || unsupported) {
+            if (acknowledgeIfOpen(done, refusal)) {
                 return null;
             }
             throw e;
@@ -123,7 +112,7 @@ final class ClaimFetcher {
     private Request request(Duration wait, String extras, Map<String, Object> members) {
         var request = new Request(
                 "POST",
-                groupPath + "/claims?payload=base64&wait=" + wait.toMillis() + "ms" + parameters + extras,
+                groupPath + "/claims?wait=" + wait.toMillis() + "ms" + parameters + extras,
                 Reply.headers(),
                 Body.NONE,
                 context.requestTimeout().plus(wait));
@@ -151,7 +140,7 @@ final class ClaimFetcher {
         return requests.isSharing();
     }
 
-    /** False for a while after {@link #awaitWork} has failed, as it does with a server before 0.5.0. */
+    /** False for a while after {@link #awaitWork} has failed. */
     boolean canAwaitWork() {
         return System.nanoTime() - noIdleWaitUntilNanos >= 0;
     }
@@ -170,7 +159,7 @@ final class ClaimFetcher {
             } while (System.nanoTime() - startNanos >= IDLE_WAIT.toNanos());
         } catch (IOException e) {
             ClientContext.LOG.log(Level.DEBUG, "Waiting for work has failed, so the worker claims every second.", e);
-            noIdleWaitUntilNanos = System.nanoTime() + FALLBACK_TIME.toNanos();
+            noIdleWaitUntilNanos = System.nanoTime() + AFTER_FAILED_WAIT.toNanos();
         }
     }
 

@@ -64,11 +64,6 @@ public final class Event {
         return json.hasNonNull(member) ? Instant.parse(json.path(member).asString()) : null;
     }
 
-    /** The events of a reply to a request with {@code payload=base64}. */
-    static List<Event> allOf(JsonNode reply) {
-        return reply.path("events").valueStream().map(Event::new).toList();
-    }
-
     private static byte[] bytes(JsonNode value) {
         return value.isString()
                 ? value.asString().getBytes(UTF_8)

@@ -125,8 +125,7 @@ final class PartitionOwners {
                 reply.path("owned").forEach(partition -> servers.putIfAbsent(partition.asInt(), server));
             } catch (IOException e) {
                 ClientContext.LOG.log(Level.DEBUG, "A server does not say which partitions it owns.", e);
-                // A release before 0.4.0 refuses the question, and would also refuse claims that prefer a partition.
-                if (step == 0 || (e instanceof ServerRefused refused && !refused.isTransient())) {
+                if (step == 0) {
                     return Owners.NONE;
                 }
             }

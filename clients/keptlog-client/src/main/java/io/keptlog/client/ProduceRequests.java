@@ -20,21 +20,18 @@ import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends one topic's batches for one owner over HTTP, in the best form that the server supports:
+ * Sends one topic's batches for one owner over HTTP, in one of three forms:
  *
  * <ul>
- *   <li>{@code split=batches} for several batches, and for a message with an idempotency key. From release 0.4.0 on,
- *       {@code follows=true} allows several such messages for one partition;
- *   <li>{@code split=records} for one batch, from release 0.2.0 on;
- *   <li>JSON for anything else.
+ *   <li>{@code split=batches} for several batches, and for a message with an idempotency key. With {@code follows=true},
+ *       one partition can have several such messages;
+ *   <li>{@code split=records} for one batch;
+ *   <li>JSON for a batch with a message that no record can hold, so that the server says what is wrong with it.
  * </ul>
  *
- * <p>A server would store a body of an unknown type as one event, but it refuses an unknown value of {@code split}. The client then avoids that form
- * for a minute. This also works when a load balancer mixes releases. Thread-safe.
+ * <p>Thread-safe.
  */
 final class ProduceRequests {
-    /** After this time the server may have been upgraded. */
-    private static final long FALLBACK_NANOS = TimeUnit.MINUTES.toNanos(1);
     /** Even a message that is about to expire gets a request with a chance. */
     private static final long TIMEOUT_MIN_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
     /** A topic whose last request took so long shares none, so that no other topic waits for its turn behind it. */
@@ -52,9 +49,6 @@ final class ProduceRequests {
     private final int owner;
     private final ObjLongConsumer<Answer> onHead;
     private final AtomicInteger mismatches = new AtomicInteger();
-    private volatile long noBatchesUntilNanos = System.nanoTime();
-    private volatile long noChainsUntilNanos = System.nanoTime();
-    private volatile long noRecordsUntilNanos = System.nanoTime();
     private volatile long combinedBytesMax;
     private volatile boolean topicIsCompressed;
     private volatile boolean nextGoesAlone;
@@ -73,14 +67,9 @@ final class ProduceRequests {
         return eventsPath;
     }
 
-    /** Whether the server is believed to take several batches in one request. */
-    boolean canCombine() {
-        return System.nanoTime() - noBatchesUntilNanos >= 0;
-    }
-
     /** Whether this topic's batches may share a request with those of others. */
     boolean canShare() {
-        return canCombine() && !nextGoesAlone && client.sharedRequests().isUsable();
+        return !nextGoesAlone && client.sharedRequests().isUsable();
     }
 
     /** Whether a request with these attempts can take the next one too, which is for this topic and would make it this long. */
@@ -88,8 +77,7 @@ final class ProduceRequests {
         return attempts.size() < BATCHES_MAX
                 && bytes <= combinedBytesMax
                 && isCombinable(attempts.get(0))
-                && isCombinable(next)
-                && canCombine();
+                && isCombinable(next);
     }
 
     /**
@@ -102,9 +90,7 @@ final class ProduceRequests {
         Attempt last = attempts.get(attempts.size() - 1);
         boolean possible = !last.batch().hasSequence()
                 && last.batch().isBinary
-                && attempts.size() < BATCHES_MAX
-                && canCombine()
-                && System.nanoTime() - noChainsUntilNanos >= 0;
+                && attempts.size() < BATCHES_MAX;
         return possible ? last.sender().pollBehind(last, Math.min(bytesMax, combinedBytesMax) - bytes) : null;
     }
 
@@ -127,7 +113,7 @@ final class ProduceRequests {
         Attempt first = attempts.get(0);
         var call = new Batches(attempts, onPartialResponse);
         try {
-            if (attempts.size() > 1 || (!first.batch().hasSequence() && isCombinable(first) && canCombine())) {
+            if (attempts.size() > 1 || (!first.batch().hasSequence() && isCombinable(first))) {
                 call.answered(client.sendToOwner(call.build(), owner, Duration.ZERO));
             } else {
                 call.confirmOnly(sendAlone(first));
@@ -214,18 +200,13 @@ final class ProduceRequests {
             nextGoesAlone = System.nanoTime() - sentNanos >= SLOW_NANOS;
         }
 
-        /** Returns whether only the form or the size of the request was refused, or it was damaged. */
+        /** Returns whether only the size of the request was refused, or it was damaged. */
         private boolean adaptTo(ServerRefused refused) {
-            if (isUnsupported(refused)) {
-                noBatchesUntilNanos = System.nanoTime() + FALLBACK_NANOS;
-            } else if (follows() && field(refused).equals("follows")) {
-                noChainsUntilNanos = System.nanoTime() + FALLBACK_NANOS;
-            } else if (refused.status() == HttpURLConnection.HTTP_ENTITY_TOO_LARGE && attempts.size() > 1) {
+            if (refused.status() == HttpURLConnection.HTTP_ENTITY_TOO_LARGE && attempts.size() > 1) {
                 combinedBytesMax = new MultiBatchBody(attempts).length() / 2;
-            } else {
-                return wasDamagedOnItsWay(refused);
+                return true;
             }
-            return true;
+            return wasDamagedOnItsWay(refused);
         }
     }
 
@@ -241,23 +222,20 @@ final class ProduceRequests {
         String target = batch.isRoutedByServer()
                 ? eventsPath
                 : eventsPath + "?partition_id=" + attempt.sender().partition();
-        // A server before 0.2.0 refuses the parameter, as it does every unknown one.
         return sendBatch(attempt.follows() ? target + "&follows=true" : target, all, batch, timeout(List.of(attempt)));
     }
 
-    /** Repeats the request at once if only its form was refused, or it was damaged. Nothing was stored then. */
+    /** Repeats the request at once if it was damaged on its way. Nothing was stored then. */
     private Answer sendBatch(String target, Map<String, String> headers, InFlightBatch batch, Duration timeout)
             throws IOException, InterruptedException {
         // Without split=batches, the server recognises the repeat of an idempotency key by its JSON.
         boolean binary = batch.isBinary && !headers.containsKey("Idempotency-Key");
-        while (binary && System.nanoTime() - noRecordsUntilNanos >= 0) {
+        while (binary) {
             String path = target + (target.indexOf('?') < 0 ? "?" : "&") + "split=records";
             try {
                 return exchange(binary(path, headers, new BatchBody(batch.messages), timeout));
             } catch (ServerRefused refused) {
-                if (isUnsupported(refused)) {
-                    noRecordsUntilNanos = System.nanoTime() + FALLBACK_NANOS;
-                } else if (!wasDamagedOnItsWay(refused)) {
+                if (!wasDamagedOnItsWay(refused)) {
                     throw refused;
                 }
             }
@@ -308,12 +286,6 @@ final class ProduceRequests {
     private void succeeded(Answer answer) {
         mismatches.set(0);
         topicIsCompressed = !answer.header("Keptlog-Stored-Compression").isEmpty();
-    }
-
-    private static boolean isUnsupported(ServerRefused refused) {
-        return refused.status() == HttpURLConnection.HTTP_UNSUPPORTED_TYPE
-                || (refused.status() == HttpURLConnection.HTTP_BAD_REQUEST
-                        && field(refused).equals("split"));
     }
 
     /** Counts the damage, and returns false once it seems permanent. An error that names an event is about a record that was damaged here. */

@@ -50,7 +50,7 @@ public final class Producer implements AutoCloseable {
                 settings.requestsPerPartition,
                 settings.pipeliningPause,
                 settings.thresholds);
-        dispatchers = RequestDispatcher.byOwner(shared, owner -> true);
+        dispatchers = RequestDispatcher.byOwner(shared);
     }
 
     /**

@@ -48,7 +48,7 @@ public final class Reader {
                 settings.limit,
                 settings.nanoClock);
         prefetches = settings.prefetches;
-        query = "/events?payload=base64&limit=" + settings.limit
+        query = "/events?limit=" + settings.limit
                 + (partition == PartitionOwners.ANY_PARTITION ? "" : "&partition_id=" + partition)
                 + (settings.persistedOnly ? "&visibility=persisted" : "");
     }

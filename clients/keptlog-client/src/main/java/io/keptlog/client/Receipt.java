@@ -33,7 +33,7 @@ public final class Receipt {
 
     /**
      * The message's id, by which {@link Admin#findJobs} finds its jobs. It can be null only for a message that has an idempotency key and no id
-     * of its own: if it repeats an event that is gone, or if the server is older than 0.8.0.
+     * of its own, if it repeats an event that is gone.
      */
     public @Nullable UUID messageId() {
         return (idHigh | idLow) == 0 ? batch.messageId() : new UUID(idHigh, idLow);

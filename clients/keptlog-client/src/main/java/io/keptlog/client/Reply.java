@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import java.net.HttpURLConnection;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.keptlog.client.internal.Answer;
@@ -14,7 +15,7 @@ import java.util.List;
 import java.util.Map;
 import tools.jackson.databind.JsonNode;
 
-/** A claim or one page of a read, in the binary form or, from a server before 0.2.0, as JSON with {@code payload=base64}. */
+/** A claim or one page of a read, in the binary form. */
 final class Reply {
     private static final int MAGIC = 'K' | 'L' << 8 | 'R' << 16 | Records.VERSION << 24;
     private static final int RUN = 1;
@@ -50,9 +51,9 @@ final class Reply {
         return Map.of("Accept", Records.TYPE + Codecs.parameter() + more + ", application/json;q=0.5");
     }
 
-    /** The reply to a claim. */
+    /** The reply to a claim, which has no content if there was nothing to claim. */
     static Reply of(Answer answer) throws IOException {
-        return parts(answer).get(0);
+        return answer.status() == HttpURLConnection.HTTP_NO_CONTENT ? new Reply(answer.body()) : parts(answer).get(0);
     }
 
     /** The reply to a read: at least one page. */
@@ -69,11 +70,7 @@ final class Reply {
         byte[] body = answer.body();
         List<String> type = answer.header("Content-Type");
         if (type.isEmpty() || !type.get(0).startsWith(Records.TYPE)) {
-            var only = new Reply(new byte[0]);
-            only.json = answer.json();
-            only.cursor = only.json.path("cursor").stringValue("");
-            only.lengthBytes = body.length;
-            return List.of(only);
+            throw new IOException("The reply is not of the type " + Records.TYPE + ". Is this the address of a Keptlog server?");
         }
         ByteBuffer numbers = Records.littleEndian(body);
         int end = body.length - Integer.BYTES;
@@ -132,7 +129,7 @@ final class Reply {
 
     int eventCount() {
         ByteBuffer numbers = Records.littleEndian(body);
-        int count = json.path("events").size();
+        int count = 0;
         for (Section section : sections) {
             count += numbers.getInt(section.from() + Integer.BYTES);
         }
@@ -141,9 +138,6 @@ final class Reply {
 
     /** Decodes them anew with each call. */
     List<Event> events() throws IOException {
-        if (sections.isEmpty()) {
-            return Event.allOf(json);
-        }
         List<Event> events = new ArrayList<>(Math.max(0, Math.min(eventCount(), body.length / Records.HEADER_BYTES)));
         ByteBuffer in = Records.littleEndian(body);
         var plain = new RecordDecoder(body);

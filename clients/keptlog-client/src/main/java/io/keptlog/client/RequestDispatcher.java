@@ -43,7 +43,6 @@ final class RequestDispatcher {
     private final SenderThreads threads;
     private final SharedRequests shared;
     private final int owner;
-    private final BooleanSupplier canCombine;
     private final Set<PartitionSender> ready = new LinkedHashSet<>();
     /** The requests that have had no partial response. */
     private final List<InFlightRequest> inFlight = new ArrayList<>();
@@ -84,22 +83,20 @@ final class RequestDispatcher {
         }
     }
 
-    /** @param canCombine whether a request can have several batches */
-    RequestDispatcher(ProducerContext producer, int owner, BooleanSupplier canCombine) {
+    RequestDispatcher(ProducerContext producer, int owner) {
         this.owner = owner;
         this.owners = owner == Transport.ANY_SERVER ? 1 : producer.client().servers();
         this.thresholds = producer.thresholds();
         this.threads = producer.threads();
         this.shared = producer.client().sharedRequests();
-        this.canCombine = canCombine;
     }
 
     /** Makes one dispatcher for each of the client's servers, and one for ANY_SERVER. */
-    static Map<Integer, RequestDispatcher> byOwner(ProducerContext producer, IntPredicate canCombine) {
+    static Map<Integer, RequestDispatcher> byOwner(ProducerContext producer) {
         return IntStream.range(Transport.ANY_SERVER, producer.client().servers())
                 .boxed()
                 .collect(Collectors.toMap(
-                        owner -> owner, owner -> new RequestDispatcher(producer, owner, () -> canCombine.test(owner))));
+                        owner -> owner, owner -> new RequestDispatcher(producer, owner)));
     }
 
     /** Has the partition polled for one of the next requests. */
@@ -158,7 +155,7 @@ final class RequestDispatcher {
         if (gathering || (ready.isEmpty() && overflow == null)) {
             return false;
         }
-        gathering = !canCombine.getAsBoolean() || hasRoom();
+        gathering = hasRoom();
         if (!gathering) {
             setTimer();
         }

@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Sends several calls in one {@code POST /calls}, and knows when the client should not: for a while after such a request
- * was refused, as by a server before 0.5.0, after it has failed, and after answers were held back, as by a proxy that
+ * was refused, as by a proxy that passes only the paths that it knows, after it has failed, and after answers were held back, as by a proxy that
  * buffers responses. Thread-safe.
  */
 final class SharedRequests {
@@ -21,7 +21,7 @@ final class SharedRequests {
     /** The longest wait of a claim in a shared request, and so the longest that it can hold the other answers in a proxy. */
     static final Duration WAIT = Duration.ofMillis(250);
 
-    /** After this time the server may have been upgraded. */
+    /** After this time the proxy's rules may have changed. */
     private static final Duration AFTER_REFUSAL = Duration.ofMinutes(1);
 
     private static final Duration AFTER_TROUBLE = Duration.ofSeconds(10);

@@ -42,7 +42,7 @@ final class TopicProducer {
         this.owners = new PartitionOwners(shared.client(), path);
         this.ofAllTopics = ofAllTopics;
         this.ofThisTopic =
-                RequestDispatcher.byOwner(shared, owner -> requestsFor(owner).canCombine());
+                RequestDispatcher.byOwner(shared);
         for (int owner : ofAllTopics.keySet()) {
             requests.put(owner, new ProduceRequests(shared, path, owner, this::updatePartitionCount));
         }

@@ -26,7 +26,7 @@ public interface WorkerListener {
     }
 
     /**
-     * A job is done, but the server has not kept its result, for example because its disk is full or it runs a release before 0.8.0. This is
+     * A job is done, but the server has not kept its result, for example because its disk is full. This is
      * called at most once a minute.
      */
     default void onResultNotKept(String why) {

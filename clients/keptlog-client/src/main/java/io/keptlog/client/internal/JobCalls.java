@@ -82,14 +82,7 @@ public final class JobCalls {
 
     private static JsonNode get(Place job, String parameter, Duration wait, Send send)
             throws IOException, InterruptedException {
-        try {
-            return JsonText.readJob(send.send("GET", job.path("", parameter, "wait=" + wait.toMillis() + "ms"), wait));
-        } catch (ServerRefused e) {
-            if (job.id == null || !e.isUnknown("id")) {
-                throw e;
-            }
-            return get(new Place(job.groupPath, job.partition, job.offset, null), parameter, wait, send);
-        }
+        return JsonText.readJob(send.send("GET", job.path("", parameter, "wait=" + wait.toMillis() + "ms"), wait));
     }
 
     /** Cancels a job, and returns it. It is safe to repeat this call. */

@@ -63,11 +63,6 @@ public final class ServerRefused extends IOException {
         return code().equals(code);
     }
 
-    /** Whether the server does not know this member or parameter, because it runs an earlier release. */
-    public boolean isUnknown(String name) {
-        return isCode("invalid_command") && body.path("field").asString("").equals(name);
-    }
-
     /** Whether the consumer has never stored an offset for this partition. The topic exists. */
     public boolean isNeverStored() {
         return isCode("not_found");
