@@ -9,8 +9,7 @@ import {spaced} from './words.js';
 
 /** The first thing that needs attention, or else what the group is doing. The messages of a dead letter queue wait for no worker. */
 export function state(group, getsDeadLetters = false) {
-  // While a cluster is upgraded, an older broker may answer.
-  const [first] = group.attention ?? [];
+  const [first] = group.attention;
   if (first) {
     return pill(first.reason.replaceAll('_', ' '), toneOf(first));
   }

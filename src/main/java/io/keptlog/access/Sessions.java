@@ -216,11 +216,6 @@ public final class Sessions {
         Signer before = signer();
         Caller caller = verify(token);
         Caller.Session session = Objects.requireNonNull(caller.session(), "verified");
-        if (!UserEntry.isSessionOf(caller.userId(), session.jwtId())) {
-            // A token from an earlier version does not say whether it was created from a personal access token, which
-            // may have been deleted since.
-            throw refused("This access token was issued by an earlier version of the server; log in again.");
-        }
         countRefresh(caller.userId());
         int generation;
         try {
@@ -308,6 +303,7 @@ public final class Sessions {
             Instant expiry = jwt.getExpiresAt();
             if (jwt.getId() == null
                     || jwt.getSubject() == null
+                    || !UserEntry.isSessionOf(Integer.parseInt(jwt.getSubject()), jwt.getId())
                     || expiry == null
                     || !(jwt.getClaims().get(GENERATION) instanceof Number generation)) {
                 throw refused("This access token was not issued by this server.");

@@ -35,8 +35,6 @@ import java.util.concurrent.TimeUnit;
  * bytes  4        4          8                       8               up to 1020        1     8
  *        user id  stream id  identity's fingerprint  expiry seconds  subject in UTF-8  0xFF  hash of the issuer's URL
  * </pre>
- *
- * <p>The keys of 0.6.0 end with the subject, and its brokers take the last two fields for a part of the subject.
  */
 public final class TemporaryKeys {
     // These lifetimes are the same as at AWS.
@@ -195,12 +193,10 @@ public final class TemporaryKeys {
             throw ended("This temporary key has ended with its identity, its user or its stream.");
         }
         int tail = content.limit() - TAIL_BYTES;
-        if (tail >= HEAD_BYTES && content.get(tail) == END_OF_SUBJECT) {
-            if (content.getLong(tail + 1) != urlHash(match)) {
-                throw ended("This temporary key has ended, because its issuer has another URL now.");
-            }
-            content.limit(tail);
+        if (content.getLong(tail + 1) != urlHash(match)) {
+            throw ended("This temporary key has ended, because its issuer has another URL now.");
         }
+        content.limit(tail);
         return new TemporaryKey(
                 id,
                 secret(hmac, session),

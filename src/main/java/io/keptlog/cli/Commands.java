@@ -119,7 +119,6 @@ public final class Commands {
         COMMANDS.put("profile", ProfileCommand.class);
         COMMANDS.put("completion", CompletionCommand.class);
         COMMANDS.put("complete", CompleteCommand.class);
-        COMMANDS.put("generate-completion", CompletionCommand.Generate.class);
         COMMANDS.put("health", HealthCommand.class);
         // The commands above only send requests.
         CLIENT_WORDS = Stream.concat(
@@ -205,20 +204,14 @@ public final class Commands {
             return OptionalInt.of(CommandLine.ExitCode.USAGE);
         }
         // For an unknown command picocli suggests similar ones.
-        CommandLine commands = commands(arguments).setExpandAtFiles(false);
-        try {
-            return OptionalInt.of(commands.execute(ArgumentFiles.expand(commands.getCommandSpec(), arguments)));
-        } catch (Misuse e) {
-            return OptionalInt.of(failed(e, ""));
-        }
+        return OptionalInt.of(commands(arguments).setExpandAtFiles(false).execute(arguments));
     }
 
-    /** Does not use the parser, because its errors must be JSON too. The --json of bench takes a file. */
+    /** Does not use the parser, because its errors must be JSON too. */
     private static boolean asksForJson(String... arguments) {
         List<String> own =
                 Stream.of(arguments).takeWhile(one -> !one.equals("--")).toList();
-        String line = String.join("\n", own);
-        return JSON_OPTION.matcher(line).find() || (!arguments[0].equals("bench") && own.contains("--json"));
+        return JSON_OPTION.matcher(String.join("\n", own)).find();
     }
 
     /** All commands. */

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli;
 
-import io.keptlog.cli.terminal.Output;
 import java.util.concurrent.Callable;
-import picocli.AutoComplete;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -83,17 +81,5 @@ final class CompletionCommand implements Callable<Integer> {
     public Integer call() {
         System.out.print(shell.script);
         return 0;
-    }
-
-    /** The command of release 44c1b32. Its one script serves bash and zsh, and completes no names. */
-    @Command(name = "generate-completion", hidden = true, description = "Use 'keptlog completion' instead.")
-    static final class Generate implements Callable<Integer> {
-        @Override
-        public Integer call() {
-            Output.warn(
-                    "generate-completion is deprecated. Use 'keptlog completion bash' or 'keptlog completion zsh'.");
-            System.out.println(AutoComplete.bash("keptlog", Commands.commands()));
-            return 0;
-        }
     }
 }

@@ -205,7 +205,7 @@ function whereItIs({stream, topic, at}, group) {
 
 function problems(group) {
   return [
-    ...(group.attention ?? []).map(({text}) => `${text[0].toUpperCase()}${text.slice(1)}.`),
+    ...group.attention.map(({text}) => `${text[0].toUpperCase()}${text.slice(1)}.`),
     group.pause_reason,
     group.lost > 0 &&
       'The lost messages were deleted or damaged. When you have dealt with that, run keptlog group clear-lost.',

@@ -408,7 +408,7 @@ class SessionsTest {
     }
 
     @Test
-    void aTokenOfAnEarlierVersionIsGoodUntilItExpiresAndNotRefreshed() {
+    void aTokenWhoseIdLacksItsUserIsRefused() {
         var claims = JwtClaimsSet.builder()
                 .id(UUID.randomUUID().toString())
                 .subject(Integer.toString(userId))
@@ -423,8 +423,6 @@ class SessionsTest {
                         JwsHeader.with(MacAlgorithm.HS256).build(), claims))
                 .getTokenValue();
         Refusal.expect(ErrorCode.UNAUTHENTICATED, () -> sessions.refresh(old));
-        assertThat(sessions.verify(old).userId()).isEqualTo(userId);
-        logOut(old);
         requireEnded(sessions, old);
     }
 

@@ -269,7 +269,7 @@ class CommandsTest {
                 {"name": "orders", "size": "4.9 MB", "messages_count": 1, "options": {
                   "message_expiry": {"value": "129600000000", "explicit": true}, "max_topic_size": {"value": "18446744073709551615"}}}
                 """;
-        assertThat(printed(directory, topic, "topic describe shop orders"))
+        assertThat(printed(directory, topic, "topic show shop orders -o text"))
                 .containsIgnoringWhitespaces(
                         "1 message, 4.7 MiB", "message_expiry 36 hours set", "max_topic_size unlimited default");
         assertThat(printed(

@@ -112,7 +112,7 @@ class FindJobCommandTest {
 
     @Test
     void scansOnlyTheStreamThatHasTheMessageAndPrintsItsJobBeforeThat() throws IOException {
-        try (var server = new ThreeStreams(true, true)) {
+        try (var server = new ThreeStreams(true)) {
             CommandRun run = server.run(ID);
 
             assertThat(server.searches).containsExactly("a hint", "b hint", "b scan", "c hint");
@@ -128,18 +128,10 @@ class FindJobCommandTest {
     @Test
     void scansEveryStreamIfNoneHasTheMessageOrTheTextMayBeTheIdOfATask() throws IOException {
         for (boolean hintFinds : List.of(false, true)) {
-            try (var server = new ThreeStreams(true, hintFinds)) {
+            try (var server = new ThreeStreams(hintFinds)) {
                 assertThat(server.run(hintFinds ? "followup-" + ID : ID).out()).containsOnlyOnce("message 0/7");
                 assertThat(server.searches).containsOnlyOnce("a scan", "b scan", "c scan");
             }
-        }
-    }
-
-    @Test
-    void scansEveryStreamOfAServerThatRefusesTheParameter() throws IOException {
-        try (var server = new ThreeStreams(false, true)) {
-            assertThat(server.run(ID).out()).contains("message 0/7", "message 0/8");
-            assertThat(server.searches).containsExactly("a hint", "a scan", "b scan", "c scan");
         }
     }
 
@@ -153,7 +145,7 @@ class FindJobCommandTest {
         private final HttpServer http =
                 HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
 
-        ThreeStreams(boolean knowsScan, boolean hintFinds) throws IOException {
+        ThreeStreams(boolean hintFinds) throws IOException {
             http.createContext("/", exchange -> {
                 String[] path = exchange.getRequestURI().getPath().split("/", -1);
                 int status = 200;
@@ -165,10 +157,7 @@ class FindJobCommandTest {
                             ? ""
                             : JOB.formatted(7) + (hint ? "" : ", " + JOB.formatted(8));
                     body = "{'complete': " + !hint + ", 'jobs': [" + jobs + "]}";
-                    if (hint && !knowsScan) {
-                        status = 400;
-                        body = "{'code': 'invalid_command', 'reason': 'Unknown.', 'field': 'scan'}";
-                    } else if (!hint && failsScans) {
+                    if (!hint && failsScans) {
                         status = 500;
                     }
                 }

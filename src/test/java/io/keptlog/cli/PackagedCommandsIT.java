@@ -71,7 +71,6 @@ class PackagedCommandsIT {
             new Case("profile", "keptlog profile create local --url $KEPTLOG_CLIENT_URL --token-file token", "local"),
             new Case("recovery", "keptlog recovery list -o json", "[]"),
             new Case("completion", "keptlog completion bash", "complete "),
-            new Case("generate-completion", "keptlog generate-completion", "complete "),
             new Case("complete", "keptlog complete -- tail sh", "shop"),
             new Case("bench", "keptlog bench --warm-up 0 --duration 1", "p99"));
 

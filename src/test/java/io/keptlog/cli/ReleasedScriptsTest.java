@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.web.server.LocalServerPort;
 
-/** Commands as scripts for release 44c1b32 write them. {@link ReleasedCommandsTest} compares the names of all options. */
+/** Commands as scripts write them. {@link ReleasedCommandsTest} compares the names of all options. */
 @ServerTest
 class ReleasedScriptsTest {
     @Autowired
@@ -37,9 +37,6 @@ class ReleasedScriptsTest {
 
     @ParameterizedTest
     @CsvSource({
-        "-o message_expiry=1h -o segment_size=2MiB, segment_size, 2097152, -o KEY=VALUE is deprecated",
-        "-omessage_expiry=1h -o json, message_expiry, 3600000000, -o KEY=VALUE is deprecated",
-        "-o=message_expiry=1h -o=json, message_expiry, 3600000000, -o KEY=VALUE is deprecated",
         "--durability persisted --option durability=replicated, durability, persisted, is ignored",
         "--option consumer_offset_durability=replicated --offset-durability Persisted, consumer_offset_durability, persisted, is ignored"
     })
@@ -78,11 +75,6 @@ class ReleasedScriptsTest {
     }
 
     @Test
-    void streamCreatePassesAnOptionAfterOToTheServer() {
-        assertThat(run("stream create " + stream + "-2 -o colour=red").err()).contains("unsupported_option_key");
-    }
-
-    @Test
     void showPrintsJsonForAProgramUnlessItAsksForText() {
         root.createTopic(stream, "t", 2, "replicated");
         assertThat(Output.JSON.readTree(run("stream show " + stream).out()).path("topics"))
@@ -92,7 +84,7 @@ class ReleasedScriptsTest {
                         .path("partitions"))
                 .hasSize(2);
         assertThat(run("topic show " + stream + " t -o text").out()).startsWith("Topic t");
-        assertThat(run("stream describe " + stream).out()).startsWith("Stream " + stream);
+        assertThat(run("stream show " + stream + " -o text").out()).startsWith("Stream " + stream);
     }
 
     @Test
@@ -109,16 +101,6 @@ class ReleasedScriptsTest {
     }
 
     @Test
-    void benchTakesAPasswordButDoesNotOfferIt() {
-        CommandRun run = CommandRun.of(
-                "bench --count 1 --warm-up 0 --connections 1 --durability Replicated --size 1Ki --username "
-                        + Client.USERNAME + " --password " + Client.PASSWORD + " --url " + url());
-        assertThat(run.exitCode()).isZero();
-        assertThat(run.err()).contains("can read --password").doesNotContain(Client.PASSWORD);
-        assertThat(CommandRun.of("bench --help").out()).doesNotContain("--password=");
-    }
-
-    @Test
     void healthTakesTheUrlOfAnyCheck() {
         for (String path : new String[] {"", "/ping", "/ping?from=probe", "/actuator/health/liveness"}) {
             assertThat(CommandRun.of("health --timeout-millis 60000 --url " + url() + path)
@@ -132,10 +114,13 @@ class ReleasedScriptsTest {
     }
 
     @Test
-    void generateCompletionPrintsAScriptButIsNotInTheHelp() {
-        assertThat(CommandRun.of("generate-completion").out())
-                .contains("complete -F _complete_keptlog", "--durability");
-        assertThat(CommandRun.of("--help").out()).doesNotContain("generate-completion");
+    void anArgumentThatBeginsWithAnAtSignIsUsedAsItIsWritten() {
+        root.createTopic(stream, "t", 1, "replicated");
+        assertThat(run("schedule set " + stream + " t report --paused --cron @yearly --payload @" + password)
+                        .exitCode())
+                .isZero();
+        root.get(Client.topic(stream, "t") + "/schedules/report").has("/payload", "@" + password);
+        assertThat(run("stream list @" + password).err()).contains("Unexpected argument '@" + password);
     }
 
     private CommandRun run(String command) {

@@ -95,16 +95,6 @@ class SavedFilesTest {
     }
 
     @Test
-    void aPasswordThatWasStoredWithItsByteOrderMarkKeepsWorking() throws IOException {
-        String user = Client.freshName("u");
-        root.post("/users", "{'username': '%s', 'password': '%s'}", user, MARK + "secret-1")
-                .expect(200);
-        CommandRun run = as(user, file((MARK + "secret-1\n").getBytes(UTF_8)));
-        assertThat(run.exitCode()).isZero();
-        assertThat(run.err()).contains("byte order mark").doesNotContain("secret-1");
-    }
-
-    @Test
     void aPasswordInAnUnknownEncodingIsRefusedWithTheCause() throws IOException {
         assertThat(as("anna", file("gehäim-1\n".getBytes(ISO_8859_1))).err()).contains("Save it as UTF-8");
     }

@@ -455,16 +455,6 @@ class ServerCommandsTest {
         }
     }
 
-    /** A script that calls a command often uses up its failed logins with the first reading. */
-    @Test
-    void theOtherReadingOfAPasswordIsAlsoTriedAfterTooManyFailedLogins() throws IOException {
-        reply("/streams$", 200, "[]");
-        singleReplies.add(Map.entry("/streams$", new Reply(429, "{}")));
-        assertThat(runAlone("stream list --password-file " + file("\uFEFFsecret") + " --url " + url())
-                        .exitCode())
-                .isZero();
-    }
-
     @Test
     void anEmptyPermissionFileIsRefusedBeforeAnythingIsSent() throws IOException {
         assertThat(run("user permissions alice " + file("")).err()).contains("must contain a JSON object");

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
-import tools.jackson.databind.JsonNode;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -48,6 +47,7 @@ import java.util.UUID;
 import java.util.stream.IntStream;
 import net.jpountz.lz4.LZ4Factory;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 /** The client's and the server's code for the binary form against each other, with JSON as the judge. */
 class BinaryFormPropertyTest {
@@ -140,7 +140,8 @@ class BinaryFormPropertyTest {
                 var text = new ByteArrayOutputStream();
                 new EventWriter(pool).writeJson(page, true, text);
                 JsonNode json = new Answer(200, Map.of(), text.toByteArray()).json();
-                List<Event> events = json.path("events").valueStream().map(Event::new).toList();
+                List<Event> events =
+                        json.path("events").valueStream().map(Event::new).toList();
                 Reply binary = reply(binary(page));
                 assertThat(described(binary.events())).isEqualTo(described(events));
                 assertThat(binary.eventCount()).isEqualTo(events.size());

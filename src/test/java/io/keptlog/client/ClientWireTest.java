@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
-import static io.keptlog.client.BinaryFormPropertyTest.described;
 import static io.keptlog.client.BinaryFormPropertyTest.sealed;
 import static io.keptlog.client.BinaryFormPropertyTest.withRecordChecksums;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
@@ -20,11 +19,9 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;

@@ -3,6 +3,7 @@ package io.keptlog.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.domain.Secrets;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.EventStream;
 import io.keptlog.system.harness.Reply;
@@ -15,6 +16,7 @@ import java.time.Clock;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -213,12 +215,31 @@ record Answers(Instant time, List<Exchange> exchanges) {
         List<String> differences(URI server, Client client) {
             Exchange now = ask(server, client, method, path, headers, body, events);
             var found = new ArrayList<String>();
-            if (now.status != status) {
+            if (hasEndedLogin()) {
+                if (now.status / 100 != 4) {
+                    found.add("status " + now.status + " for a login that has ended");
+                }
+            } else if (now.status != status) {
                 found.add("status " + now.status + " instead of " + status + ": " + now.answer);
             } else {
                 compare("", withoutMembersOfOneRun(answer.deepCopy()), now.answer, found);
             }
             return found.stream().map(line -> method + " " + path + " " + line).toList();
+        }
+
+        /** Sessions whose id lacks their user, and temporary keys without their issuer's URL, end with an upgrade. */
+        private boolean hasEndedLogin() {
+            String key = headers.get("session");
+            if (key != null) {
+                byte[] content = Base64.getUrlDecoder().decode(key.substring(Secrets.SESSION_TOKEN_PREFIX.length()));
+                return content[content.length - 1 - Long.BYTES] != (byte) 0xFF;
+            }
+            String login = headers.getOrDefault("Authorization", "");
+            if (!login.startsWith("Bearer eyJ")) {
+                return false;
+            }
+            JsonNode claims = JSON.readTree(Base64.getUrlDecoder().decode(login.split("\\.", -1)[1]));
+            return claims.has("gen") && !claims.path("jti").asString().contains(".");
         }
 
         static void compare(String at, JsonNode expected, JsonNode actual, List<String> found) {

@@ -2,7 +2,6 @@
 package io.keptlog.cli.admin;
 
 import io.keptlog.cli.client.ServerClient;
-import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Body;
 import io.keptlog.client.internal.JobCalls;
@@ -66,16 +65,7 @@ final class FoundJobCalls {
     }
 
     JsonNode cancel(JsonNode job) throws IOException, InterruptedException {
-        try {
-            return asFound(
-                    job, Retry.run(Retry.within(RETRY_TIME), isRetry -> JobCalls.cancel(place(job), this::send)));
-        } catch (ServerRefused e) {
-            // A job that is gone has the same status and code, so only the reason tells the two apart.
-            if (e.error().path("reason").asString("").equals("No such endpoint.")) {
-                throw new Impossible("The server has no call to cancel a job, so it must be older than 0.8.0.");
-            }
-            throw e;
-        }
+        return asFound(job, Retry.run(Retry.within(RETRY_TIME), isRetry -> JobCalls.cancel(place(job), this::send)));
     }
 
     /** The client's timeout is longer than any wait, so the wait needs no extra time. */

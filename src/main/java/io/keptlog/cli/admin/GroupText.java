@@ -99,9 +99,8 @@ final class GroupText {
                 safe(one.path("blocked")));
     }
 
-    /** A server of an earlier release does not say what needs attention. */
     static String state(JsonNode one) {
-        var words = new StringJoiner("; ").setEmptyValue(one.has("attention") ? "ok" : "unknown");
+        var words = new StringJoiner("; ").setEmptyValue("ok");
         if (one.path("at_limit").asBoolean(false)) {
             words.add("at its limit");
         }

@@ -16,7 +16,6 @@ final class OwnerOption {
         return user != null;
     }
 
-    /** The user goes into the path, because an earlier server would ignore a member and act for the caller. */
     String path(ServerClient client, String ownPath) throws IOException {
         if (user == null) {
             return ownPath;

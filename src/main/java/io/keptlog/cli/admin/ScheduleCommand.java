@@ -159,13 +159,11 @@ public final class ScheduleCommand {
                     .put("every", every)
                     .put("zone", zone)
                     .put("payload", payload)
+                    .put("task", task)
                     .put("key", key)
                     .put("content_type", contentType)
                     .put("paused", paused ? Boolean.TRUE : null);
             headers.forEach(body.putObject("headers")::put);
-            if (task != null) { // A server of release 0.7.0 refuses this member, even if it is null.
-                body.put("task", task);
-            }
             put(client, body);
         }
     }

@@ -13,7 +13,6 @@ import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -29,7 +28,7 @@ import tools.jackson.databind.JsonNode;
 public final class StreamCommand {
     private static final Table STREAMS = new Table("ID", "NAME", "TOPICS", "MESSAGES", "SIZE");
 
-    @Command(description = "Creates a stream.", preprocessor = OptionAfterO.class)
+    @Command(description = "Creates a stream.")
     void create(
             @Mixin ServerOptions server,
             @Mixin OutputOption output,
@@ -79,23 +78,9 @@ public final class StreamCommand {
             @Mixin OutputOption output,
             @Parameters(paramLabel = "STREAM", description = "Name or ID of the stream.") String stream)
             throws IOException {
-        printStream(server, stream, output::printForReader);
-    }
-
-    @Command(hidden = true, description = "Like show, but the default is always text.")
-    void describe(
-            @Mixin ServerOptions server,
-            @Mixin OutputOption output,
-            @Parameters(paramLabel = "STREAM", description = "Name or ID of the stream.") String stream)
-            throws IOException {
-        printStream(server, stream, output::print);
-    }
-
-    private static void printStream(ServerOptions server, String stream, BiConsumer<JsonNode, String> output)
-            throws IOException {
         try (ServerClient client = server.connect()) {
             JsonNode found = client.get(ServerClient.path("streams", stream));
-            output.accept(
+            output.printForReader(
                     found,
                     TopicCommand.summary("Stream", found)
                             + TopicCommand.TOPICS.text(found.path("topics"), TopicCommand::row));

@@ -5,10 +5,8 @@ import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.client.internal.JobCalls;
-import io.keptlog.client.internal.ServerRefused;
 import io.keptlog.domain.message.PastedId;
 import java.io.IOException;
-import java.net.HttpURLConnection;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -54,19 +52,11 @@ final class StreamSearch {
      */
     List<JsonNode> find(Map<String, String> streams) throws IOException, InterruptedException {
         var unscanned = new LinkedHashMap<>(streams);
-        try {
-            for (Map.Entry<String, String> stream : streams.entrySet()) {
-                if (!ask(stream, Map.of("scan", "false")).jobs().isEmpty()) {
-                    // The scan adds the message's dead letters, and reads only the topics that can have some.
-                    scan(stream);
-                    unscanned.remove(stream.getKey());
-                }
-            }
-        } catch (ServerRefused e) {
-            // Servers before 0.8.0 do not know the parameter, so all their streams are scanned.
-            if (e.status() != HttpURLConnection.HTTP_BAD_REQUEST
-                    || !e.error().path("field").asString("").equals("scan")) {
-                throw e;
+        for (Map.Entry<String, String> stream : streams.entrySet()) {
+            if (!ask(stream, Map.of("scan", "false")).jobs().isEmpty()) {
+                // The scan adds the message's dead letters, and reads only the topics that can have some.
+                scan(stream);
+                unscanned.remove(stream.getKey());
             }
         }
         if (jobs.isEmpty() || PastedId.of(id).hasMoreThanUuid()) {

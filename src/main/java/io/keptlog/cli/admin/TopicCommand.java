@@ -21,7 +21,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -52,7 +51,6 @@ public final class TopicCommand {
 
     @Command(
             description = "Creates a topic. Its durability cannot be changed later.",
-            preprocessor = OptionAfterO.class,
             footer = "Example: keptlog topic create shop orders -c message_expiry='7 days'")
     void create(
             @Mixin ServerOptions server,
@@ -188,19 +186,9 @@ public final class TopicCommand {
             description =
                     "Shows a topic, its options and its partitions. Without -o, prints JSON unless the output is a terminal.")
     void show(@Mixin ServerOptions server, @Mixin OutputOption output, @Mixin TopicName topic) throws IOException {
-        printTopic(server, topic, output::printForReader);
-    }
-
-    @Command(hidden = true, description = "Like show, but the default is always text.")
-    void describe(@Mixin ServerOptions server, @Mixin OutputOption output, @Mixin TopicName topic) throws IOException {
-        printTopic(server, topic, output::print);
-    }
-
-    private static void printTopic(ServerOptions server, TopicName topic, BiConsumer<JsonNode, String> output)
-            throws IOException {
         try (ServerClient client = server.connect()) {
             JsonNode found = client.get(topic.path());
-            output.accept(
+            output.printForReader(
                     found,
                     summary("Topic", found) + PARTITIONS.text(found.path("partitions"), TopicCommand::partition));
             topic.warnOfProblems(client);

@@ -142,7 +142,6 @@ public final class BenchCommand implements Callable<Integer> {
             description = "Also append each result to this file as one line of JSON.")
     private @Nullable Path json;
 
-    /** Not the shared option, because --json takes a file here. */
     @Option(
             names = {"-o", "--output"},
             paramLabel = "FORMAT",
@@ -151,9 +150,6 @@ public final class BenchCommand implements Callable<Integer> {
 
     @Option(names = "--keep", description = "Do not delete the stream.")
     private boolean keep;
-
-    @Option(names = "--password", hidden = true, paramLabel = "PASSWORD", description = "Use --password-file instead.")
-    private @Nullable String password;
 
     private boolean hasResult;
 
@@ -183,7 +179,7 @@ public final class BenchCommand implements Callable<Integer> {
             return refuse(Output.reason(e));
         }
         String stream = "keptlog-bench-" + UUID.randomUUID();
-        try (ServerClient client = connect();
+        try (ServerClient client = server.connect();
                 var stop = StopSignal.awaitingCleanup(
                         () -> System.err.println("The stream " + stream + " may still be on the server."))) {
             client.json("POST", "/streams", Map.of("name", stream));
@@ -199,14 +195,6 @@ public final class BenchCommand implements Callable<Integer> {
         } catch (IOException e) {
             return refuse(Output.reason(e));
         }
-    }
-
-    private ServerClient connect() throws IOException {
-        if (password == null) {
-            return server.connect();
-        }
-        Output.warn("every user of this machine can read --password. Use --password-file or KEPTLOG_CLIENT_PASSWORD.");
-        return server.connect(password, "--password");
     }
 
     private static boolean canAppend(Path file) {

@@ -5,47 +5,35 @@ import io.keptlog.client.KeptlogClient;
 import io.keptlog.service.users.TokenService;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
-import java.util.List;
 import java.util.function.Supplier;
 
 /**
  * @param header the value of the Authorization header
  * @param origin says where they came from, without the secret
  * @param isFixed whether nothing can replace them while the command runs
- * @param otherHeaders to try when the server refuses the first: other ways to read the same password
  */
-public record Credentials(String header, String origin, List<String> otherHeaders, boolean isFixed) {
+public record Credentials(String header, String origin, boolean isFixed) {
     /** For the few requests that need no login. */
-    static final Credentials NONE = new Credentials("", "No credentials were sent.", List.of(), true);
+    static final Credentials NONE = new Credentials("", "No credentials were sent.", true);
 
     public static Credentials token(String token, String source) {
         // The token of an outside issuer is a JWT.
         String advice = token.startsWith(TokenService.PREFIX) || token.startsWith("eyJ")
                 ? ""
                 : " It is not a personal access token; create one with 'keptlog token create'.";
-        return new Credentials("Bearer " + token, "The token came from " + source + "." + advice, List.of(), false);
+        return new Credentials("Bearer " + token, "The token came from " + source + "." + advice, false);
     }
 
     public static Credentials password(String username, String password, String source) {
-        return password(username, List.of(password), source);
-    }
-
-    /** @param readings of one password, in the order in which to try them */
-    static Credentials password(String username, List<String> readings, String source) {
-        List<String> headers = readings.stream()
-                .distinct()
-                .map(password -> (username + ":" + password).getBytes(StandardCharsets.UTF_8))
-                .map(pair -> "Basic " + Base64.getEncoder().encodeToString(pair))
-                .toList();
+        byte[] pair = (username + ":" + password).getBytes(StandardCharsets.UTF_8);
         return new Credentials(
-                headers.getFirst(),
+                "Basic " + Base64.getEncoder().encodeToString(pair),
                 "The user was " + username + ", and the password came from " + source + ".",
-                headers.subList(1, headers.size()),
                 false);
     }
 
     public Credentials fixed() {
-        return new Credentials(header, origin, otherHeaders, true);
+        return new Credentials(header, origin, true);
     }
 
     /** Gives the library credentials whose secret may change, but not their kind or user. */

@@ -35,10 +35,7 @@ public final class Profiles {
     private record Content(@Nullable String current, Map<String, Profile> profiles) {}
 
     public static Profiles load(Map<String, String> environment) throws IOException {
-        String base = environment.getOrDefault("XDG_CONFIG_HOME", environment.getOrDefault("HOME", ".") + "/.config");
-        Path earlier = Path.of(base, "keptlog", "profiles.json");
-        // Without these variables, releases up to 0.6.0 kept the profiles below the working directory.
-        Path file = Files.exists(earlier) ? earlier : UserFiles.path(environment, "profiles.json");
+        Path file = UserFiles.path(environment, "profiles.json");
         if (!Files.exists(file)) {
             return new Profiles(file, new Content(null, new TreeMap<>()));
         }

@@ -50,7 +50,6 @@ public final class ServerClient implements AutoCloseable {
     private final List<URI> servers;
     private final @Nullable Supplier<SSLContext> trust;
     private final Supplier<Credentials> credentials;
-    private final PasswordReadings readings;
     private final @Nullable String actAs;
 
     /**
@@ -87,9 +86,13 @@ public final class ServerClient implements AutoCloseable {
                     + " can read the password and the messages.");
         }
         var warnings = new ServerWarnings();
-        this.readings = new PasswordReadings(credentials, warnings);
+        var authenticator = new CommandAuthenticator(credentials);
         this.transport = new Transport(
-                servers, trust, actAs == null ? readings : new ActingAs(actAs, readings), warnings::show, ADVICE);
+                servers,
+                trust,
+                actAs == null ? authenticator : new ActingAs(actAs, authenticator),
+                warnings::show,
+                ADVICE);
     }
 
     /** The Java client for the same servers and user. The caller closes it. */
@@ -99,7 +102,7 @@ public final class ServerClient implements AutoCloseable {
         if (credentials instanceof RenewedLogin login) {
             builder.token(login.forLibrary());
         } else {
-            Credentials.apply(readings::current, builder);
+            Credentials.apply(credentials, builder);
         }
         if (actAs != null) {
             builder.actAs(actAs);

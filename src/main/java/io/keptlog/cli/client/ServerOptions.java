@@ -165,12 +165,6 @@ public final class ServerOptions {
                 || variable("TOKEN").isPresent();
     }
 
-    /** Like {@link #connect()}, with this password instead of any other secret. */
-    public ServerClient connect(String password, String source) throws IOException {
-        List<URI> servers = addresses();
-        return new ServerClient(servers, Credentials.password(username(), password, source), authorities());
-    }
-
     /** Whether an argument names the server. */
     public boolean isChosen() {
         return url != null || profile != null;
@@ -285,12 +279,12 @@ public final class ServerOptions {
         }
         String name = username();
         if (passwordFile != null) {
-            return Credentials.password(name, SecretLine.of(passwordFile).readings(), passwordFile.toString());
+            return Credentials.password(name, SecretLine.of(passwordFile).value(), passwordFile.toString());
         }
         for (String variable : List.of("KEPTLOG_CLIENT_PASSWORD", "KEPTLOG_ROOT_PASSWORD")) {
-            String password = environment.getOrDefault(variable, "");
-            if (!SavedText.value(password).isEmpty()) {
-                return Credentials.password(name, List.of(SavedText.value(password), password), variable);
+            Optional<String> password = anyVariable(variable);
+            if (password.isPresent()) {
+                return Credentials.password(name, password.get(), variable);
             }
         }
         return PasswordPrompt.ask("Password of " + name + " at " + server + ": ")

@@ -24,9 +24,7 @@ final class EventLine {
 
     /** @param described the member {@code event} of a poll: everything but the payload */
     static byte[] of(JsonNode described, byte[] payload) throws IOException {
-        if (!(described.deepCopy() instanceof ObjectNode event)) {
-            throw new IOException("This server is too old for -o events. Use -o json.");
-        }
+        ObjectNode event = described.deepCopy().asObject();
         String text = new String(payload, UTF_8);
         String json = text.startsWith("\uFEFF") ? text.substring(1) : text;
         if (!Arrays.equals(text.getBytes(UTF_8), payload)) {

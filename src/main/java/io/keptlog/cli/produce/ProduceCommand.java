@@ -338,10 +338,10 @@ public final class ProduceCommand extends ServerCommand {
                     .header("Keptlog-Partitions-Count");
             return count.isEmpty() ? -1 : Integer.parseInt(count.getFirst());
         } catch (ServerRefused e) {
-            if (e.isTransient() && !e.isCode("upgrade_in_progress")) {
+            if (e.isTransient()) {
                 throw e;
             }
-            // An older server. Any other cause fails the first messages too.
+            // The same cause fails the first messages, which report it.
             return -1;
         }
     }

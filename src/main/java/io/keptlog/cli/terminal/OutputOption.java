@@ -24,11 +24,8 @@ public final class OutputOption {
             description = "text (default) or json.")
     private @Nullable Format format;
 
-    @Option(names = "--json", hidden = true, description = "The same as -o json.")
-    private boolean json;
-
     public boolean isJson() {
-        return json || format == Format.json;
+        return format == Format.json;
     }
 
     public void print(Object result, String text) {
@@ -37,7 +34,7 @@ public final class OutputOption {
 
     /** For a command whose default is text only on a terminal, and JSON for a program. */
     public void printForReader(JsonNode response, String text) {
-        if (format == null && !json && !StandardOutput.isTerminal()) {
+        if (format == null && !StandardOutput.isTerminal()) {
             System.out.println(Output.withoutControls(response.toPrettyString()));
         } else {
             print(response, text);

@@ -5,19 +5,15 @@ import io.keptlog.domain.SavedText;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
-import java.util.stream.Stream;
 
 /**
  * The first line of a file or a pipe, which holds a password or a token.
  *
  * @param text without a byte order mark and the line end
- * @param asUtf8 the line read as plain UTF-8. Releases up to db3c11a read it so, and may have stored that as a user's password
  */
-public record SecretLine(String text, String asUtf8) {
+public record SecretLine(String text) {
     private static final int LINE_MAX_BYTES = 32 << 10;
 
     /** @throws IOException also when the line is blank */
@@ -54,25 +50,12 @@ public record SecretLine(String text, String asUtf8) {
         String text = SavedText.decode(bytes.toByteArray())
                 .orElseThrow(() -> new IOException(
                         "Can't read " + source + ": it is not text in UTF-8 or UTF-16. Save it as UTF-8."));
-        return new SecretLine(firstLine(text), firstLine(bytes.toString(StandardCharsets.UTF_8)));
-    }
-
-    private static String firstLine(String text) {
-        return text.lines().findFirst().orElse("");
+        return new SecretLine(text.lines().findFirst().orElse(""));
     }
 
     /** The secret in a file, where spaces around it do not count. */
     public String value() {
         return text.strip();
-    }
-
-    /** The passwords that this line can stand for, the likely one first. */
-    public List<String> readings() {
-        return Stream.of(value(), asUtf8.strip(), text)
-                // No password was ever read from a file that is not valid UTF-8.
-                .filter(one -> one.equals(value()) || !one.contains("\uFFFD"))
-                .distinct()
-                .toList();
     }
 
     @Override

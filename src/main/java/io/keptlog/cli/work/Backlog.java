@@ -65,9 +65,8 @@ final class Backlog {
         // ahead.
         boolean delayed = !group.at("/options/delay/value").asString("0s").equals("0s")
                 && group.path("scheduled").asLong(0) > 0
-                // An earlier server does not tell the two apart.
                 && group.path("partitions").valueStream().anyMatch(one -> one.path("waits_for_delay")
-                        .asBoolean(true));
+                        .asBoolean(false));
         if (delayed && group.path("paused").asBoolean()) {
             throw stuck(lag + group.path("scheduled").asLong(), "it is paused");
         }

@@ -74,7 +74,6 @@ public record UserEntry(
         return userId + "." + UUID.randomUUID();
     }
 
-    /** False for JWT ids of earlier versions, which do not contain the user's id. */
     public static boolean isSessionOf(int userId, String jwtId) {
         return jwtId.startsWith(userId + ".");
     }

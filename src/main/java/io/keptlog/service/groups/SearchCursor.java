@@ -28,10 +28,7 @@ public record SearchCursor(
         boolean hasUnsearched) {
     private static final int BYTES = 4 * Long.BYTES + 4 * Integer.BYTES + 4;
 
-    /**
-     * The value of a cursor's last byte. The cursors of 0.7.0 lack that byte. Their position belongs to a scan in the
-     * opposite direction, so the length keeps each release from using the other's position.
-     */
+    /** The value of a cursor's last byte. */
     private static final byte VERSION = 1;
 
     /** An offset that stands for the end of a partition, where its scan begins. */
@@ -154,13 +151,9 @@ public record SearchCursor(
         return Base64.getUrlEncoder().withoutPadding().encodeToString(out.array());
     }
 
-    private static int characters(int bytes) {
-        return Math.ceilDiv(4 * bytes, 3);
-    }
-
     /** @throws KeptlogException INVALID_FORMAT */
     public static SearchCursor parse(String text) {
-        if (text.matches("[\\w-]{" + characters(BYTES) + "}|[\\w-]{" + characters(BYTES - 1) + "}")) {
+        if (text.matches("[\\w-]{" + Math.ceilDiv(4 * BYTES, 3) + "}")) {
             ByteBuffer in = ByteBuffer.wrap(Base64.getUrlDecoder().decode(text));
             long beganMicros = in.getLong();
             long sinceMicros = in.getLong();
@@ -168,7 +161,7 @@ public record SearchCursor(
             Position next = Position.read(in);
             int scope = Byte.toUnsignedInt(in.get());
             if (beganMicros >= 0 && sinceMicros >= 0 && next.offset >= 0 && scope < Scope.values().length) {
-                var cursor = new SearchCursor(
+                return new SearchCursor(
                         beganMicros,
                         sinceMicros,
                         original,
@@ -176,8 +169,6 @@ public record SearchCursor(
                         Byte.toUnsignedInt(in.get()),
                         next,
                         in.get() != 0);
-                // A cursor of 0.7.0 restarts the scan of its topics, so the search may report a job twice.
-                return in.hasRemaining() ? cursor : cursor.with(cursor.scope, 0, Position.FIRST);
             }
         }
         throw new KeptlogException(

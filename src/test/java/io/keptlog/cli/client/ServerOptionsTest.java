@@ -175,7 +175,6 @@ class ServerOptionsTest {
         var asking = new Asking(Map.of("KEPTLOG_ROOT_USERNAME", "root\r", "KEPTLOG_ROOT_PASSWORD", "secret\r\n"));
 
         assertThat(asking.server.credentials(SERVER).header()).isEqualTo(basic("root:secret"));
-        assertThat(asking.server.credentials(SERVER).otherHeaders()).containsExactly(basic("root:secret\r\n"));
     }
 
     @Test

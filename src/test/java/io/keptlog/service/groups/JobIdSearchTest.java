@@ -21,8 +21,6 @@ import io.keptlog.service.ServiceFixture;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.Base64;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -121,16 +119,6 @@ class JobIdSearchTest {
         var unused = server.log(1).append(ServiceFixture.batch(WANTED), Deadline.in(ServiceFixture.TIMEOUT));
 
         assertThat(page(null).jobs().getFirst().partition().ref().partitionId()).isEqualTo(1);
-    }
-
-    @Test
-    void theCursorOfTheEarlierReleaseMissesNoJob() {
-        server.produce(Collections.nCopies(101, WANTED).toArray(String[]::new));
-        byte[] cursor = Base64.getUrlDecoder().decode(page(null).next().text());
-        String earlier =
-                Base64.getUrlEncoder().withoutPadding().encodeToString(Arrays.copyOf(cursor, cursor.length - 1));
-
-        assertThat(page(SearchCursor.parse(earlier)).jobs().getFirst().offset()).isEqualTo(100);
     }
 
     @Test

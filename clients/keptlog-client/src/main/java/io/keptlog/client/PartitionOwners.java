@@ -4,7 +4,6 @@ package io.keptlog.client;
 import static io.keptlog.client.internal.Transport.ANY_SERVER;
 
 import io.keptlog.client.internal.Request;
-import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
 import java.time.Duration;

@@ -88,9 +88,7 @@ final class ProduceRequests {
     @Nullable
     Attempt pollBehind(List<Attempt> attempts, long bytes, long bytesMax) {
         Attempt last = attempts.get(attempts.size() - 1);
-        boolean possible = !last.batch().hasSequence()
-                && last.batch().isBinary
-                && attempts.size() < BATCHES_MAX;
+        boolean possible = !last.batch().hasSequence() && last.batch().isBinary && attempts.size() < BATCHES_MAX;
         return possible ? last.sender().pollBehind(last, Math.min(bytesMax, combinedBytesMax) - bytes) : null;
     }
 

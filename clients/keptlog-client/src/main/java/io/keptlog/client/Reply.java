@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
-import java.net.HttpURLConnection;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.keptlog.client.internal.Answer;
 import java.io.IOException;
+import java.net.HttpURLConnection;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -53,7 +53,9 @@ final class Reply {
 
     /** The reply to a claim, which has no content if there was nothing to claim. */
     static Reply of(Answer answer) throws IOException {
-        return answer.status() == HttpURLConnection.HTTP_NO_CONTENT ? new Reply(answer.body()) : parts(answer).get(0);
+        return answer.status() == HttpURLConnection.HTTP_NO_CONTENT
+                ? new Reply(answer.body())
+                : parts(answer).get(0);
     }
 
     /** The reply to a read: at least one page. */
@@ -70,7 +72,8 @@ final class Reply {
         byte[] body = answer.body();
         List<String> type = answer.header("Content-Type");
         if (type.isEmpty() || !type.get(0).startsWith(Records.TYPE)) {
-            throw new IOException("The reply is not of the type " + Records.TYPE + ". Is this the address of a Keptlog server?");
+            throw new IOException(
+                    "The reply is not of the type " + Records.TYPE + ". Is this the address of a Keptlog server?");
         }
         ByteBuffer numbers = Records.littleEndian(body);
         int end = body.length - Integer.BYTES;

@@ -14,8 +14,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
-import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -95,8 +93,7 @@ final class RequestDispatcher {
     static Map<Integer, RequestDispatcher> byOwner(ProducerContext producer) {
         return IntStream.range(Transport.ANY_SERVER, producer.client().servers())
                 .boxed()
-                .collect(Collectors.toMap(
-                        owner -> owner, owner -> new RequestDispatcher(producer, owner)));
+                .collect(Collectors.toMap(owner -> owner, owner -> new RequestDispatcher(producer, owner)));
     }
 
     /** Has the partition polled for one of the next requests. */

@@ -41,8 +41,7 @@ final class TopicProducer {
         this.shared = shared;
         this.owners = new PartitionOwners(shared.client(), path);
         this.ofAllTopics = ofAllTopics;
-        this.ofThisTopic =
-                RequestDispatcher.byOwner(shared);
+        this.ofThisTopic = RequestDispatcher.byOwner(shared);
         for (int owner : ofAllTopics.keySet()) {
             requests.put(owner, new ProduceRequests(shared, path, owner, this::updatePartitionCount));
         }

@@ -7,48 +7,26 @@ import io.keptlog.client.internal.Request;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.time.Duration;
-import java.util.List;
-import java.util.Set;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
-/** Repeats a request with the other readings of the password, until one of them has been accepted. If the server refuses the token of a login, repeats the request once with a renewed token. Thread-safe. */
-final class PasswordReadings implements Authenticator {
-    /** A wrong password, and one after too many failed logins. The server has done nothing for such a request. */
-    private static final Set<Integer> NOT_LOGGED_IN = Set.of(401, 429);
-
+/** Adds the command's credentials to a request. If the server refuses the token of a login, repeats the request once with a renewed token. Thread-safe. */
+final class CommandAuthenticator implements Authenticator {
     private static final Duration BUSY_PAUSE = Duration.ofSeconds(1);
 
-    private final ServerWarnings warnings;
     private final Supplier<Credentials> source;
-    private volatile @Nullable Accepted accepted;
 
-    private record Accepted(Credentials given, Credentials reading) {}
-
-    PasswordReadings(Supplier<Credentials> source, ServerWarnings warnings) {
+    CommandAuthenticator(Supplier<Credentials> source) {
         this.source = source;
-        this.warnings = warnings;
     }
 
     @Override
     public Answer send(Request request, Server server) throws IOException, InterruptedException {
-        Credentials tried = current();
+        Credentials tried = source.get();
         Answer first = exchange(server, request, tried.header());
-        if (!NOT_LOGGED_IN.contains(first.status())) {
-            keepIfAccepted(tried, tried.header(), first);
-            return first;
-        }
         if (first.status() == HttpURLConnection.HTTP_UNAUTHORIZED && source instanceof RenewedLogin login) {
             login.renewAfterRefusal(tried.header());
             String renewed = login.get().header();
             return renewed.equals(tried.header()) ? first : exchange(server, request, renewed);
-        }
-        for (String other : tried.otherHeaders()) {
-            Answer answer = exchange(server, request, other);
-            if (!NOT_LOGGED_IN.contains(answer.status())) {
-                keepIfAccepted(tried, other, answer);
-                return answer;
-            }
         }
         return first;
     }
@@ -71,24 +49,6 @@ final class PasswordReadings implements Authenticator {
         return answer.status() == 503
                 && answer.header("Content-Type").stream().anyMatch(type -> type.startsWith("application/json"))
                 && answer.json().path("field").asString("").equals("password");
-    }
-
-    /** After a request has succeeded, these have the reading that the server accepts. */
-    Credentials current() {
-        Credentials given = source.get();
-        Accepted known = accepted;
-        return known != null && known.given().equals(given) ? known.reading() : given;
-    }
-
-    private void keepIfAccepted(Credentials tried, String header, Answer answer) {
-        if (tried.otherHeaders().isEmpty() || !answer.isSuccess()) {
-            return;
-        }
-        accepted = new Accepted(tried, new Credentials(header, tried.origin(), List.of(), tried.isFixed()));
-        if (!header.equals(tried.header())) {
-            warnings.once("the stored password includes invisible characters, such as a byte order mark or a line end."
-                    + " Set it again to remove them. " + tried.origin());
-        }
     }
 
     @Override

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-class PasswordReadingsTest {
+class CommandAuthenticatorTest {
     private static final Answer BUSY_WITH_LOGINS = busy("application/json", "{\"field\":\"password\"}");
 
     private static Answer busy(String type, String body) {
@@ -20,7 +20,7 @@ class PasswordReadingsTest {
 
     private static int statusAfter(Answer first, Duration timeout) throws Exception {
         var answers = List.of(first, new Answer(201, Map.of(), new byte[0])).iterator();
-        return new PasswordReadings(() -> new Credentials("Basic YTpi", "", List.of(), true), new ServerWarnings())
+        return new CommandAuthenticator(() -> new Credentials("Basic YTpi", "", true))
                 .send(Request.of("POST", "/streams", timeout), (request, header) -> answers.next())
                 .status();
     }
