@@ -12,7 +12,7 @@ import io.keptlog.service.carry.Carrier;
 import io.keptlog.service.carry.CarryCleaner;
 import io.keptlog.service.carry.Needs;
 import io.keptlog.service.carry.RetriedCopies;
-import io.keptlog.service.groups.RemovedJobs;
+import io.keptlog.service.groups.UnfinishedJobs;
 import io.keptlog.service.retention.DeletionGuard;
 import io.keptlog.service.retention.DiskSpace;
 import io.keptlog.service.retention.ResultEviction;
@@ -41,7 +41,7 @@ import org.springframework.context.annotation.Primary;
     RetriedCopies.class,
     Carrier.class,
     DeletionGuard.class,
-    RemovedJobs.class,
+    UnfinishedJobs.class,
     ResultLogs.class,
     ResultRetention.class,
     ResultEviction.class

@@ -69,10 +69,27 @@ class DeadLettersTest {
 
         Reply back = root.send(
                 "POST", topic + "/events", copies.body(), "Content-Type", "application/vnd.keptlog.events+json");
-        assertThat(back.expect(201).header("Keptlog-Warning")).startsWith("dead_letters_replayed");
+        assertThat(back.expect(201).header("Keptlog-Warning")).isEmpty();
         group.rejectNext();
         Reply both = root.get(dead + "/events").has("/events/1/headers/keptlog-origin-offset", "1");
         assertThat(both.at("/events/1").has("other_headers")).isFalse();
+    }
+
+    @Test
+    void aDeadLetterCannotBePostedBackToATopicWithSeveralGroups() {
+        String topic = root.newTopic(1);
+        String dead = beside(topic, "dead");
+        WorkGroup.create(root, topic, "'dead_letter_topic': 'dead'")
+                .fill("anna")
+                .rejectNext();
+        WorkGroup.create(root, topic, "");
+        byte[] letters = root.get(dead + "/events?visibility=persisted").body();
+
+        Reply back =
+                root.send("POST", topic + "/events", letters, "Content-Type", "application/vnd.keptlog.events+json");
+
+        assertThat(back.refused(409, 409, "several_groups").text("/reason")).contains("jobs/retry");
+        root.get(topic).has("/messages_count", 1);
     }
 
     @Test

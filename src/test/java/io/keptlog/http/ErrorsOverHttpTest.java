@@ -194,6 +194,24 @@ class ErrorsOverHttpTest {
                 ErrorCode.INVALID_REPLICATION_FACTOR,
                 "replication_factor",
                 () -> topicWith("t", "replication_factor", "2"));
+        way(ErrorCode.UNFINISHED_JOBS, "partitions_count", () -> {
+            WorkGroup group =
+                    WorkGroup.create(root, root.newTopic(1), "'order': 'key'").fill("anna");
+            return root.post(group.topic() + "/partitions", "{'partitions_count': 1}");
+        });
+        way(ErrorCode.SEVERAL_GROUPS, "events[0].headers", () -> {
+            String shared = root.newTopic(1);
+            WorkGroup.create(root, shared, "");
+            WorkGroup.create(root, shared, "");
+            String letter = "{'events': [{'text': 'a', 'headers': {'keptlog-origin-topic': '%s'}}]}"
+                    .formatted(root.get(shared).text("/name"));
+            return root.send(
+                    "POST",
+                    shared + "/events",
+                    Client.json(letter),
+                    "Content-Type",
+                    "application/vnd.keptlog.events+json");
+        });
         way(ErrorCode.PARTITION_RESIZE_DISABLED, "partitions_count", () -> {
             topicWith("fixed", "partition_resize_policy", "fixed").expect(200);
             return root.delete(stream + "/topics/fixed/partitions?partitions_count=1");

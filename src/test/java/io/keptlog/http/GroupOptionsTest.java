@@ -177,20 +177,12 @@ class GroupOptionsTest {
     }
 
     @Test
-    void theFirstClaimFixesTheOrderAndFromThenOnNewPartitionsWarn() {
+    void theFirstClaimFixesTheOrder() {
         WorkGroup group = WorkGroup.create(root, root.newTopic(1), "'order': 'none'");
         group.set("'order': 'key'").expect(204);
-        String partitions = group.topic() + "/partitions";
-        assertThat(root.post(partitions, "{'partitions_count': 1}")
-                        .expect(200)
-                        .headers()
-                        .allValues("Keptlog-Warning"))
-                .isEmpty();
         group.claim("").expect(204);
         group.set("'order': 'partition'").refused(400, 4103, "option_not_updatable");
         group.set("'order': 'key'").expect(204);
-        assertThat(root.post(partitions, "{'partitions_count': 1}").header("Keptlog-Warning"))
-                .startsWith("keys_moved");
     }
 
     @Test

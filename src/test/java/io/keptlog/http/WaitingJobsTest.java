@@ -16,8 +16,6 @@ import org.springframework.beans.factory.annotation.Autowired;
 /** What users are told of jobs that wait while retention or a purge goes on. */
 @ServerTest
 class WaitingJobsTest {
-    private static final String WARNING = "Keptlog-Warning";
-
     @Autowired
     Client root;
 
@@ -57,7 +55,7 @@ class WaitingJobsTest {
     }
 
     @Test
-    void aPartitionWithoutMessagesShowsItsCarriedJobsAndItsRemovalCountsThem() {
+    void aPartitionWithoutMessagesShowsItsCarriedJobsAndStaysForThem() {
         WorkGroup group = WorkGroup.create(root, root.newTopic(1, "message_expiry", "1ms"), "'lease': '1m'")
                 .fill("carl");
         group.rejectNext();
@@ -71,9 +69,9 @@ class WaitingJobsTest {
         assertThat(topic.text("/partitions/0/carried_size")).endsWith(" B").isEqualTo(topic.text("/carried_size"));
         group.post("/jobs/skip", "{'before': 'now', 'dry_run': true}").has("/count", 1);
         assertThat(root.delete(group.topic() + "/partitions?partitions_count=1")
-                        .expect(204)
-                        .header(WARNING))
-                .contains("jobs_dropped", "2 unfinished jobs");
+                        .refused(409, 409, "unfinished_jobs")
+                        .text("/reason"))
+                .contains("2 unfinished jobs");
     }
 
     @Test

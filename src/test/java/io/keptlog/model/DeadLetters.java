@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.model;
 
+import io.keptlog.system.harness.Reply;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -108,6 +109,27 @@ final class DeadLetters {
             case 7 -> model.idle(Duration.ofMillis(dice.below(1_500)));
             default -> Optional.ofNullable(Workers.poll(group, 2)).ifPresent(Delivery::acknowledge);
         }
+    }
+
+    /** Posts what looks like a dead letter to the topic that it came from. No other group may get it. */
+    static void postBack(Model model, Dice dice) {
+        Group source = dice.pick(model.groups());
+        if (source.topic.groups.size() == 1) {
+            sendWithOrigin(source, source, 0);
+            return;
+        }
+        // The model does not know this message, so it fails if anybody gets it.
+        var event = new TreeMap<>(
+                Map.of("text", "posted back", "headers", Map.of("keptlog-origin-topic", source.topic.name)));
+        Reply reply = model.api
+                .http(
+                        "POST",
+                        source.topic.path + "/events",
+                        Map.of("events", List.of(event)),
+                        "Content-Type",
+                        "application/vnd.keptlog.events+json")
+                .once(409, 503, 507);
+        Rule.ONE_LETTER.require(!Api.isDone(reply), "%s has taken a dead letter back for all its groups", source.topic);
     }
 
     /** A sender writes the headers of a dead letter. That does not make its message one. */

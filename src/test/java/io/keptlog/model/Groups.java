@@ -41,6 +41,34 @@ final class Groups {
         return group;
     }
 
+    /** As our commands and workers do. A worker's group is not created on a topic that was made for a queue. */
+    static void createWithoutOptions(Model model, Dice dice) {
+        Topic topic = dice.pick(model.topics().filter(one -> one.groups.size() < OF_A_TOPIC_MAX && !one.inherited));
+        String name = "g" + model.step;
+        boolean implicit = dice.oneIn(2);
+        model.api
+                .http(
+                        "POST",
+                        topic.path + "/consumer-groups",
+                        Map.of("name", name, "protects_jobs", true, "implicit", implicit))
+                .insist(404);
+        boolean exists = model.api
+                        .http("GET", topic.path + "/consumer-groups/" + name, "")
+                        .insist(404)
+                        .status()
+                != 404;
+        Rule.OPTIONS_HOLD.require(
+                exists != (implicit && topic.madeForQueue),
+                "%s in %s: implicit=%s, created=%s",
+                name,
+                topic,
+                implicit,
+                exists);
+        if (exists) {
+            new Group(topic, name, Map.of()).protect();
+        }
+    }
+
     static void update(Model model, Dice dice) {
         Group group = dice.pick(model.groups());
         Map<String, @Nullable String> options = Options.choose(Options.OF_GROUPS, false, model, dice, group.topic.name);

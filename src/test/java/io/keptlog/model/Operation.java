@@ -52,6 +52,7 @@ enum Operation {
             "startMoveTask",
             "cancelMoveTask"),
     SEND_BACK(3, 2, DeadLetters::sendBack),
+    POST_BACK(6, 1, DeadLetters::postBack),
 
     RESET_BACK(3, 2, Resets::back, "resetConsumerGroup"),
     RESET_TO_NOW(10, 1, Resets::toNow),
@@ -67,6 +68,7 @@ enum Operation {
     DELETE_SEGMENTS(4, 1, Topics::deleteSegments, "deleteSegments"),
 
     CREATE_GROUP(3, 1, Groups::create, "createConsumerGroup"),
+    CREATE_GROUP_WITHOUT_OPTIONS(5, 1, Groups::createWithoutOptions),
     UPDATE_GROUP(2, 2, Groups::update, "updateConsumerGroup"),
     CHANGE_START(4, 2, Groups::changeStart),
     MAKE_OR_END_QUEUE(8, 1, Groups::makeOrEndQueue),

@@ -7,7 +7,8 @@ import java.util.List;
 enum Rule {
     NOTHING_VANISHES(
             "For each group, an acknowledged message is finished, waits and is counted, was discarded by a call, or counts as lost."),
-    PROTECTED_FROM_CREATION("A group that has options protects its jobs from its creation."),
+    PROTECTED_FROM_CREATION("A group that has options, or that asks for it, protects its jobs from its creation."),
+    RESIZING_WAITS("No partition goes with unfinished jobs, and no key moves while an ordered group has any."),
     EVERY_JOB_RUNS("With a healthy worker, every job that may run does run."),
     ONLY_DELIVERIES_COUNT("Only a delivery that the server has sent counts against a job."),
     OPTIONS_HOLD("An option holds whichever API has sent the message."),

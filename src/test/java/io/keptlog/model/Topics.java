@@ -90,28 +90,41 @@ final class Topics {
         Topic topic =
                 dice.pick(model.topics().filter(one -> !"fixed".equals(one.options.get("partition_resize_policy"))));
         int last = topic.partitions - 1;
-        Reply reply = last == 0 || (last == 1 && dice.oneIn(2))
+        boolean adds = last == 0 || (last == 1 && dice.oneIn(2));
+        Reply reply = adds
                 ? model.api
                         .http("POST", topic.path + "/partitions", Map.of("partitions_count", 1))
-                        .once()
+                        .once(409, 503)
                 : model.api
                         .http("DELETE", topic.path + "/partitions?partitions_count=1", "")
-                        .once();
+                        .once(409, 503);
         if (Api.isInDoubt(reply)) {
             model.calm();
         }
         topic.partitions = model.api.get(topic.path).path("partitions_count").asInt();
+        if (reply.status() == 409) {
+            Rule.SERVER_WORKS.require(
+                    topic.partitions == last + 1
+                            && (topic.inherited
+                                    || topic.groups.stream()
+                                            .filter(group -> group.protects && !(adds && group.has("order", "none")))
+                                            .flatMap(Group::jobs)
+                                            .findAny()
+                                            .isPresent()),
+                    "%s could not be resized, although no job depends on it: %s",
+                    topic,
+                    reply);
+        }
+        if (topic.partitions != last + 1) {
+            // A dead letter queue may have taken a job over.
+            List<Job> harmed = topic.jobs()
+                    .filter(job -> job.isOwed() && !job.copies.mayExist() && !job.mayBeLost)
+                    .filter(job -> !job.group.has("order", "none") || (!adds && job.message.isIn(last)))
+                    .toList();
+            Rule.RESIZING_WAITS.require(harmed.isEmpty(), "%s was resized beside %s", topic, harmed);
+        }
         if (topic.partitions == last) {
             topic.groups.forEach(Group::forgetLost);
-            List<Job> dropped = topic.jobs()
-                    .filter(job -> job.isOwed() && !job.copies.mayExist() && job.message.isIn(last))
-                    .toList();
-            Rule.NOTHING_VANISHES.require(
-                    dropped.isEmpty()
-                            || Api.isInDoubt(reply)
-                            || !reply.header("Keptlog-Warning").isEmpty(),
-                    "%s went with their partition, without a word",
-                    dropped);
             topic.messages()
                     .filter(message -> message.mayBeIn(last))
                     .forEach(message -> topic.discard(message, message.isIn(last) && message.addressedAppends == 0));

@@ -4,18 +4,15 @@ package io.keptlog.http.catalog;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.PartitionContext;
-import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.WireValues.U64;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.RouteExtras;
-import io.keptlog.http.headers.Warning;
-import io.keptlog.service.ChangeWarnings;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.catalog.CatalogService.PartitionView;
-import io.keptlog.service.groups.RemovedJobs;
+import io.keptlog.service.groups.UnfinishedJobs;
 import io.keptlog.service.retention.RetentionService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.Parameter;
@@ -43,12 +40,12 @@ import org.springframework.web.bind.annotation.RestController;
 public class PartitionController {
     private final CatalogService catalog;
     private final RetentionService retention;
-    private final RemovedJobs removedJobs;
+    private final UnfinishedJobs jobs;
     private final ResourceAccess resources;
 
     PartitionController(
-            CatalogService catalog, RetentionService retention, RemovedJobs removedJobs, ResourceAccess resources) {
-        this.removedJobs = removedJobs;
+            CatalogService catalog, RetentionService retention, UnfinishedJobs jobs, ResourceAccess resources) {
+        this.jobs = jobs;
         this.catalog = catalog;
         this.retention = retention;
         this.resources = resources;
@@ -56,22 +53,20 @@ public class PartitionController {
 
     @Operation(
             summary = "Add partitions",
-            description = "Needs manage_topic. Keys are distributed over all partitions, so messages with the same key"
-                    + " may go to a different partition afterwards.")
+            description =
+                    "Needs manage_topic. Messages with the same key may go to a different partition afterwards, so the"
+                            + " answer is 409 while an ordered group that protects its jobs has unfinished ones.")
     @PostMapping
-    void createPartitions(
-            HttpServletRequest http, @Valid @RequestBody CreatePartitions request, HttpServletResponse response) {
+    void createPartitions(HttpServletRequest http, @Valid @RequestBody CreatePartitions request) {
         Topic at = resources.topic(http, AccessControl::manageTopic);
-        TopicEntry before = catalog.entry(at.stream(), at.topic());
-        catalog.addPartitions(at.stream(), at.topic(), request.partitionsCount());
-        Warning.addEach(response, ChangeWarnings.ofMorePartitions(before));
+        catalog.addPartitions(at.stream(), at.topic(), request.partitionsCount(), jobs::requireResizable);
     }
 
     @Operation(
             summary = "Remove the last partitions",
             description =
-                    "Needs manage_topic. Their messages, carried jobs and stored offsets have been deleted when the reply"
-                            + " arrives.")
+                    "Needs manage_topic. Their messages and stored offsets have been deleted when the reply arrives. The answer is"
+                            + " 409 while they have unfinished jobs, or while an ordered group has any. Only groups that protect their jobs count.")
     @DeleteMapping
     @ResponseStatus(HttpStatus.NO_CONTENT)
     @ChecksExtras
@@ -86,11 +81,7 @@ public class PartitionController {
                 response,
                 () -> DeletionExtras.ofLastPartitions(
                         catalog.topic(at.stream(), at.topic()).entry(), last));
-        String dropped = removedJobs.warning(at.stream(), at.topic(), last);
-        catalog.removePartitions(at.stream(), at.topic(), last);
-        if (dropped != null) {
-            Warning.JOBS_DROPPED.add(response, dropped);
-        }
+        catalog.removePartitions(at.stream(), at.topic(), last, jobs::requireResizable);
     }
 
     @Operation(

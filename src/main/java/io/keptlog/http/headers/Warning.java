@@ -27,14 +27,6 @@ public enum Warning {
     SENDERS_STOPPED(
             "A user was deactivated or restricted, and inboxes, schedules or dead letters were sent with that user's"
                     + " permissions. The reason names the first few, and `GET /attention` lists them."),
-    KEYS_MOVED(
-            "Partitions were added to a topic whose group orders by key. Keys now go to other partitions, so new messages of a key"
-                    + " can overtake its unfinished ones."),
-    QUEUE_NOT_PERSISTED(
-            "A queue was put on a `replicated` topic, so a send may be answered before it is on stable storage."),
-    NO_DEAD_LETTER_QUEUE(
-            "A queue has `max_deliveries` but no dead letter queue. It reports no `RedrivePolicy` then, so Celery deletes a task"
-                    + " when it fails."),
     DEAD_LETTER_QUEUE_NOT_NAMED(
             "The `dead_letter_topic` of a queue has a queue that is not its `dead_letter_queue`. That one gets only notices, so"
                     + " deleting a message there does not end its job."),
@@ -61,8 +53,6 @@ public enum Warning {
     CSV_LINE_BREAK(
             "A body with `split=lines` looks like CSV with a line break in a quoted cell, so one record became several"
                     + " events. `split=csv` keeps records whole."),
-    DEAD_LETTERS_REPLAYED(
-            "Dead letters were sent back to the topic that they came from, so every group of that topic gets them again."),
 
     // Reading
     ONLY_PARTITION_0("The poll has no `partition_id`, so it reads only partition 0, although the topic has several."),
@@ -87,8 +77,6 @@ public enum Warning {
             "The lease was extended, but some progress was not kept: it has more than 1 KiB, its message is not part of the claim, or the group's memory for progress is full."),
     SCHEDULED_DROPPED(
             "A group's `start` or reset passes events that are scheduled for later, so they will not run in this group. The reason says how many. `keep_scheduled` keeps them."),
-    JOBS_DROPPED(
-            "A reset, a stored offset or the removal of partitions discards jobs that a group has not finished. The reason says how many."),
     JOBS_HELD(
             "A retry chose held jobs, which cannot pass the earlier job of their key. Retry or skip that one, and they follow."),
     GROUP_PAUSED("Jobs were retried in a paused group. They come when the group is resumed.");

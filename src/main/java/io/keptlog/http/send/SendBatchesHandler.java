@@ -71,7 +71,7 @@ class SendBatchesHandler {
     private final BatchSize size;
 
     /** @param line with its line feed */
-    private record Result(int status, byte[] line, boolean replaysDeadLetters) {}
+    private record Result(int status, byte[] line) {}
 
     SendBatchesHandler(EventCodec codec, EventSendService events, Confirmations confirmations, HttpSettings settings) {
         this.codec = codec;
@@ -213,14 +213,14 @@ class SendBatchesHandler {
         confirmations.requireStored(stored, null, options, null);
         confirmations.awaitArchive(stored.receipts(), options, null);
         confirmations.requireCompared(stored.receipts(), options, null);
-        return success(batch.index(), stored.receipts().getFirst(), options, appends.replaysDeadLetters());
+        return success(batch.index(), stored.receipts().getFirst(), options);
     }
 
-    private Result success(int index, Receipt receipt, WriteOptions options, boolean replaysDeadLetters) {
+    private Result success(int index, Receipt receipt, WriteOptions options) {
         int status = receipt.duplicate() ? HttpServletResponse.SC_OK : HttpServletResponse.SC_CREATED;
         StringBuilder line = lineStart(index, status).append(",\"confirmation\":");
         confirmations.append(line, receipt, options.archived());
-        return new Result(status, line.append("}\n").toString().getBytes(UTF_8), replaysDeadLetters);
+        return new Result(status, line.append("}\n").toString().getBytes(UTF_8));
     }
 
     private static Result failure(int index, KeptlogException error) {
@@ -230,7 +230,7 @@ class SendBatchesHandler {
             line.append(",\"retry_after\":").append(error.retryAfterSeconds());
         }
         line.append(",\"error\":").append(new String(ErrorWriter.toJson(error), UTF_8));
-        return new Result(status, line.append("}\n").toString().getBytes(UTF_8), false);
+        return new Result(status, line.append("}\n").toString().getBytes(UTF_8));
     }
 
     private static StringBuilder lineStart(int index, int status) {
@@ -249,9 +249,6 @@ class SendBatchesHandler {
         int length = 0;
         for (Result result : results) {
             length += result.line.length;
-            if (result.replaysDeadLetters) {
-                SendEventsHandler.warnOfDeadLetters(response);
-            }
         }
         response.setStatus(HttpServletResponse.SC_OK);
         response.setContentType(MediaType.APPLICATION_NDJSON_VALUE);

@@ -227,9 +227,6 @@ public class SendEventsHandler {
             Stored stored = batches.await();
             Long lines = form.split().isByLines() ? Long.valueOf(stored.events()) : null;
             confirmations.requireStored(stored, failure, options, lines);
-            if (batches.replaysDeadLetters()) {
-                warnOfDeadLetters(response);
-            }
             withoutKey.accept(doubts.withoutKey());
             warn(response, doubts, stored.events());
             if (options.waits()) {
@@ -238,12 +235,6 @@ public class SendEventsHandler {
                 Confirmations.replyAccepted(response, stored.content());
             }
         }
-    }
-
-    static void warnOfDeadLetters(HttpServletResponse response) {
-        Warning.DEAD_LETTERS_REPLAYED.add(
-                response,
-                "These events are dead letters from this topic, and every group of the topic gets them again. To repeat them for one group, claim them from the dead letter topic.");
     }
 
     private static void warn(HttpServletResponse response, Doubts doubts, long events) {

@@ -37,6 +37,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
+import java.util.function.ObjIntConsumer;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
@@ -291,8 +292,11 @@ public final class CatalogService {
 
     // Partitions
 
-    public void addPartitions(Identifier stream, Identifier topic, long count) {
+    /** @param guard gets the topic and its new number of partitions before the change, and may throw */
+    public void addPartitions(Identifier stream, Identifier topic, long count, ObjIntConsumer<TopicEntry> guard) {
         requirePartitionsCount(count, 1);
+        TopicEntry before = CatalogLookup.topic(catalog.latest(), stream, topic, Missing.SPECIFIC);
+        guard.accept(before, countWith(before, (int) count));
         creator.create((state, incarnations) -> {
             TopicEntry current = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
             List<PartitionEntry> added = morePartitions(current, (int) count, incarnations);
@@ -304,6 +308,12 @@ public final class CatalogService {
 
     /** The entries of the partitions that a topic would gain. Changes nothing. */
     public List<PartitionEntry> morePartitions(TopicEntry current, int count, Incarnations incarnations) {
+        int first = countWith(current, count) - count;
+        return incarnations.entries(first, count, Micros.now(clock));
+    }
+
+    /** Throws if the topic cannot have so many more partitions. */
+    private static int countWith(TopicEntry current, int count) {
         requireResizable(current);
         int total = current.partitions().size() + count;
         if (total > PARTITIONS_PER_TOPIC_MAX) {
@@ -314,20 +324,28 @@ public final class CatalogService {
                     "partitions_count");
         }
         TopicOption.checkPreallocation(current.options(), total);
-        return incarnations.entries(current.partitions().size(), count, Micros.now(clock));
+        return total;
     }
 
-    /** Removes the last {@code count} partitions. */
-    public void removePartitions(Identifier stream, Identifier topic, long count) {
+    /**
+     * Removes the last {@code count} partitions.
+     *
+     * @param guard as for {@link #addPartitions}
+     */
+    public void removePartitions(Identifier stream, Identifier topic, long count, ObjIntConsumer<TopicEntry> guard) {
         requirePartitionsCount(count, 1);
+        TopicEntry before = CatalogLookup.topic(catalog.latest(), stream, topic, Missing.SPECIFIC);
+        int left = countWithout(before, (int) count);
+        guard.accept(before, left);
         catalog.change(state -> {
             TopicEntry current = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
-            requireResizable(current);
-            if (count > current.partitions().size()) {
-                throw new KeptlogException(
-                        ErrorCode.INVALID_PARTITIONS_COUNT,
-                        "The topic has only " + current.partitions().size() + " partitions.",
-                        "partitions_count");
+            if (countWithout(current, (int) count) != left
+                    && current.groups().values().stream().anyMatch(TopicEntry.GroupEntry::protectsJobs)) {
+                // The guard has not looked for the jobs of the partitions that would go now.
+                throw KeptlogException.retryable(
+                        ErrorCode.TRANSIENT_NOT_ACCEPTED,
+                        "Another request has just changed the topic's partitions. Nothing was removed.",
+                        1);
             }
             return current.schedules().isEmpty()
                     ? new CatalogChange.PartitionsRemoved(current.streamId(), current.id(), (int) count)
@@ -335,6 +353,18 @@ public final class CatalogService {
                             current.streamId(), current.id(), (int) count, Micros.now(clock));
         });
         deletions.wake();
+    }
+
+    /** Throws if the topic cannot have so many fewer partitions. */
+    private static int countWithout(TopicEntry topic, int count) {
+        requireResizable(topic);
+        if (count > topic.partitions().size()) {
+            throw new KeptlogException(
+                    ErrorCode.INVALID_PARTITIONS_COUNT,
+                    "The topic has only " + topic.partitions().size() + " partitions.",
+                    "partitions_count");
+        }
+        return topic.partitions().size() - count;
     }
 
     private static void requireResizable(TopicEntry topic) {

@@ -8,11 +8,13 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.AppliedDefinitions;
 import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.catalog.PartitionCreator;
 import io.keptlog.service.catalog.PartitionCreator.Incarnations;
 import io.keptlog.service.groups.GroupStarts;
+import io.keptlog.service.groups.UnfinishedJobs;
 import io.keptlog.service.users.UserService.PasswordHashing;
 import io.keptlog.storage.Catalog;
 import java.nio.charset.StandardCharsets;
@@ -52,6 +54,7 @@ public final class DefinitionsService {
     private final SchedulePlanner schedules;
     private final SnsPlanner snsTopics;
     private final UserPlanner users;
+    private final UnfinishedJobs jobs;
     private final boolean isForDevelopment;
 
     /** A parsed file takes a hundred times its length in memory, so there is one at a time. */
@@ -71,6 +74,7 @@ public final class DefinitionsService {
             SchedulePlanner schedules,
             SnsPlanner snsTopics,
             UserPlanner users,
+            UnfinishedJobs jobs,
             Optional<DevelopmentMode> development) {
         this.isForDevelopment = development.isPresent();
         this.catalog = catalog;
@@ -83,9 +87,10 @@ public final class DefinitionsService {
         this.schedules = schedules;
         this.snsTopics = snsTopics;
         this.users = users;
+        this.jobs = jobs;
     }
 
-    /** @throws KeptlogException BAD_REQUEST or UNAUTHORIZED, with the line. Nothing was changed, unless the code is SYNC_FAILED */
+    /** @throws KeptlogException BAD_REQUEST or UNAUTHORIZED, with the line; UNFINISHED_JOBS. Nothing was changed, unless the code is SYNC_FAILED */
     public Outcome apply(DefinitionsFile source, Applicant applicant, boolean dryRun) {
         return underLock(applicant.actor().userId(), () -> {
             Leniency leniency = Leniency.of(isForDevelopment);
@@ -142,6 +147,12 @@ public final class DefinitionsService {
             boolean dryRun) {
         CatalogState latest = catalog.latest();
         Draft first = drafts.apply(latest, Incarnations.forDryRun());
+        for (TopicEntry drafted : first.change(latest.definitions()).topics()) {
+            TopicEntry old = latest.findTopic(drafted.streamId(), drafted.id());
+            if (old != null && old.partitions().size() != drafted.partitions().size()) {
+                jobs.requireResizable(old, drafted.partitions().size());
+            }
+        }
         if (dryRun || (first.isEmpty() && memory.apply(latest).equals(latest.definitions()))) {
             return first.outcome();
         }

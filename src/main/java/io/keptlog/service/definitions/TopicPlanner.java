@@ -184,7 +184,6 @@ public final class TopicPlanner {
         if (more > 0) {
             partitions.addAll(
                     declared.get(Shape.PARTITIONS).located(() -> catalog.morePartitions(old, more, incarnations)));
-            draft.warnOfChange(resource, ChangeWarnings.ofMorePartitions(old));
         }
         TopicEntry topic = withOptions(declared, resource, stream, old.with(partitions), draft);
         if (draft.report(

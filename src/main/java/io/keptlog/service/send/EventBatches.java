@@ -62,7 +62,6 @@ public final class EventBatches implements EventSink, AutoCloseable {
     private int attributesBytes;
     private int partition = NO_KEY;
     private boolean spansPartitions;
-    private boolean replaysDeadLetters;
     private long originMicros;
     private @Nullable IdempotencyKey idempotencyKey;
     /** What the sender calls the batch that has {@link #idempotencyKey}. */
@@ -184,9 +183,9 @@ public final class EventBatches implements EventSink, AutoCloseable {
         int index = builder.count();
         if (changed) {
             requireOneKey(next, index);
+            requireNoLetterForOtherGroups(next);
             attributesAreEncoded = false;
             attributes = next;
-            replaysDeadLetters |= DeadLetterHeaders.comeFrom(next, topic.name());
             attributesBytes = next.storedLength();
             partition = partitionOf(next.key());
         }
@@ -270,6 +269,17 @@ public final class EventBatches implements EventSink, AutoCloseable {
         }
     }
 
+    private void requireNoLetterForOtherGroups(EventAttributes next) {
+        if (topic.groups().size() > 1 && DeadLetterHeaders.comeFrom(next, topic.name())) {
+            throw new KeptlogException(
+                    ErrorCode.SEVERAL_GROUPS,
+                    "This event is a dead letter from this topic, and the topic's other groups would run it again. Retry the"
+                            + " job in its own group, with 'keptlog group retry' or POST .../jobs/retry. To send it to all"
+                            + " groups on purpose, remove its header keptlog-origin-topic.",
+                    "events[" + added + "].headers");
+        }
+    }
+
     private void flush(BatchBuilder builder) {
         MessageBatch all = builder.build();
         if (idempotencyKey != null) {
@@ -328,11 +338,6 @@ public final class EventBatches implements EventSink, AutoCloseable {
     /** How the topic stores its batches. */
     public StoredCompression compression() {
         return topic.options().storedCompression();
-    }
-
-    /** Whether some of the events are dead letters from this topic. */
-    public boolean replaysDeadLetters() {
-        return replaysDeadLetters;
     }
 
     /** Appends the events that are left. */

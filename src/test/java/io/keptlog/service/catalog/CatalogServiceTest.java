@@ -165,11 +165,17 @@ class CatalogServiceTest {
         Refusal.expect(
                 ErrorCode.TOO_MANY_PARTITIONS, () -> server.catalog.createTopic(id(0), "t", 1001, settings(Map.of())));
         server.catalog.createTopic(id(0), "t", 0, settings(Map.of()));
-        Refusal.expect(ErrorCode.TOO_MANY_PARTITIONS, () -> server.catalog.addPartitions(id(0), id(0), 0));
-        Refusal.expect(ErrorCode.TOO_MANY_PARTITIONS, () -> server.catalog.addPartitions(id(0), id(0), 1001));
-        server.catalog.addPartitions(id(0), id(0), 2);
-        Refusal.expect(ErrorCode.INVALID_PARTITIONS_COUNT, () -> server.catalog.removePartitions(id(0), id(0), 3));
-        server.catalog.removePartitions(id(0), id(0), 1);
+        Refusal.expect(
+                ErrorCode.TOO_MANY_PARTITIONS,
+                () -> server.catalog.addPartitions(id(0), id(0), 0, (resized, newCount) -> {}));
+        Refusal.expect(
+                ErrorCode.TOO_MANY_PARTITIONS,
+                () -> server.catalog.addPartitions(id(0), id(0), 1001, (resized, newCount) -> {}));
+        server.catalog.addPartitions(id(0), id(0), 2, (resized, newCount) -> {});
+        Refusal.expect(
+                ErrorCode.INVALID_PARTITIONS_COUNT,
+                () -> server.catalog.removePartitions(id(0), id(0), 3, (resized, newCount) -> {}));
+        server.catalog.removePartitions(id(0), id(0), 1, (resized, newCount) -> {});
         assertThat(server.catalog.topic(id(0), id(0)).partitions()).hasSize(1);
     }
 
@@ -179,8 +185,8 @@ class CatalogServiceTest {
         server.produce.produce(id(0), id(0), new Partitioning.PartitionId(1), batch("old"), null);
         PartitionSpec old = server.log(1).spec();
         server.offsetStore.store(old, new ConsumerKey(ConsumerKey.Kind.CONSUMER, 1), 0);
-        server.catalog.removePartitions(id(0), id(0), 1);
-        server.catalog.addPartitions(id(0), id(0), 1);
+        server.catalog.removePartitions(id(0), id(0), 1, (resized, newCount) -> {});
+        server.catalog.addPartitions(id(0), id(0), 1, (resized, newCount) -> {});
         assertThat(server.log(1).spec().incarnation()).isNotEqualTo(old.incarnation());
         assertThat(server.log(1).status().endOffset()).isZero();
         server.removals.sweep();

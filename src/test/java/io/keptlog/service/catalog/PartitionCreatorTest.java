@@ -109,7 +109,7 @@ class PartitionCreatorTest {
         FaultyFiles.Hold slow = files.hold(Call.CREATE, path -> path.startsWith(DATA.resolve("fresh")));
         var purge = CompletableFuture.runAsync(() -> catalog.purgeTopic(id(0), id(0)));
         slow.awaitArrival();
-        catalog.removePartitions(id(0), id(0), 1);
+        catalog.removePartitions(id(0), id(0), 1, (resized, newCount) -> {});
         slow.release();
         purge.get(20, TimeUnit.SECONDS);
         removals.sweep();

@@ -186,7 +186,7 @@ class SchedulerTest {
     void aScheduleFollowsItsKeyWithoutRepeatingATime() {
         set("1h", keyOfSecondPartition(), false);
         runAfter("PT2H");
-        server.catalog.addPartitions(id(0), id(0), 1);
+        server.catalog.addPartitions(id(0), id(0), 1, (resized, newCount) -> {});
         scheduler = newScheduler();
         runAfter("PT1M");
         assertThat(jobs()).isOne();
@@ -194,7 +194,7 @@ class SchedulerTest {
         assertThat(server.log(1).status().endOffset()).isOne();
         assertThat(missed()).isOne();
 
-        server.catalog.removePartitions(id(0), id(0), 1);
+        server.catalog.removePartitions(id(0), id(0), 1, (resized, newCount) -> {});
         scheduler = newScheduler();
         runAfter("PT1M");
         assertThat(jobs()).as("the time of the removed job is not repeated").isOne();

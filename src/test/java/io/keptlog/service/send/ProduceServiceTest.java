@@ -135,7 +135,7 @@ class ProduceServiceTest {
         assertThat(Refusal.expect(ErrorCode.PARTITION_NOT_FOUND, () -> produce(Partitioning.BALANCED, "a"))
                         .field())
                 .isEqualTo("partition_id");
-        server.catalog.addPartitions(id(0), id(0), 1);
+        server.catalog.addPartitions(id(0), id(0), 1, (resized, newCount) -> {});
         Refusal.expect(ErrorCode.PARTITION_NOT_FOUND, () -> produce(new Partitioning.PartitionId(4294967295L), "a"));
         Refusal.expect(
                 ErrorCode.TOPIC_ID_NOT_FOUND,
