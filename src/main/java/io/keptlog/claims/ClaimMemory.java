@@ -17,7 +17,7 @@ final class ClaimMemory {
     private static final double LARGEST_EVICT_AT = 0.9;
 
     /**
-     * The keys that have limits may take these parts of the budget. Nothing can evict such keys, and a group needs the
+     * The keys that have a rate limit may take these parts of the budget. Nothing can evict such keys, and a group needs the
      * rest to read past the jobs of the keys that wait.
      */
     private static final double LARGEST_KEYS_STOP_AT = 0.6;
@@ -70,14 +70,16 @@ final class ClaimMemory {
         }
     }
 
-    /** Returns whether this group's new keys must wait, and its known keys must not grow. The groups with the most keys stop first. */
-    boolean isShortForKeys(Owner owner) {
+    /** Returns how many more bytes this group's keys may take, which can be negative. The groups with the most keys stop first. */
+    long roomForKeys(Owner owner) {
         long used = keyBytes.get();
-        if (used < maxBytes * LARGEST_KEYS_STOP_AT) {
-            return false;
-        }
+        double part = used < maxBytes / 2 || hasMostKeys(owner) ? LARGEST_KEYS_STOP_AT : ALL_KEYS_STOP_AT;
+        return (long) (maxBytes * part) - used;
+    }
+
+    private boolean hasMostKeys(Owner owner) {
         long most = keyBytesByOwner.values().stream().max(Long::compare).orElse(0L);
-        return used >= maxBytes * ALL_KEYS_STOP_AT || keyBytesByOwner.getOrDefault(owner, 0L) >= most / 2;
+        return keyBytesByOwner.getOrDefault(owner, 0L) >= most / 2;
     }
 
     private static <K> void add(Map<K, Long> sums, K key, long amount) {
@@ -102,6 +104,9 @@ final class ClaimMemory {
      * largest groups must stop first, which leaves memory for the reads that count jobs.
      */
     boolean hasRoomToLookAhead(Owner owner) {
+        if (keyBytes.get() >= maxBytes / 2 && hasMostKeys(owner)) {
+            return false;
+        }
         long used = usedBytes.get();
         return used < maxBytes / 2 || (used < maxBytes * LARGEST_EVICT_AT && !isAmongLargest(owner));
     }

@@ -49,6 +49,10 @@ final class KeyLimits {
     /** The heap of a key's empty {@link DeliveryLog}, and of its entry in {@link #byOldestDelivery}. */
     private static final int LOG_BYTES = 88;
 
+    /** What a key adds to {@link #reservedBytes} with its first delivery. */
+    static final int NEW_KEY_BYTES =
+            KEY_BYTES + FairQueue.KEY_BYTES + LOG_BYTES + RESERVED_SLICES * (DeliveryLog.SLICE_BYTES + STORED_SLICE_BYTES);
+
     private static final class Usage {
         final long key;
         int running;
@@ -97,6 +101,10 @@ final class KeyLimits {
     void beginStep(Now now, boolean shortOfMemory) {
         monotonicMillis = now.millis();
         memoryShort = shortOfMemory;
+    }
+
+    boolean hasRate() {
+        return rate != null;
     }
 
     boolean areOn() {
@@ -304,9 +312,9 @@ final class KeyLimits {
         return runningJobs > 0;
     }
 
-    /** Returns the memory that the keys can take while it is short, including their part of the group's records. */
+    /** Returns the memory that the keys can take while it is short, including their part of the group's records, and their places in a queue. */
     long reservedBytes() {
-        return (long) KEY_BYTES * keys.size()
+        return (long) (KEY_BYTES + FairQueue.KEY_BYTES) * keys.size()
                 + (long) LOG_BYTES * byOldestDelivery.size()
                 + (DeliveryLog.SLICE_BYTES + STORED_SLICE_BYTES) * countedSlices;
     }

@@ -33,8 +33,8 @@ final class KeyLines {
 
     private boolean admitsNewKeys = true;
 
-    /** See {@link ClaimMemory#isShortForKeys}. */
-    private boolean keyMemoryShort;
+    /** The limit of {@link #keyBytes} in the present step. */
+    private long allowedKeyBytes = Long.MAX_VALUE;
 
     /** Whether ready jobs were not added to their queue, because their keys were new and memory was short. Only rebuilding the queues adds them. */
     private boolean hasLeftOutKeys;
@@ -51,7 +51,7 @@ final class KeyLines {
     boolean advance(GroupOptions options, Now now, long clockSetByMillis, boolean memoryIsShort) {
         boolean isFair = isFair(options);
         boolean hasNewLimits = limits.setLimits(options);
-        if ((memoryIsShort || keyMemoryShort) && limits.keysAtWork() >= JobIntake.JOBS_MIN) {
+        if ((memoryIsShort && limits.keysAtWork() >= JobIntake.JOBS_MIN) || isKeyMemoryShort()) {
             newKeysWaitUntilMillis = now.millis() + AFTER_SHORTAGE_MILLIS;
         }
         admitsNewKeys = !limits.areOn() || now.millis() >= newKeysWaitUntilMillis;
@@ -70,8 +70,20 @@ final class KeyLines {
     }
 
     /** Call this before {@link #advance}. */
-    void setKeyMemoryShort(boolean isShort) {
-        keyMemoryShort = isShort;
+    void allowKeyBytes(long bytes) {
+        allowedKeyBytes = bytes;
+    }
+
+    /** Admitting the keys that wait rebuilds both queues, which is not worth it for just a few of them. */
+    private boolean isKeyMemoryShort() {
+        return !hasRoomForKeys(JobIntake.JOBS_MIN);
+    }
+
+    /** A group may always have a few keys, however short memory is. */
+    private boolean hasRoomForKeys(int keys) {
+        return !limits.hasRate()
+                || keyBytes() + (long) KeyLimits.NEW_KEY_BYTES * keys <= allowedKeyBytes
+                || (limits.keysAtWork() < JobIntake.JOBS_MIN && fresh.keys() + failing.keys() < JobIntake.JOBS_MIN);
     }
 
     private static boolean isFair(GroupOptions options) {
@@ -133,7 +145,7 @@ final class KeyLines {
 
     /** Returns whether keys have waited for memory, and will be admitted within a second unless memory gets short again. */
     boolean admitsWaitingKeysSoon() {
-        return hasLeftOutKeys && !keyMemoryShort;
+        return hasLeftOutKeys && !isKeyMemoryShort();
     }
 
     /** Returns how many of the jobs in the queues belong to keys that are at their limit. */
@@ -189,11 +201,15 @@ final class KeyLines {
     }
 
     private void add(FairQueue line, Job job) {
-        if (admitsNewKeys || job.key == Job.NO_KEY || line.hasKey(job.key) || limits.isAtWork(job.key)) {
-            line.add(job.key, job.offset);
-        } else {
-            hasLeftOutKeys = true;
+        if (job.key != Job.NO_KEY && !line.hasKey(job.key) && !limits.isAtWork(job.key)) {
+            // Once a job is left out, the later jobs of its key must not overtake it.
+            admitsNewKeys = admitsNewKeys && hasRoomForKeys(1);
+            if (!admitsNewKeys) {
+                hasLeftOutKeys = true;
+                return;
+            }
         }
+        line.add(job.key, job.offset);
     }
 
     /** Empties a queue that has grown too large, as happens when millions of jobs become due at once. The queue is later refilled with the oldest jobs. */
@@ -214,10 +230,10 @@ final class KeyLines {
         }
     }
 
-    /** Returns the memory of the keys that have limits. A key in a queue counts too, because it will be served without asking again. */
+    /** Returns the memory of the keys that have a rate limit. A key that is in line counts too, because it will be served without asking again. */
     long keyBytes() {
-        return limits.areOn()
-                ? limits.reservedBytes() + (long) FairQueue.KEY_BYTES * (fresh.keys() + failing.keys())
+        return limits.hasRate()
+                ? limits.reservedBytes() + (long) KeyLimits.NEW_KEY_BYTES * (fresh.keysInLine() + failing.keysInLine())
                 : 0;
     }
 

@@ -126,7 +126,7 @@ final class StepExecutor {
                 long deadLetters = current.machine.state().counts().deadLetters();
                 T result;
                 try {
-                    current.machine.state().window.lines.setKeyMemoryShort(memory.isShortForKeys(owner));
+                    current.machine.state().window.lines.allowKeyBytes(chargedKeyBytes + memory.roomForKeys(owner));
                     current.machine.advance(now, group.options(), memory.isShortFor(owner));
                     current.machine.ends.history.beginIfNew();
                     current.machine.ends.results.useManageJobsFormat(

@@ -173,7 +173,7 @@ class KeyLimitsTest {
         assertThat(served).isBetween(JobIntake.JOBS_MIN, 2_999);
         assertThat(node.progress().hindrance()).contains("new keys wait");
 
-        for (int round = 0; round < 3; round++) {
+        for (int round = 0; round < 4; round++) {
             node.passes(SPAN + 1_000);
             for (int i = 0; i < 30; i++) {
                 Grant claim = node.claim(100);
@@ -202,13 +202,13 @@ class KeyLimitsTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"NONE,false", "KEY,false", "KEY,true"})
+    @CsvSource({"NONE,false", "NONE,true", "KEY,false", "KEY,true"})
     void knownKeysAndJobsWithoutAKeyGoOnBehindTheNewKeysThatWait(Order order, boolean fair) {
         start("order", order, "fair", fair, "rateLimitPerKey", new RateLimit(2, SPAN));
         node.memoryBytes = 4 << 20;
         node.restart(false);
         produceKeys(20_000);
-        assertThat(drain()).hasSizeBetween(5_000, 19_000);
+        assertThat(drain().size()).isBetween(5_000, 19_000);
 
         node.produce("0", "0", null, "new");
         assertThat(drain()).containsExactlyInAnyOrder(20_000L, 20_002L);
@@ -220,16 +220,37 @@ class KeyLimitsTest {
     }
 
     @Test
-    void keysThatAreDeliveredThroughoutTheirSpanStayWithinTheMemoryAndTheirRate() {
+    void jobsWithoutAKeyGoOnWhileEveryKnownKeyHasAJobThatWaitsForItsRate() {
+        start("order", Order.NONE, "rateLimitPerKey", new RateLimit(1, SPAN));
+        node.memoryBytes = 4 << 20;
+        node.restart(false);
+        produceKeys(10_000);
+        assertThat(drain().size()).isBetween(5_000, 9_999);
+
+        produceKeys(10_000);
+        node.produce(new String[1]);
+
+        assertThat(drain()).containsExactly(20_000L);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {4_000, 6_000})
+    void keysThatAreDeliveredThroughoutTheirSpanStayWithinTheMemoryAndTheirRate(int keys) {
         int rate = 15;
         start("order", Order.NONE, "rateLimitPerKey", new RateLimit(rate, SPAN));
-        node.memoryBytes = 1 << 20;
+        node.memoryBytes = 4 << 20;
         node.restart(false);
-        int keys = 1_500;
         var times = new ArrayList<Long>();
+        produceKeys(keys);
         for (int round = 0; round < 45; round++) {
-            produceKeys(keys);
-            drain().stream().filter(offset -> offset % keys == 0).forEach(offset -> times.add(node.millis));
+            List<String> served = drain().stream()
+                    .map(offset -> node.keys.get(offset.intValue()))
+                    .toList();
+            served.stream().filter("0"::equals).forEach(key -> times.add(node.millis));
+            // Each key always has one job, so that only the keys can fill the memory.
+            if (!served.isEmpty()) {
+                node.produce(served.toArray(String[]::new));
+            }
             assertThat(times.stream().filter(time -> time > node.millis - SPAN)).hasSizeLessThanOrEqualTo(rate);
             assertThat(memory().hasRoomForAGroup(new ClaimMemory.Owner(0, 1, 0)))
                     .as("another queue can be loaded in round %s", round)

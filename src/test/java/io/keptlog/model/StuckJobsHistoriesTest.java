@@ -55,6 +55,19 @@ class StuckJobsHistoriesTest extends WrittenHistory {
     }
 
     @Test
+    void aJobWhoseKeyIsFilledByAMessageThatWasPutOffNeedsAttention() {
+        Group queue = queue("t0");
+        set(queue, "max_in_flight_per_key", "1");
+        GroupLimits.send(queue, "busy", 3);
+        Workers.poll(queue, 1).retryIn(3_600);
+
+        idle("7m");
+
+        assertThat(Workers.poll(queue, 1)).isNull();
+        assertThat(show(queue).path("attention")).isNotEmpty();
+    }
+
+    @Test
     void messagesThatWerePutOffAndFillTheLimitNeedAttention() {
         Group queue = queue("t0");
         set(queue, "max_in_flight", "2");

@@ -260,6 +260,16 @@ class GroupAttentionTest {
                 .containsExactly("2 jobs waiting for up to 10 min, because unfinished jobs fill max_in_flight_per_key");
     }
 
+    @Test
+    void aHungJobThatFillsTheLimitOfItsKeyIsReportedInAnOrderedGroupToo() {
+        groups.update(GROUP, Map.of("max_in_flight_per_key", "1"), Set.of(), 0);
+        produceWithKeys("a", "a", "a");
+        claim();
+
+        assertThat(findingsAfter(4)).isEmpty();
+        assertThat(findingsAfter(2)).singleElement().asString().startsWith("2 jobs waiting for up to 6 min");
+    }
+
     private void produceWithKeys(String... keys) {
         try (var batch = new BatchBuilder(new BufferPool(), 1024)) {
             for (String key : keys) {
