@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.launch;
 
+import java.io.InputStream;
 import io.keptlog.domain.Shutdown;
 import java.io.File;
 import java.io.IOException;
@@ -34,7 +35,7 @@ final class ChildProcess implements AutoCloseable {
     private final String name;
     private final Path log;
     /** Where the output of this process begins in the log. */
-    private final int logStart;
+    private final long logStart;
 
     private final Process process;
 
@@ -52,7 +53,7 @@ final class ChildProcess implements AutoCloseable {
         this.name = name;
         this.log = log;
         Files.createDirectories(log.toAbsolutePath().getParent());
-        this.logStart = Files.exists(log) ? (int) Files.size(log) : 0;
+        this.logStart = Files.exists(log) ? Files.size(log) : 0;
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
@@ -141,8 +142,10 @@ final class ChildProcess implements AutoCloseable {
     }
 
     private String output() throws IOException {
-        byte[] all = Files.readAllBytes(log);
-        return new String(all, logStart, all.length - logStart, StandardCharsets.UTF_8);
+        try (InputStream in = Files.newInputStream(log)) {
+            in.skipNBytes(logStart);
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+        }
     }
 
     private String logEnd() throws IOException {

@@ -23,6 +23,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class OffsetReplay {
     private static final int ENTRIES_PER_READ_MAX = 500;
+
+    /** A broker opens many partitions at once, so it must not hold a whole ledger of each. */
+    private static final int READ_MAX_BYTES = 4 << 20;
+
     private static final int SHRINK_FACTOR = 4;
 
     /** Each success adds this part to the next read. */
@@ -34,6 +38,7 @@ final class OffsetReplay {
     private final LedgerClient client;
     private long ledgerId = -1;
     private long next;
+    private long readBytes;
     private long step = ENTRIES_PER_READ_MAX;
 
     OffsetReplay(LedgerClient client) {
@@ -49,6 +54,7 @@ final class OffsetReplay {
         if (closedLedger != ledgerId || next > entries) {
             ledgerId = closedLedger;
             next = 0;
+            readBytes = 0;
             offsets.clear();
             claims.clear();
         }
@@ -56,7 +62,7 @@ final class OffsetReplay {
                 ClusterErrors.await(client.openLedger(ledgerId), deadline, "The consumer offsets cannot be read");
         try {
             while (next < entries) {
-                long count = Math.min(step, entries - next);
+                long count = Math.min(step, entriesThatFit(entries - next, handle.getLength() - readBytes));
                 // This stays unless the read succeeds. Shorter reads also find the first lost entry.
                 step = Math.max(1, count / SHRINK_FACTOR);
                 try {
@@ -79,10 +85,17 @@ final class OffsetReplay {
         }
     }
 
+    /** Only a single large record makes an entry exceed the usual limit, so the average is the best guess for those. */
+    private static long entriesThatFit(long entriesLeft, long bytesLeft) {
+        long entryBytes = Math.max(OffsetWriter.ENTRY_MAX_BYTES, bytesLeft / entriesLeft);
+        return bytesLeft <= READ_MAX_BYTES ? entriesLeft : Math.clamp(READ_MAX_BYTES / entryBytes, 1, entriesLeft);
+    }
+
     private void apply(LedgerEntries read) {
         try (read) {
             for (LedgerEntry entry : read) {
                 OffsetEntry.apply(entry.getEntryBytes(), offsets, claims);
+                readBytes += entry.getLength();
                 next++;
             }
         }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.journal;
 
+import java.util.function.Consumer;
+import io.keptlog.storage.journal.JournalFile.Frame;
+import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.storage.CatalogJson;
 import io.keptlog.storage.file.DataDirectory;
@@ -14,7 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 
-/** Reads the catalog and the consumer offsets of a data directory as opaque records, and writes them into a new one. */
+/** Reads the catalog and the consumer offsets of a data directory as records, and writes them into a new one. */
 public final class JournalImages {
     private static final String OFFSETS = "offsets";
 
@@ -22,29 +25,40 @@ public final class JournalImages {
 
     /** Changes nothing; a server may be running. */
     public static JournalChanges readCatalog(FileLayer files, Path dataDir) throws IOException {
-        return read(files, FileCatalog.directories(dataDir), "catalog");
+        var snapshot = new ArrayList<byte[]>();
+        var records = new ArrayList<byte[]>();
+        read(files, FileCatalog.directories(dataDir), "catalog", frame -> {
+            if (frame.kind() != Frame.Kind.SNAPSHOT_END) {
+                (frame.kind() == Frame.Kind.SNAPSHOT ? snapshot : records).add(frame.payload());
+            }
+        });
+        return new JournalChanges(snapshot, records);
     }
 
-    /** Changes nothing; a server may be running. */
+    /** Returns a snapshot, because the journal can be far larger than the heap. Changes nothing; a server may be running. */
     public static JournalChanges readOffsets(FileLayer files, Path dataDir) throws IOException {
-        return read(files, List.of(dataDir.resolve(OFFSETS)), "journal of consumer offsets");
+        var table = new OffsetTable(Long.MAX_VALUE, ConsumerLimit.DEFAULT);
+        try {
+            read(
+                    files,
+                    List.of(dataDir.resolve(OFFSETS)),
+                    "journal of consumer offsets",
+                    frame -> OffsetRecord.decode(frame.payload()).forEach(table::apply));
+        } catch (IllegalArgumentException e) {
+            throw new IOException("A record of consumer offsets cannot be read. Run 'keptlog verify'.", e);
+        }
+        return new JournalChanges(table.snapshot().toList(), List.of());
     }
 
-    private static JournalChanges read(FileLayer files, List<Path> directories, String name) throws IOException {
+    private static void read(FileLayer files, List<Path> directories, String name, Consumer<Frame> reader)
+            throws IOException {
         try (var recovery = new JournalRecovery(files, directories)) {
             LoadedJournal loaded = recovery.load();
             if (loaded.condition() == LoadedJournal.Condition.DAMAGED
                     || loaded.condition() == LoadedJournal.Condition.EMPTY) {
                 throw new IOException("The " + name + " is damaged: " + loaded.detail() + ". Run 'keptlog verify'.");
             }
-            var snapshot = new ArrayList<byte[]>();
-            var records = new ArrayList<byte[]>();
-            loaded.frames().read(frame -> {
-                if (frame.kind() != JournalFile.Frame.Kind.SNAPSHOT_END) {
-                    (frame.kind() == JournalFile.Frame.Kind.SNAPSHOT ? snapshot : records).add(frame.payload());
-                }
-            });
-            return new JournalChanges(snapshot, records);
+            loaded.frames().read(reader);
         }
     }
 
@@ -74,7 +88,7 @@ public final class JournalImages {
         }
         try (JournalFile generation =
                 JournalFile.create(files, directories, 0, Objects.requireNonNullElse(journal.snapshot(), List.of()))) {
-            generation.append(JournalFile.Frame.Kind.RECORD, journal.records());
+            generation.append(Frame.Kind.RECORD, journal.records());
             generation.sync();
             generation.publish();
             generation.syncNames();

@@ -124,6 +124,19 @@ class LargeJournalTest {
     }
 
     @Test
+    void aBackupHoldsOnlyTheRecordsThatStillCount() throws IOException {
+        try (FileOffsetStore offsets = open(Long.MAX_VALUE)) {
+            appendMany(offsets.claims(PARTITION, 1), 30);
+        }
+
+        JournalChanges image = JournalImages.readOffsets(files, directory);
+
+        assertThat(image.records()).isEmpty();
+        assertThat(image.snapshot().stream().mapToInt(record -> record.length).sum())
+                .isBetween(body.length, 2 * body.length - 1);
+    }
+
+    @Test
     void recordsFarBeyondDamageAreStillRead() throws IOException {
         try (FileOffsetStore offsets = open(Long.MAX_VALUE)) {
             appendMany(offsets.claims(PARTITION, 1), 30);
