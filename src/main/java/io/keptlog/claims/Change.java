@@ -2,6 +2,7 @@
 package io.keptlog.claims;
 
 import io.keptlog.domain.claims.DeadLetterCopy;
+import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.ResultLoss;
 import io.keptlog.storage.results.ResultIndex;
@@ -134,6 +135,9 @@ sealed interface Change {
      * group.
      */
     record FirstJob(long offset) implements Derived {}
+
+    /** The order by which the jobs on a snapshot's pages are chained. It is the first change after those pages. */
+    record Chained(Order order) implements Derived {}
 
     /**
      * Records how long the jobs that keep failing must still wait behind other jobs; see {@link JobPicker}.

@@ -6,6 +6,7 @@ import com.google.protobuf.CodedOutputStream;
 import io.keptlog.claims.Change.Claim.Status;
 import io.keptlog.claims.Change.KeysDelivered.KeySlice;
 import io.keptlog.domain.claims.DeadLetterCopy;
+import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.ResultLoss;
@@ -71,6 +72,7 @@ import java.util.TreeMap;
  * 34 logged     as 29, and the position from which the index trusts all results
  * 35 dropped    offsets
  * 36 lost       the time of the last loss of results, and the number of its {@link ResultLoss.Cause}
+ * 37 chained    the order: 0 key, 1 partition, 2 none
  * </pre>
  */
 final class ChangeCodec {
@@ -107,7 +109,9 @@ final class ChangeCodec {
     private static final int RESULTS_LOGGED_TRUSTED = 34;
     private static final int RESULTS_DROPPED_RANGES = 35;
     private static final int RESULTS_LOST = 36;
+    private static final int CHAINED = 37;
     private static final int BUFFER_BYTES = 128;
+    private static final List<Order> ORDERS = List.of(Order.KEY, Order.PARTITION, Order.NONE);
     private static final List<Status> STATUSES = List.of(Status.ENDED, Status.OPEN, Status.PREFETCHED);
     private static final List<ResultLoss.Cause> CAUSES = List.of(ResultLoss.Cause.values());
 
@@ -236,6 +240,10 @@ final class ChangeCodec {
                 out.writeUInt64NoTag(c.offset());
                 out.writeUInt64NoTag(c.micros());
                 out.writeBoolNoTag(c.keepsScheduled());
+            }
+            case Change.Chained c -> {
+                out.writeUInt32NoTag(CHAINED);
+                out.writeUInt32NoTag(ORDERS.indexOf(c.order()));
             }
             case Change.FirstJob c -> {
                 out.writeUInt32NoTag(FIRST_JOB);
@@ -511,6 +519,7 @@ final class ChangeCodec {
             case CANCELLED -> new Change.Cancelled(offsets(in));
             case KEYS_DELIVERED -> keysDelivered(in);
             case DELIVERED -> new Change.Delivered(in.readUInt64(), in.readUInt64(), in.readUInt64());
+            case CHAINED -> new Change.Chained(ORDERS.get(in.readUInt32()));
             case FIRST_JOB -> new Change.FirstJob(in.readUInt64());
             case TOTALS -> new Change.Totals(in.readUInt64(), in.readUInt64());
             default -> throw new IOException("unknown type of change " + type);

@@ -92,9 +92,16 @@ final class ClaimState {
                 .toList();
         long lastMillis = 0;
         if (!pages.isEmpty()) {
-            window.load(pages, records.getFirst().end());
+            ChangeCodec.Body first =
+                    ChangeCodec.decode(records.get(pages.size()).body());
+            if (first.changes().stream()
+                    .anyMatch(one -> one instanceof Change.Chained c && c.order() != options.order())) {
+                window.loadAndChain(pages, records.getFirst().end());
+            } else {
+                window.load(pages, records.getFirst().end());
+            }
             // Pages carry no time, so the time of the snapshot comes from the first record after them.
-            lastMillis = ChangeCodec.decode(records.get(pages.size()).body()).wallMillis();
+            lastMillis = first.wallMillis();
         }
 
         for (ClaimRecord record : records) {
@@ -290,6 +297,9 @@ final class ClaimState {
             case Change.Round c -> round = c;
             case Change.Start c -> start = c;
             case Change.FirstJob c -> firstJobOffset = c.offset();
+            case Change.Chained c -> {
+                // The replay has already used it to load the pages.
+            }
             case Change.JobsRead c -> JobCodec.unpack(c.jobs()).forEach(this::read);
             case Change.Due c -> {
                 int expiredLeases = window.wake(c.wallMillis());

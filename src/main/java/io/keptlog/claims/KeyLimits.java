@@ -50,8 +50,10 @@ final class KeyLimits {
     private static final int LOG_BYTES = 88;
 
     /** What a key adds to {@link #reservedBytes} with its first delivery. */
-    static final int NEW_KEY_BYTES =
-            KEY_BYTES + FairQueue.KEY_BYTES + LOG_BYTES + RESERVED_SLICES * (DeliveryLog.SLICE_BYTES + STORED_SLICE_BYTES);
+    static final int NEW_KEY_BYTES = KEY_BYTES
+            + FairQueue.KEY_BYTES
+            + LOG_BYTES
+            + RESERVED_SLICES * (DeliveryLog.SLICE_BYTES + STORED_SLICE_BYTES);
 
     private static final class Usage {
         final long key;

@@ -7,9 +7,11 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.StartOffset;
 import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.storage.Catalog;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.ClaimLog.Position;
 import io.keptlog.storage.ClaimRecord;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.util.ArrayList;
 import java.util.List;
@@ -58,6 +60,7 @@ final class PersistentMachine {
     final @Nullable List<StartOffset> starts;
 
     private final ClaimLog records;
+    private final Catalog catalog;
     private Position position;
     private long keepFrom = 1;
     private long snapshotBytes;
@@ -83,6 +86,7 @@ final class PersistentMachine {
             ClaimEnvironment environment,
             Now now) {
         this.records = records;
+        this.catalog = environment.catalog();
         this.readOnly = readOnly;
         this.starts = group.entry().starts();
         GroupOptions options = group.options();
@@ -276,7 +280,11 @@ final class PersistentMachine {
         snapshotNotBeforeMillis = now.millis() + AFTER_FAILED_SNAPSHOT_MILLIS;
         ClaimState state = machine.state();
         var bodies = new ArrayList<>(state.window.packAll());
-        bodies.addAll(ChangeCodec.encode(now.wallMillis(), state.snapshotBesidesPages(), SNAPSHOT_PART_BYTES));
+        var changes = new ArrayList<>(state.snapshotBesidesPages());
+        if (!bodies.isEmpty() && catalog.uses(Format.MANAGE_JOBS)) {
+            changes.addFirst(new Change.Chained(machine.options().order()));
+        }
+        bodies.addAll(ChangeCodec.encode(now.wallMillis(), changes, SNAPSHOT_PART_BYTES));
         List<ClaimRecord> all = number(bodies, position.number() + 1);
         // Append the snapshot in parts, because the store copies each batch, and other groups must wait meanwhile.
         for (int from = 0, to = 0; from < all.size(); from = to) {

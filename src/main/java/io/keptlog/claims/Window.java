@@ -567,6 +567,10 @@ final class Window {
             firstOfKey.replace(chain, job.offset, next.offset);
             lines.join(next);
         }
+        unlink(job);
+    }
+
+    private static void unlink(Job job) {
         job.before = Job.NONE;
         job.after = Job.NONE;
         job.last = Job.NONE;
@@ -591,6 +595,22 @@ final class Window {
             }
         }
         end = snapshotEnd;
+    }
+
+    /** Does what {@link #load} does, for pages that were packed while the group had another order. */
+    void loadAndChain(List<byte[]> packed, long snapshotEnd) {
+        for (byte[] page : packed) {
+            List<Job> jobs = JobCodec.unpack(page);
+            jobs.forEach(Window::unlink);
+            List<Job> unused = pages.load(JobCodec.pack(jobs));
+        }
+        end = snapshotEnd;
+        all(JobCategory.ALL, 0).filter(job -> chain(job) != Job.NO_KEY).forEach(unchained -> {
+            Job job = pages.edit(unchained.offset);
+            join(job, chain(job));
+            count(job, chain(job), 1);
+            pages.trim();
+        });
     }
 
     void packOpenPages() {

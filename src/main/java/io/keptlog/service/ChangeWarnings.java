@@ -149,7 +149,7 @@ public final class ChangeWarnings {
                 ? List.of(new Notice(
                         Code.ORDERED_BY_DEFAULT,
                         "The group has the default order 'key', so each key's jobs run one at a time, and a failed job holds the later ones. "
-                                + (group.claimed()
+                                + (group.hasFixedOrder()
                                         ? "Its order is fixed, so you need a new group with order=none to change that."
                                         : "To change that, set order=none before the first claim.")))
                 : List.of();

@@ -53,6 +53,7 @@ final class OptionalMembers {
         add(TopicEntry.PartitionEntry.class, "resultLogs", List.of());
         add(TopicEntry.GroupEntry.class, "options", GroupOptions.DEFAULT);
         add(TopicEntry.GroupEntry.class, "claimed", false);
+        add(TopicEntry.GroupEntry.class, "orderOpen", false);
         add(TopicEntry.GroupEntry.class, "starts", null);
         // The first format with options had the components up to "explicit".
         Stream.of(GroupOptions.class.getRecordComponents())

@@ -188,6 +188,21 @@ class JobResultsTest {
     }
 
     @Test
+    void decisionsAboutJobsLeaveTheOrderOpenUntilTheFirstClaim() {
+        WorkGroup group = group("a", "a", "a", "a");
+        group.post("/jobs/0/3/cancel", "").expect(200);
+        group.set("'order': 'partition'").expect(204);
+        group.post("/jobs/0/0/cancel", "").has("/state", "skipped");
+        group.set("'order': 'none'").expect(204);
+
+        assertThat(WorkGroup.offsets(group.claim("max_messages=1"))).containsExactly(1L);
+        assertThat(WorkGroup.offsets(group.claim("max_messages=5"))).containsExactly(2L);
+
+        group.post("/jobs/0/1/cancel", "").expect(200);
+        assertThat(group.set("'order': 'key'").expect(400).text("/reason")).contains("first claim");
+    }
+
+    @Test
     void afterAPurgeAnOldIdDoesNotLeadToTheNewJobAtItsOffset() {
         WorkGroup group = group("old");
         String old = "?id=" + job(group, "0/0").text("/message_id");

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.launch;
 
-import java.io.InputStream;
 import io.keptlog.domain.Shutdown;
 import java.io.File;
 import java.io.IOException;
+import java.io.InputStream;
 import java.lang.management.ManagementFactory;
 import java.net.HttpURLConnection;
 import java.net.URI;

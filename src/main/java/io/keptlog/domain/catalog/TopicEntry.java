@@ -121,7 +121,7 @@ public record TopicEntry(
     /** Whether a group that has begun to claim relies on each key staying in its partition. */
     public boolean ordersByKey() {
         return groups.values().stream()
-                .anyMatch(group -> group.claimed() && group.options().order() == GroupOptions.Order.KEY);
+                .anyMatch(group -> group.hasFixedOrder() && group.options().order() == GroupOptions.Order.KEY);
     }
 
     /** The queue for which this topic was made, if it has the topic to itself; else null. */
@@ -222,7 +222,8 @@ public record TopicEntry(
     }
 
     /**
-     * @param claimed whether a worker has ever asked it for a claim: its order is then fixed
+     * @param claimed whether it stores the states of its jobs, as it does from its first claim or decision about a job on
+     * @param orderOpen whether only decisions have made it {@code claimed}, so that its order can still be changed
      * @param starts those that are not {@link StartOffset#zero}. Null until the group protects its jobs, and while a
      *     group of an earlier release has only the time of its start
      */
@@ -232,13 +233,14 @@ public record TopicEntry(
             String name,
             GroupOptions options,
             boolean claimed,
+            boolean orderOpen,
             @Nullable List<StartOffset> starts) {
         public GroupEntry {
             starts = starts == null ? null : List.copyOf(starts);
         }
 
         public GroupEntry(int id, long createdAtMicros, String name, GroupOptions options, boolean claimed) {
-            this(id, createdAtMicros, name, options, claimed, null);
+            this(id, createdAtMicros, name, options, claimed, false, null);
         }
 
         public GroupEntry(int id, long createdAtMicros, String name) {
@@ -269,7 +271,7 @@ public record TopicEntry(
         }
 
         public GroupEntry with(GroupOptions newOptions) {
-            return new GroupEntry(id, createdAtMicros, name, newOptions, claimed, starts);
+            return new GroupEntry(id, createdAtMicros, name, newOptions, claimed, orderOpen, starts);
         }
 
         public GroupEntry withStarts(Stream<StartOffset> newStarts) {
@@ -279,11 +281,21 @@ public record TopicEntry(
                     name,
                     options,
                     claimed,
+                    orderOpen,
                     newStarts.filter(start -> !start.isZero()).toList());
         }
 
         public GroupEntry afterFirstClaim() {
-            return new GroupEntry(id, createdAtMicros, name, options, true, starts);
+            return new GroupEntry(id, createdAtMicros, name, options, true, false, starts);
+        }
+
+        public GroupEntry afterFirstDecision() {
+            return new GroupEntry(id, createdAtMicros, name, options, true, !hasFixedOrder(), starts);
+        }
+
+        /** Whether a worker has asked it for a claim, or it has been a queue. */
+        public boolean hasFixedOrder() {
+            return claimed && !orderOpen;
         }
     }
 

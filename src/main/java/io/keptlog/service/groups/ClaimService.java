@@ -22,6 +22,7 @@ import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.Arrays;
@@ -29,6 +30,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -180,15 +183,28 @@ public final class ClaimService {
     }
 
     /** The first claim of a group is noted in the catalog. */
-    Group beginClaims(GroupName name) {
+    private Group beginClaims(GroupName name) {
+        return note(name, GroupEntry::hasFixedOrder, GroupEntry::afterFirstClaim);
+    }
+
+    /** Lets the group store decisions about its jobs, such as a cancellation, although no worker may have claimed yet. */
+    Group beginDecisions(GroupName name) {
+        // A broker of the previous release cannot read a group whose order is open.
+        return note(
+                name,
+                GroupEntry::claimed,
+                catalog.uses(Format.MANAGE_JOBS) ? GroupEntry::afterFirstDecision : GroupEntry::afterFirstClaim);
+    }
+
+    private Group note(GroupName name, Predicate<GroupEntry> isNoted, UnaryOperator<GroupEntry> noted) {
         Group group = Group.find(catalog.state(), name);
-        if (group.entry.claimed()) {
+        if (isNoted.test(group.entry)) {
             return group;
         }
         starts.change((state, lookup) -> {
             Group now = Group.find(state, name);
             GroupEntry entry = now.entry.protectsJobs() ? now.entry : lookup.protecting(now.topic, now.entry, null);
-            return new CatalogChange.GroupUpdated(now.topic.streamId(), now.topic.id(), entry.afterFirstClaim());
+            return new CatalogChange.GroupUpdated(now.topic.streamId(), now.topic.id(), noted.apply(entry));
         });
         openLogs.topicChanged(group.topic, catalog.state());
         return Group.find(catalog.state(), name);

@@ -82,7 +82,7 @@ final class GroupOptionsUpdate {
         QueueEntry queue = withDeadLetterQueue(queue(state, topic, group));
         GroupOptions options = parsed(before, queue != null).withQueue(queue);
         options = GroupOption.ORDER.set(options, order(options));
-        if (group.claimed() && options.order() != before.order()) {
+        if (group.hasFixedOrder() && options.order() != before.order()) {
             throw new KeptlogException(
                     ErrorCode.OPTION_NOT_UPDATABLE,
                     queue == null

@@ -33,7 +33,7 @@ public final class JobCancellation {
             return job;
         }
         // Only a group that protects its jobs stores decisions about them.
-        claims.beginClaims(address.group());
+        claims.beginDecisions(address.group());
         var enough = Deadline.inMillis(READING_MAX_MILLIS);
         Decided decided;
         do {

@@ -252,7 +252,7 @@ public final class JobService {
             if (tried.count == 0) {
                 return tried;
             }
-            group = claims.beginClaims(name);
+            group = claims.beginDecisions(name);
         }
         var enough = Deadline.inMillis(DECIDING_MAX_MILLIS);
         long count = 0;
@@ -305,7 +305,7 @@ public final class JobService {
                                 call(found, partition, new ClaimCall.Inspect()).lost() == 0)) {
             return 0;
         }
-        Group group = found.entry().claimed() ? found : claims.beginClaims(name);
+        Group group = found.entry().claimed() ? found : claims.beginDecisions(name);
         return group.topic().specs().stream()
                 .mapToLong(partition -> call(group, partition, new ClaimCall.ClearLost()))
                 .sum();

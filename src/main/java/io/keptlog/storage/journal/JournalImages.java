@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.journal;
 
-import java.util.function.Consumer;
-import io.keptlog.storage.journal.JournalFile.Frame;
-import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.storage.CatalogJson;
+import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.DurableFiles;
 import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.journal.JournalFile.Frame;
 import io.keptlog.storage.journal.JournalRecovery.LoadedJournal;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -16,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Consumer;
 
 /** Reads the catalog and the consumer offsets of a data directory as records, and writes them into a new one. */
 public final class JournalImages {
@@ -39,11 +39,9 @@ public final class JournalImages {
     public static JournalChanges readOffsets(FileLayer files, Path dataDir) throws IOException {
         var table = new OffsetTable(Long.MAX_VALUE, ConsumerLimit.DEFAULT);
         try {
-            read(
-                    files,
-                    List.of(dataDir.resolve(OFFSETS)),
-                    "journal of consumer offsets",
-                    frame -> OffsetRecord.decode(frame.payload()).forEach(table::apply));
+            read(files, List.of(dataDir.resolve(OFFSETS)), "journal of consumer offsets", frame -> OffsetRecord.decode(
+                            frame.payload())
+                    .forEach(table::apply));
         } catch (IllegalArgumentException e) {
             throw new IOException("A record of consumer offsets cannot be read. Run 'keptlog verify'.", e);
         }
