@@ -16,6 +16,7 @@ import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.JobStatus;
 import io.keptlog.domain.claims.JobValue;
+import io.keptlog.domain.claims.ResultLoss;
 import io.keptlog.domain.claims.Settled;
 import io.keptlog.storage.ClaimRecord;
 import io.keptlog.storage.results.ResultIndex;
@@ -267,6 +268,7 @@ class ResultsTest {
         node.kill();
 
         assertThat(results()).startsWith(null, null).endsWith(GONE);
+        assertThat(node.counts().resultLoss().cause()).isEqualTo(ResultLoss.Cause.PARTITION_LIMIT);
     }
 
     @Test

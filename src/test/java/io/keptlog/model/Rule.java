@@ -19,7 +19,7 @@ enum Rule {
     STATE_IS_NO_GUESS(
             "A job shows the state that the clients' calls have given it, by its place, in its list and by its id."),
     RESULT_IS_THE_JOBS_OWN(
-            "A job that is done shows the result of the acknowledgement that finished it, and no other, until that may have expired."),
+            "A job that is done shows the result of the acknowledgement that finished it, and no other, for its result_expiry and also beyond retention."),
     CANCELLED_STAYS_AWAY("A cancelled job is never handed out again, unless its group is reset."),
     STUCK_NEEDS_ATTENTION("What is stuck needs attention, and nothing else does."),
     ACCESS_FOLLOWS_IDENTITY(

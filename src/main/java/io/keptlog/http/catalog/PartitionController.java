@@ -134,7 +134,7 @@ public class PartitionController {
             @JsonInclude(JsonInclude.Include.NON_NULL)
                     @Schema(
                             description =
-                                    "Of the waiting jobs that have outlived retention, which size and messages_count leave out. Absent if there are none.",
+                                    "Of the jobs that have outlived retention, because they wait or have a result. Absent if there are none. size and messages_count leave them out.",
                             example = "1.2 MB")
                     @Nullable
                     String carriedSize,
