@@ -373,7 +373,7 @@ paths:
           schema: {type: string, enum: [lines, csv, array, none, records, batches]}
         - {name: key, in: query, description: The key of all events. It chooses their partition., schema: {type: string}}
         - {name: task, in: query, description: "The name of the task that the events call, which is stored as their header keptlog-task. It has 1 to 255 characters.", schema: {type: string}}
-        - {name: key_from, in: query, description: "A JSON pointer to each event's key, such as /customer/id.", schema: {type: string}}
+        - {name: key_from, in: query, description: "A JSON pointer to each event's key, such as /customer/id. An event without that key is refused.", schema: {type: string}}
         - name: partition_id
           in: query
           example: 0
@@ -386,7 +386,7 @@ paths:
         - {name: deliver_after, in: query, description: "The same as a duration from now, such as 15m.", schema: {type: string}}
         - name: Idempotency-Key
           in: header
-          description: Within the topic's idempotency_window, the same key with the same body and task stores nothing and gets the first receipt. Trace headers may differ.
+          description: Within the topic's idempotency_window, the same key with the same body and task stores nothing and gets the first receipt. Trace headers may differ. X-Idempotency-Key works too.
           schema: {type: string}
         - {name: Keptlog-Key, in: header, description: The same as key., schema: {type: string}}
         - {name: Keptlog-Task, in: header, description: "The same as task, in UTF-8.", schema: {type: string}}
@@ -455,7 +455,7 @@ paths:
         "202":
           description: Appended, without waiting for storage.
         "409":
-          description: sequence_gap, sequence_reused or producer_fenced, as for messages.
+          description: sequence_gap, sequence_reused, sequence_not_compared or producer_fenced, as for messages.
         "412":
           description: "offset_mismatch: the first event would not get the expected offset. Nothing was stored."
         "422":
@@ -585,6 +585,11 @@ paths:
           description: "For octet-stream and ndjson: the key that selects the partition."
           schema: {type: string}
         - {name: Keptlog-Partition, in: header, description: "For octet-stream and ndjson: the partition.", schema: {type: string}}
+        - {name: split, in: query, description: "For ndjson: split the body at each line feed even if it looks like compressed data, UTF-16, indented JSON or lines that end in CR alone, which are refused otherwise.", schema: {type: string, enum: [lines]}}
+        - name: Idempotency-Key
+          in: header
+          description: Within the topic's idempotency_window, the same key with the same messages stores nothing and gets the first receipt. X-Idempotency-Key works too. With Keptlog-Producer-Id, the sequence decides instead.
+          schema: {type: string}
         - {name: Keptlog-Message-Id, in: header, description: "For octet-stream: the message id.", schema: {type: string}}
         - name: Keptlog-Producer-Id
           in: header
@@ -619,7 +624,7 @@ paths:
       responses:
         "200":
           description: >-
-            All messages of this idempotent producer had already been stored. The reply is their first confirmation, sent once they are as
+            All messages of this idempotent producer or idempotency key had already been stored. The reply is their first confirmation, sent once they are as
             durable as Iggy-Durability says.
           content:
             application/json: {schema: {$ref: "#/components/schemas/Confirmations"}}
@@ -631,13 +636,15 @@ paths:
           description: Appended, without waiting for storage.
         "409":
           description: >-
-            sequence_gap: expected_sequence is the next sequence to send. sequence_reused: a key chose the partition, and other messages are
-            stored there under these sequence numbers. producer_fenced: the producer has already written with a newer epoch. Each has
-            partition_id. Nothing was stored.
+            sequence_gap: expected_sequence is the next sequence to send. sequence_reused: other messages are stored under these sequence
+            numbers. producer_fenced: the producer has already written with a newer epoch. Each has partition_id, and nothing was stored.
+            sequence_not_compared: the numbers are used, but their messages cannot be read. If it has confirmations, a retry has succeeded.
         "412":
           description: >-
             offset_mismatch: the first message would not get the expected offset; end_offset is the next offset to be given. Nothing was
             stored.
+        "422":
+          description: "idempotency_key_reused: the key was used for other messages. Nothing was stored."
   /streams/{stream_id}/topics/{topic_id}/messages/deferred:
     get:
       operationId: pollDeferred
@@ -776,13 +783,17 @@ paths:
     get:
       operationId: testInbox
       tags: [Inboxes and read links]
-      summary: Test an inbox's URL
+      summary: Test an inbox's URL, or send an event in a query
       description: >-
-        Needs no credentials, and stores nothing. HEAD and the OPTIONS handshake of CloudEvents work too.
+        Needs no credentials. With a query or a body, it works like POST. Otherwise it stores nothing, and neither do HEAD and the OPTIONS
+        handshake of CloudEvents.
         In the example, replace the secret by that of an inbox.
       security: []
       responses:
-        "200": {description: The inbox exists. The reply has no body.}
+        "200": {description: "The inbox exists, and the reply has no body. For a repeated event, the reply is the first receipt."}
+        "201":
+          description: The event was stored.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Confirmations"}}}
     post:
       operationId: postToInbox
       tags: [Inboxes and read links]
@@ -1162,9 +1173,6 @@ components:
           type: [string, "null"]
           format: uuid
           description: Only for a request with a single event. A repeat has the id of the stored event, or none if that event is gone.
-        content_differs:
-          type: [boolean, "null"]
-          description: Only if true. Other messages are stored under sequence numbers of this request; they stay, and these were not stored.
         ledger_id: {type: [integer, "null"], format: int64, description: Only in a cluster.}
         entry_id: {type: [integer, "null"], format: int64, description: Only in a cluster.}
   responses:

@@ -91,6 +91,7 @@ class OpenApiConfiguration {
     private static final Set<String> MAY_FAIL_IN_STORAGE = Set.of(
             "sendMessages",
             "sendEvents",
+            "testInbox",
             "postToInbox",
             "putToInbox",
             "readEvents",
