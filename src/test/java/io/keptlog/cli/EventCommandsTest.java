@@ -158,6 +158,34 @@ class EventCommandsTest {
     }
 
     @Test
+    void aTaskOfALibrarysQueueTakesOnlyJsonObjects() {
+        String stream = root.newTopic(1).replaceFirst("/topics/.*", "");
+        root.post(stream + "/queues", "{'name': 'tasks', 'tags': {'keptlog-task-payload': 'json-object'}}")
+                .expect(200);
+        root.post(stream + "/queues", "{'name': 'plain'}").expect(200);
+        String tasks = stream + "/topics/tasks";
+        String plain = stream + "/topics/plain";
+        for (String payload : List.of("id,name", "{\"id\": 1", "{} {}", "[1]")) {
+            byte[] input = payload.getBytes(UTF_8);
+            CommandRun run = produce(tasks, "--task send", input);
+            assertThat(run.exitCode()).isOne();
+            assertThat(run.err()).contains("Line 1", "must be a JSON object");
+            root.send("POST", tasks + "/events?task=send", payload).refused(400);
+            assertThat(produce(plain, "--task send", input).exitCode()).isZero();
+        }
+        String schedule = "{'every': '1h', 'task': 'send', 'payload': 'id,name'}";
+        root.put(tasks + "/schedules/hourly", schedule).refused(400).has("/field", "payload");
+        assertThat(stored(tasks)).isEmpty();
+
+        root.put(plain + "/schedules/hourly", schedule).expect(200, 201);
+        root.put(tasks + "/schedules/hourly", schedule.replace("id,name", "{}")).expect(200, 201);
+        assertThat(produce(tasks, "--task send", "\uFEFF{\"id\": 1}\r\n".getBytes(UTF_8))
+                        .exitCode())
+                .isZero();
+        root.send("POST", tasks + "/events", "no task").expect(201);
+    }
+
+    @Test
     void aFileThatIsNotMadeOfLinesIsRefusedBeforeAnyOfItIsSent() throws IOException {
         String topic = root.newTopic(1);
         Path file = directory.resolve("orders");

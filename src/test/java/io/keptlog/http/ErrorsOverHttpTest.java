@@ -48,6 +48,8 @@ class ErrorsOverHttpTest {
             LoginControllerTest.class,
             ErrorCode.UPGRADE_IN_PROGRESS,
             FormatGateTest.class,
+            ErrorCode.SEQUENCE_NOT_COMPARED,
+            RetentionOverHttpTest.class,
             ErrorCode.INTERNAL_ERROR,
             RefusalsTest.class);
 

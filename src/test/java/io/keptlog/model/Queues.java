@@ -16,6 +16,8 @@ final class Queues {
     static final String REDRIVE = "RedrivePolicy";
     static final String ALLOW = "RedriveAllowPolicy";
 
+    private static final String TASK_PAYLOAD = "keptlog-task-payload";
+
     private Queues() {}
 
     static void create(Model model, Dice dice) {
@@ -51,10 +53,24 @@ final class Queues {
             options.put("dead_letter_topic", target.topic.name);
             options.put(Group.DEAD_LETTER_QUEUE, target.queue());
         });
+        Map<String, String> tags =
+                model.swarm.has("task libraries", 3) ? Map.of(TASK_PAYLOAD, "json-object") : Map.of();
         model.api
-                .http("POST", model.stream + "/queues", Map.of("name", name, "options", sent))
+                .http("POST", model.stream + "/queues", Map.of("name", name, "options", sent, "tags", tags))
                 .insist();
-        created(model, name, Map.of(), options);
+        Group queue = created(model, name, Map.of(), options);
+        if (!tags.isEmpty()) {
+            refuseTextForTask(queue);
+        }
+    }
+
+    /** Removes the tag afterwards, because the model's payloads are text. */
+    private static void refuseTextForTask(Group queue) {
+        Api api = queue.topic.model.api;
+        Reply reply = api.http("POST", queue.topic.path + "/events?task=t", "id,name", "Content-Type", "text/csv")
+                .once(400);
+        Rule.SERVER_WORKS.require(!Api.isDone(reply), "a task of %s has got a payload that is no JSON object", queue);
+        api.sqs("UntagQueue", queue, Map.of("TagKeys", List.of(TASK_PAYLOAD))).insist();
     }
 
     /** Gives a queue its dead letter queue as an option of its group, or takes it away. */

@@ -184,16 +184,17 @@ final class Sends {
     static void toInbox(Model model, Dice dice) {
         Topic topic = dice.pick(model.topics());
         String name = "in" + model.step;
-        Reply inbox = model.api
-                .http("POST", topic.path + "/inboxes", Map.of("name", name))
-                .once();
+        // No payload has such a key, and an inbox stores it all the same.
+        Map<String, String> settings =
+                model.step % 2 == 0 ? Map.of("name", name, "key_from", "/k") : Map.of("name", name);
+        Reply inbox = model.api.http("POST", topic.path + "/inboxes", settings).once();
         if (Api.isDone(inbox)) {
             Message message = create(topic, null, 0, false);
             record(
                     List.of(message),
                     model.api
                             .http(
-                                    dice.of("POST", "PUT"),
+                                    dice.of("POST", "PUT", "GET"),
                                     URI.create(inbox.text("/url")).getPath(),
                                     message.payload,
                                     "Content-Type",

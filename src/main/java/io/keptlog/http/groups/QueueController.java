@@ -53,7 +53,7 @@ import org.springframework.web.bind.annotation.RestController;
 public class QueueController {
     private static final String STREAM = "stream_id";
     private static final int LISTED_MAX = 1_000;
-    private static final List<String> MEMBERS = List.of("name", "topic", "options");
+    private static final List<String> MEMBERS = List.of("name", "topic", "options", "tags");
 
     private final QueueLifecycle queues;
     private final QueueViews views;
@@ -124,14 +124,15 @@ public class QueueController {
 
     private Queue create(int streamId, CreateQueue request) {
         Map<String, String> options = OptionText.texts(request.options());
+        Map<String, String> tags = OptionText.texts(request.tags());
         int userId = access.caller().userId();
         if (request.topic() == null) {
             access.createTopic(streamId);
-            return queues.create(streamId, request.name(), options, userId);
+            return queues.create(streamId, request.name(), options, tags, userId);
         }
         var topic = new Topic(new Identifier.Numeric(streamId), Identifier.parse(request.topic(), "topic"));
         Topic at = resources.topic(topic, AccessControl::manageTopic);
-        return queues.createOn(streamId, at.topic(), request.name(), options, userId);
+        return queues.createOn(streamId, at.topic(), request.name(), options, tags, userId);
     }
 
     @Operation(
@@ -183,7 +184,12 @@ public class QueueController {
                                     "The name or the id of an existing topic. Default: a new topic with the queue's name.")
                     String topic,
             @Nullable @Schema(description = "The options of a group, except queue.")
-                    Map<String, @Nullable OptionText> options) {}
+                    Map<String, @Nullable OptionText> options,
+            @Nullable
+                    @Schema(
+                            description =
+                                    "Tags, as SQS has them. With keptlog-task-payload set to json-object, a job that names a task is refused unless its payload is a JSON object.")
+                    Map<String, @Nullable OptionText> tags) {}
 
     public record QueueList(
             List<QueueReply> queues, @Schema(description = "Whether there are more than these 1,000.") boolean more) {}

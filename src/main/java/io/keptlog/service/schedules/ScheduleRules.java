@@ -15,6 +15,7 @@ import io.keptlog.domain.message.TaskName;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.FormatGate;
 import io.keptlog.service.Senders;
+import io.keptlog.service.send.TaskPayloads;
 import io.keptlog.storage.Format;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -89,6 +90,7 @@ public final class ScheduleRules {
         boolean declares = declarer != Declarer.NONE && format.isOpen(Format.MANAGE_JOBS);
         boolean staysPaused = old != null && old.settings().paused() && !(declares && old.dropped());
         Settings settings = check(written, Objects.requireNonNullElse(written.paused, staysPaused));
+        TaskPayloads.check(topic, settings.task(), settings.payload());
         String cron = settings.cron();
         if (cron != null) {
             requireStepsWithinFields(cron, old);

@@ -82,9 +82,13 @@ public final class QueueLifecycle {
      * @param userId with whose rights dead letters will be sent
      * @throws KeptlogException CONSUMER_GROUP_NAME_ALREADY_EXISTS: the queue exists. TOPIC_NAME_ALREADY_EXISTS: only a topic has its name
      */
-    public Queue create(int streamId, String name, Map<String, String> options, int userId) {
-        return create(
-                streamId, name, options, userId, QueueAttribute.RETENTION_DEFAULT_SECONDS, UnaryOperator.identity());
+    public Queue create(int streamId, String name, Map<String, String> options, Map<String, String> tags, int userId) {
+        return create(streamId, name, options, userId, QueueAttribute.RETENTION_DEFAULT_SECONDS, tagged(tags));
+    }
+
+    private static UnaryOperator<QueueEntry> tagged(Map<String, String> tags) {
+        QueueAdmin.requireValid(tags);
+        return entry -> QueueAdmin.withTags(entry, tags, Set.of());
     }
 
     Queue create(
@@ -118,10 +122,18 @@ public final class QueueLifecycle {
     }
 
     /** Adds a queue to a topic that exists, and leaves the topic's options as they are. */
-    public Queue createOn(int streamId, Identifier topic, String name, Map<String, String> options, int userId) {
+    public Queue createOn(
+            int streamId,
+            Identifier topic,
+            String name,
+            Map<String, String> options,
+            Map<String, String> tags,
+            int userId) {
         Map<String, String> ofGroup = optionsOfNewGroup(streamId, name, options);
+        UnaryOperator<QueueEntry> details = tagged(tags);
         var stream = new Identifier.Numeric(streamId);
-        Queue created = queueOf(createGroup(streamId, name, () -> groups.create(stream, topic, name, ofGroup, userId)));
+        Queue created = queueOf(
+                createGroup(streamId, name, () -> groups.create(stream, topic, name, ofGroup, userId, details)));
         reconnectSources(created, userId);
         return created;
     }

@@ -112,11 +112,11 @@ record ListenerEndpoint(
         }
     }
 
-    /** Spring would read a bare number as milliseconds. */
+    /** Spring would read a bare number as milliseconds, and the unit M, which people also write for months, as minutes. */
     private static Duration duration(String attribute, String value) {
         Assert.state(
-                value.matches("(?i)\\d+(ms|s|m|h|d)|P[\\dDTHMS.]+"),
-                attribute + " must be a duration with a unit, such as 30s, not \"" + value + "\".");
+                value.matches("(?i)\\d+(ms|s|(?-i:m)|h|d)|P[\\dDTHMS.]+"),
+                attribute + " must be a duration with a unit, such as 30s or 5m, not \"" + value + "\".");
         return DurationStyle.detectAndParse(value);
     }
 

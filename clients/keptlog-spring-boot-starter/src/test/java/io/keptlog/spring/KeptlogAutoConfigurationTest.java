@@ -310,6 +310,7 @@ class KeptlogAutoConfigurationTest {
                         "type=Placed", "both take the type Placed",
                         "lease=6s", "lease must not differ",
                         "lease=5", "lease must be a duration with a unit",
+                        "start=6M", "a duration such as 15m",
                         "start=latest", "start must be first, now")
                 .forEach((property, reason) ->
                         assertFails(withToken().withBean(TwoTypes.class).withPropertyValues(property), reason));
