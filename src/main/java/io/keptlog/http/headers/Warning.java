@@ -75,8 +75,6 @@ public enum Warning {
             "The jobs are done, but their results were not kept: the disk is full, or the result log is damaged. The reason says which."),
     PROGRESS_NOT_KEPT(
             "The lease was extended, but some progress was not kept: it has more than 1 KiB, its message is not part of the claim, or the group's memory for progress is full."),
-    SCHEDULED_DROPPED(
-            "A group's `start` or reset passes events that are scheduled for later, so they will not run in this group. The reason says how many. `keep_scheduled` keeps them."),
     JOBS_HELD(
             "A retry chose held jobs, which cannot pass the earlier job of their key. Retry or skip that one, and they follow."),
     GROUP_PAUSED("Jobs were retried in a paused group. They come when the group is resumed.");

@@ -233,7 +233,7 @@ public final class Admin {
     }
 
     /**
-     * Makes sure that a job is never handed out again, unless its group is reset. A waiting job ends at once as
+     * Makes sure that a job is never handed out again, unless a reset asks for skipped jobs. A waiting job ends at once as
      * {@link JobEnding#SKIPPED}. A running one {@linkplain JobReport#isCancelled is cancelled}, and ends when its worker has stopped
      * or finished it. A finished job and a dead letter stay as they are.
      *
