@@ -100,6 +100,7 @@ public final class CatalogJson {
         @JsonSubTypes.Type(value = CatalogChange.PartitionsAdded.class, name = "partitions_added"),
         @JsonSubTypes.Type(value = CatalogChange.PartitionsRemoved.class, name = "partitions_removed"),
         @JsonSubTypes.Type(value = CatalogChange.CarryLogAdded.class, name = "carry_log_added"),
+        @JsonSubTypes.Type(value = CatalogChange.CopiesAdopted.class, name = "copies_adopted"),
         @JsonSubTypes.Type(value = CatalogChange.ResultLogAdded.class, name = "result_log_added"),
         @JsonSubTypes.Type(value = CatalogChange.GroupCreated.class, name = "group_created"),
         @JsonSubTypes.Type(value = CatalogChange.GroupUpdated.class, name = "group_updated"),

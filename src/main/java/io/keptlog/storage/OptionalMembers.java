@@ -51,6 +51,7 @@ final class OptionalMembers {
         add(TopicEntry.class, "schedules", Map.of());
         add(TopicEntry.PartitionEntry.class, "carryIncarnation", 0L);
         add(TopicEntry.PartitionEntry.class, "resultLogs", List.of());
+        add(TopicEntry.PartitionEntry.class, "copiesAdopted", false);
         add(TopicEntry.GroupEntry.class, "options", GroupOptions.DEFAULT);
         add(TopicEntry.GroupEntry.class, "claimed", false);
         add(TopicEntry.GroupEntry.class, "orderOpen", false);

@@ -82,6 +82,7 @@ class CatalogJsonTest {
                 new CatalogChange.PartitionsAdded(0, 0, List.of(new PartitionEntry(2, 9, 5))),
                 new CatalogChange.CarryLogAdded(0, 0, 0, 61),
                 new CatalogChange.CarryLogAdded(0, 0, 2, -62),
+                new CatalogChange.CopiesAdopted(0, 0, 0),
                 new CatalogChange.ResultLogAdded(0, 0, 0, new TopicEntry.ResultLogEntry(0, 0, 63)),
                 new CatalogChange.PartitionsRemoved(0, 0, 1),
                 new CatalogChange.GroupCreated(0, 0, new GroupEntry(0, 7, "g")),

@@ -49,6 +49,9 @@ public sealed interface CatalogChange {
 
     record CarryLogAdded(int streamId, int topicId, int partitionId, long incarnation) implements CatalogChange {}
 
+    /** The partition has no dead letter any more whose original a release before 0.3.0 has deleted. */
+    record CopiesAdopted(int streamId, int topicId, int partitionId) implements CatalogChange {}
+
     record ResultLogAdded(int streamId, int topicId, int partitionId, TopicEntry.ResultLogEntry log)
             implements CatalogChange {}
 

@@ -221,6 +221,12 @@ public final class CatalogState {
                 all.set(c.partitionId(), all.get(c.partitionId()).withCarryLog(c.incarnation()));
                 yield put(topic.with(all));
             }
+            case CatalogChange.CopiesAdopted c -> {
+                TopicEntry topic = topic(c.streamId(), c.topicId());
+                var all = new ArrayList<>(topic.partitions());
+                all.set(c.partitionId(), all.get(c.partitionId()).withCopiesAdopted());
+                yield put(topic.with(all));
+            }
             case CatalogChange.ResultLogAdded c -> {
                 TopicEntry topic = topic(c.streamId(), c.topicId());
                 var all = new ArrayList<>(topic.partitions());

@@ -304,15 +304,16 @@ public record TopicEntry(
      *
      * @param carryIncarnation that of its carry log; 0 if it has none
      * @param resultLogs one for each group that has moved results of this partition's jobs to a log
+     * @param copiesAdopted see {@link CatalogChange.CopiesAdopted}
      */
     public record PartitionEntry(
-            int id, long createdAtMicros, long incarnation, long carryIncarnation, List<ResultLogEntry> resultLogs) {
+            int id, long createdAtMicros, long incarnation, long carryIncarnation, List<ResultLogEntry> resultLogs, boolean copiesAdopted) {
         public PartitionEntry {
             resultLogs = List.copyOf(resultLogs);
         }
 
         public PartitionEntry(int id, long createdAtMicros, long incarnation) {
-            this(id, createdAtMicros, incarnation, 0, List.of());
+            this(id, createdAtMicros, incarnation, 0, List.of(), false);
         }
 
         public boolean hasCarryLog() {
@@ -320,7 +321,11 @@ public record TopicEntry(
         }
 
         public PartitionEntry withCarryLog(long newIncarnation) {
-            return new PartitionEntry(id, createdAtMicros, incarnation, newIncarnation, resultLogs);
+            return new PartitionEntry(id, createdAtMicros, incarnation, newIncarnation, resultLogs, copiesAdopted);
+        }
+
+        PartitionEntry withCopiesAdopted() {
+            return new PartitionEntry(id, createdAtMicros, incarnation, carryIncarnation, resultLogs, true);
         }
 
         public @Nullable ResultLogEntry findResultLog(int groupId) {
@@ -336,7 +341,7 @@ public record TopicEntry(
                     createdAtMicros,
                     incarnation,
                     carryIncarnation,
-                    Stream.concat(resultLogs.stream(), Stream.of(added)).toList());
+                    Stream.concat(resultLogs.stream(), Stream.of(added)).toList(), copiesAdopted);
         }
 
         private PartitionEntry withoutResultLog(int groupId) {
@@ -345,7 +350,7 @@ public record TopicEntry(
                     createdAtMicros,
                     incarnation,
                     carryIncarnation,
-                    resultLogs.stream().filter(one -> one.groupId != groupId).toList());
+                    resultLogs.stream().filter(one -> one.groupId != groupId).toList(), copiesAdopted);
         }
     }
 

@@ -52,7 +52,7 @@ import org.slf4j.LoggerFactory;
  * the next note, so a message stays for one to two periods. A job with a result counts as finished only once retention
  * has deleted that result. A restart loses the notes, which only keeps messages longer.
  *
- * <p>It also carries the dead letters whose originals an earlier release has deleted, from their copies.
+ * <p>It also carries the dead letters whose originals an earlier release has deleted, from their copies. It searches each partition for them only once.
  */
 public final class CarryCleaner implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(CarryCleaner.class);
@@ -175,6 +175,10 @@ public final class CarryCleaner implements AutoCloseable {
             if (log != null && stored != null && stored.isOwnedHere()) {
                 clean(log, stored, state);
             }
+            // A log that has deleted nothing needs no search, so it gets no change of the catalog either.
+            if (log != null && log.status().firstOffset() > 0 && isCarryLogArchived(partition)) {
+                retriedCopies.storeIndependence(partition);
+            }
             state.failure = null;
         } catch (KeptlogException e) {
             if (!e.reason().equals(state.failure) && catalog.state().has(partition)) {
@@ -182,6 +186,16 @@ public final class CarryCleaner implements AutoCloseable {
             }
             state.failure = e.reason();
         }
+    }
+
+    /** Until then, a restore could lack the adopted copies, and would have to search for them again. */
+    private boolean isCarryLogArchived(PartitionSpec partition) {
+        PartitionSpec carrySpec = catalog.state().findCarryLog(partition);
+        if (carrySpec == null) {
+            return true;
+        }
+        LogStatus status = openLogs.statusNow(carrySpec);
+        return status != null && archive.deletableEnd(carrySpec) >= status.endOffset();
     }
 
     private void clean(PartitionLog log, PartitionLog stored, Progress state) {

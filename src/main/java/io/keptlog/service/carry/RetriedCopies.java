@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.carry;
 
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.storage.Format;
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import io.keptlog.claims.ClaimRouter;
@@ -26,7 +31,7 @@ public final class RetriedCopies {
     private final Catalog catalog;
     private final ClaimRouter router;
 
-    /** The incarnations of the partitions that have no such dead letter any more. */
+    /** The incarnations of the partitions that have no such dead letter any more, until the catalog says so. */
     private final Cache<Long, Boolean> independent =
             Caffeine.newBuilder().expireAfterAccess(Duration.ofDays(2)).build();
 
@@ -36,17 +41,38 @@ public final class RetriedCopies {
     }
 
     boolean mayNeedCopies(PartitionSpec source) {
-        return independent.getIfPresent(source.incarnation()) == null;
+        return independent.getIfPresent(source.incarnation()) == null && !isStored(source);
     }
 
     void needsNoCopies(PartitionSpec source) {
         independent.put(source.incarnation(), true);
     }
 
+    /** Stores that the partition needs no copies, so that no later start searches it again. */
+    void storeIndependence(PartitionSpec source) {
+        if (isStored(source) || !catalog.uses(Format.MANAGE_JOBS)) {
+            return;
+        }
+        PartitionRef ref = source.ref();
+        catalog.change(state -> {
+            if (!state.has(source)) {
+                throw new KeptlogException(ErrorCode.PARTITION_NOT_FOUND, "Partition " + ref + " was deleted or purged.");
+            }
+            return new CatalogChange.CopiesAdopted(ref.streamId(), ref.topicId(), ref.partitionId());
+        });
+    }
+
+    private boolean isStored(PartitionSpec source) {
+        CatalogState state = catalog.state();
+        PartitionRef ref = source.ref();
+        TopicEntry topic = state.findTopic(ref.streamId(), ref.topicId());
+        return topic != null && state.has(source) && topic.partitions().get(ref.partitionId()).copiesAdopted();
+    }
+
     /**
      * The oldest message of this partition that such a job needs, or {@link Long#MAX_VALUE}.
      *
-     * @throws io.keptlog.domain.KeptlogException a group could not be asked
+     * @throws KeptlogException a group could not be asked
      */
     long oldestNeeded(PartitionSpec partition) {
         PartitionRef ref = partition.ref();

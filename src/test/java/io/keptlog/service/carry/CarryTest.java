@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.carry;
 
+import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.when;
+import static org.mockito.ArgumentMatchers.any;
 import static io.keptlog.service.ServiceFixture.id;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -303,6 +306,34 @@ class CarryTest {
         deleteAll(1);
         assertThat(copies.status().messages()).isZero();
         assertThat(node.work(GROUP)).containsExactly(dead);
+    }
+
+    @Test
+    void theSearchForSuchDeadLettersIsNotRepeatedAfterAStart() {
+        Message dead = retriedDeadLetterWithoutOriginal();
+        node.cleanUp();
+        node.kill();
+
+        assertThat(new RetriedCopies(node.store.catalog, mock()).mayNeedCopies(node.log().spec())).isFalse();
+        deleteAll(1);
+        assertThat(node.store.store.find(new PartitionRef(0, 1, 0)).status().messages()).isZero();
+        assertThat(node.work(GROUP)).containsExactly(dead);
+    }
+
+    @Test
+    void theSearchIsRepeatedWhileTheArchiveLacksWhatItHasCarried() {
+        retriedDeadLetterWithoutOriginal();
+        Archive behind = mock();
+        when(behind.exists()).thenReturn(true);
+        node.archive = new ArchiveService(behind, Duration.ZERO);
+        node.kill();
+
+        node.cleaner.round();
+        assertThat(node.topic().partitions().getFirst().copiesAdopted()).isFalse();
+
+        when(behind.deletableEnd(any())).thenReturn(Long.MAX_VALUE);
+        node.cleaner.round();
+        assertThat(node.topic().partitions().getFirst().copiesAdopted()).isTrue();
     }
 
     @Test
