@@ -4,6 +4,7 @@ package io.keptlog.compatibility;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
 import java.io.IOException;
@@ -49,12 +50,38 @@ class NodesCompatibilityIT {
         Answers answers = Answers.read(set.resolve("nodes.answers"));
 
         try (var nodes = new StoredNodes(directory, livingAt(answers.time()), CompatibilitySetMaker.PATIENT)) {
-            ServerProcess node = nodes.awaitReady();
-
-            assertThat(answers.differences(URI.create("http://127.0.0.1:" + node.port()), node.client()))
-                    .filteredOn(EPOCH.asPredicate().negate())
-                    .isEmpty();
+            assertSameAnswers(answers, nodes.awaitReady());
         }
+    }
+
+    /** ZooKeeper still has the sessions of the killed brokers, and ends them only after it has run for their timeout. */
+    @Tag("release")
+    @Test
+    void killedNodesOfAnOlderReleaseAreUpgradedWhileOneOfThemIsMissing() throws IOException {
+        Path set = CompatibilityTest.SETS.resolve("4ff4f29");
+        Archive.unpack(set.resolve("killed-nodes.zip"), directory);
+        Answers answers = Answers.read(set.resolve("nodes.answers"));
+
+        try (var nodes = new StoredNodes(2, directory, livingAt(answers.time()), CompatibilitySetMaker.PATIENT)) {
+            ServerProcess node = nodes.awaitReady();
+            assertThat(nodes.logs()).contains("The start waits until all brokers older than");
+            // The set's own streams have an ack quorum of 1, so their open ledgers need both of their bookies.
+            node.client().post("/streams", "{'name': 'after-the-upgrade'}").expect(200);
+            node.client().createTopic("after-the-upgrade", "orders", 1, "persisted");
+            node.client().produce(Client.topic("after-the-upgrade", "orders"), 0, "first");
+            assertThat(node.client().readAll(Client.topic("after-the-upgrade", "orders"), 0))
+                    .containsExactly("first");
+            node.client().delete("/streams/after-the-upgrade").expect(204);
+
+            nodes.launchNext();
+            assertSameAnswers(answers, nodes.awaitReady());
+        }
+    }
+
+    private static void assertSameAnswers(Answers answers, ServerProcess node) {
+        assertThat(answers.differences(URI.create("http://127.0.0.1:" + node.port()), node.client()))
+                .filteredOn(EPOCH.asPredicate().negate())
+                .isEmpty();
     }
 
     /** The variables that set the clock of a whole process. Nodes compare their machines' clocks, so no bean can. */

@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 
 /**
  * Three nodes on the directories of a set, which {@link #close} kills. The directories contain the nodes' addresses, so
@@ -18,21 +19,43 @@ final class StoredNodes implements AutoCloseable {
 
     private final List<ServerProcess> nodes = new ArrayList<>();
 
+    private final Path directory;
+    private final Map<String, String> environment;
+    private final List<String> more;
+
+    /** Starts all three. */
     StoredNodes(Path directory, Map<String, String> environment, String... more) {
-        for (String address : ADDRESSES) {
-            var arguments = new ArrayList<>(List.of(
-                    "--keptlog.cluster.nodes=" + String.join(",", ADDRESSES),
-                    "--keptlog.cluster.node=" + address,
-                    "--keptlog.cluster.secret=the-secret-of-the-compatibility-sets",
-                    "--keptlog.cluster.session-timeout=30s"));
-            arguments.addAll(SampleIdentities.SETTINGS);
-            arguments.addAll(List.of(more));
-            Path data = directory.resolve("node-" + (nodes.size() + 1));
-            nodes.add(ServerProcess.launch(data, environment, arguments.toArray(String[]::new)));
+        this(ADDRESSES.size(), directory, environment, more);
+    }
+
+    /** Starts only the first {@code count} nodes. */
+    StoredNodes(int count, Path directory, Map<String, String> environment, String... more) {
+        this.directory = directory;
+        this.environment = environment;
+        this.more = List.of(more);
+        while (nodes.size() < count) {
+            launchNext();
         }
     }
 
-    /** Waits for all, and returns the first. */
+    void launchNext() {
+        var arguments = new ArrayList<>(List.of(
+                "--keptlog.cluster.nodes=" + String.join(",", ADDRESSES),
+                "--keptlog.cluster.node=" + ADDRESSES.get(nodes.size()),
+                "--keptlog.cluster.secret=the-secret-of-the-compatibility-sets",
+                "--keptlog.cluster.session-timeout=30s"));
+        arguments.addAll(SampleIdentities.SETTINGS);
+        arguments.addAll(more);
+        Path data = directory.resolve("node-" + (nodes.size() + 1));
+        nodes.add(ServerProcess.launch(data, environment, arguments.toArray(String[]::new)));
+    }
+
+    /** What the started nodes have logged so far. */
+    String logs() {
+        return nodes.stream().map(ServerProcess::log).collect(Collectors.joining());
+    }
+
+    /** Waits for all that were started, and returns the first. */
     ServerProcess awaitReady() {
         nodes.forEach(ServerProcess::awaitReady);
         nodes.forEach(node -> LocalCluster.awaitSyncedBookies(node.client(), nodes.size()));

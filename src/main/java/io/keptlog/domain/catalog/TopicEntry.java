@@ -307,7 +307,12 @@ public record TopicEntry(
      * @param copiesAdopted see {@link CatalogChange.CopiesAdopted}
      */
     public record PartitionEntry(
-            int id, long createdAtMicros, long incarnation, long carryIncarnation, List<ResultLogEntry> resultLogs, boolean copiesAdopted) {
+            int id,
+            long createdAtMicros,
+            long incarnation,
+            long carryIncarnation,
+            List<ResultLogEntry> resultLogs,
+            boolean copiesAdopted) {
         public PartitionEntry {
             resultLogs = List.copyOf(resultLogs);
         }
@@ -341,7 +346,8 @@ public record TopicEntry(
                     createdAtMicros,
                     incarnation,
                     carryIncarnation,
-                    Stream.concat(resultLogs.stream(), Stream.of(added)).toList(), copiesAdopted);
+                    Stream.concat(resultLogs.stream(), Stream.of(added)).toList(),
+                    copiesAdopted);
         }
 
         private PartitionEntry withoutResultLog(int groupId) {
@@ -350,7 +356,8 @@ public record TopicEntry(
                     createdAtMicros,
                     incarnation,
                     carryIncarnation,
-                    resultLogs.stream().filter(one -> one.groupId != groupId).toList(), copiesAdopted);
+                    resultLogs.stream().filter(one -> one.groupId != groupId).toList(),
+                    copiesAdopted);
         }
     }
 

@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.carry;
 
-import io.keptlog.domain.catalog.CatalogState;
-import io.keptlog.domain.catalog.CatalogChange;
-import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.ErrorCode;
-import io.keptlog.storage.Format;
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
@@ -19,6 +18,7 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions.DeadLetterTopic;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import java.time.Duration;
 
 /**
@@ -56,7 +56,8 @@ public final class RetriedCopies {
         PartitionRef ref = source.ref();
         catalog.change(state -> {
             if (!state.has(source)) {
-                throw new KeptlogException(ErrorCode.PARTITION_NOT_FOUND, "Partition " + ref + " was deleted or purged.");
+                throw new KeptlogException(
+                        ErrorCode.PARTITION_NOT_FOUND, "Partition " + ref + " was deleted or purged.");
             }
             return new CatalogChange.CopiesAdopted(ref.streamId(), ref.topicId(), ref.partitionId());
         });
@@ -66,7 +67,9 @@ public final class RetriedCopies {
         CatalogState state = catalog.state();
         PartitionRef ref = source.ref();
         TopicEntry topic = state.findTopic(ref.streamId(), ref.topicId());
-        return topic != null && state.has(source) && topic.partitions().get(ref.partitionId()).copiesAdopted();
+        return topic != null
+                && state.has(source)
+                && topic.partitions().get(ref.partitionId()).copiesAdopted();
     }
 
     /**

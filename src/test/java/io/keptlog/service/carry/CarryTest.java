@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.carry;
 
-import static org.mockito.Mockito.mock;
-import static org.mockito.Mockito.when;
-import static org.mockito.ArgumentMatchers.any;
 import static io.keptlog.service.ServiceFixture.id;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.when;
 
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.Visibility;
@@ -314,9 +314,12 @@ class CarryTest {
         node.cleanUp();
         node.kill();
 
-        assertThat(new RetriedCopies(node.store.catalog, mock()).mayNeedCopies(node.log().spec())).isFalse();
+        assertThat(new RetriedCopies(node.store.catalog, mock())
+                        .mayNeedCopies(node.log().spec()))
+                .isFalse();
         deleteAll(1);
-        assertThat(node.store.store.find(new PartitionRef(0, 1, 0)).status().messages()).isZero();
+        assertThat(node.store.store.find(new PartitionRef(0, 1, 0)).status().messages())
+                .isZero();
         assertThat(node.work(GROUP)).containsExactly(dead);
     }
 
