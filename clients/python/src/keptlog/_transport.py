@@ -121,9 +121,7 @@ class Transport:
 
     def _checked(self, reply: Reply, endpoint: Endpoint) -> Reply:
         for warning in reply.headers.get(b"keptlog-warning", b"").splitlines():
-            # That warning is for Celery, which deletes a failed job unless its queue has a dead letter queue.
-            if not warning.startswith(b"no_dead_letter_queue"):
-                self.warn(f"The server warns: {warning.decode(errors='replace')}")
+            self.warn(f"The server warns: {warning.decode(errors='replace')}")
         if reply.status < 300 and not reply.headers.get(b"content-type", b"").startswith(b"text/html"):
             self._has_succeeded = True
             return reply

@@ -15,9 +15,6 @@ export interface TransportSettings {
   readonly userAgent: string;
 }
 
-/** The server's warning that a queue has no dead letter queue is not logged, because dead jobs stay in their queue. */
-const IRRELEVANT_WARNING = "no_dead_letter_queue";
-
 /** Sends authenticated requests to one of a cluster's servers, and moves on to the next when that one fails. */
 export class Transport {
   readonly #servers: Server[];
@@ -81,7 +78,7 @@ export class Transport {
     if (reply.status >= 300 && isUnavailable(failureOf(reply))) this.#passOver(server);
     for (const warning of reply.headers.get("keptlog-warning")?.split("\n") ?? []) {
       const [code = ""] = warning.split(";", 1);
-      if (code !== IRRELEVANT_WARNING) this.log.atTimes(code, `The server warns: ${warning}`);
+      this.log.atTimes(code, `The server warns: ${warning}`);
     }
   }
 
