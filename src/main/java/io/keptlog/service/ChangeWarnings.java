@@ -37,7 +37,6 @@ public final class ChangeWarnings {
         IGNORED,
         SHORT_EXPIRY,
         NUMERIC_NAME,
-        KEYS_MOVED,
         DEAD_LETTER_QUEUE_NOT_NAMED,
         QUEUES_SHARE_TOPIC,
         RUNS_CAN_OVERLAP,
@@ -90,16 +89,6 @@ public final class ChangeWarnings {
         return List.of(new Notice(
                 Code.SHORT_EXPIRY,
                 "'" + field + "' is only " + seconds + " s. A number without a unit counts as microseconds."));
-    }
-
-    /** @param before the topic that gets more partitions */
-    public static List<Notice> ofMorePartitions(TopicEntry before) {
-        return before.ordersByKey()
-                ? List.of(new Notice(
-                        Code.KEYS_MOVED,
-                        "A group of this topic orders by key. Keys now go to other partitions, so new messages of a"
-                                + " key can overtake its unfinished ones."))
-                : List.of();
     }
 
     /**
