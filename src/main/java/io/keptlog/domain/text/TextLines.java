@@ -3,11 +3,9 @@ package io.keptlog.domain.text;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import com.google.common.primitives.Bytes;
 import io.keptlog.domain.message.BufferPool;
 import java.io.IOException;
 import java.io.InputStream;
-import java.util.List;
 import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -101,9 +99,9 @@ public sealed class TextLines extends Splitter permits CsvRecords {
 
     /** Whether text that has no LF has a CR before its last byte, so that its lines end in CR alone. */
     public static boolean endsLinesWithCr(byte[] text, int length) {
-        List<Byte> bytes = Bytes.asList(text).subList(0, length);
-        int cr = bytes.indexOf((byte) '\r');
-        return cr >= 0 && cr < length - 1 && !bytes.contains((byte) '\n');
+        var bytes = new String(text, 0, length, ISO_8859_1);
+        int cr = bytes.indexOf('\r');
+        return cr >= 0 && cr < length - 1 && bytes.indexOf('\n') < 0;
     }
 
     /** Whether this line is the whole input, and consists of lines that end in CR alone. */
