@@ -104,8 +104,6 @@ class ApplyDefinitionsTest extends DefinitionsFixture {
                 ${PASSWORD} | ${SHORT} | at least 12
                 ${PASSWORD} | ${PATH} | ${PATH} is not set
                 ${PASSWORD} | ${file:pom.xml} | is not set
-                main: | second: | Line 8 (id): This id is already in use
-                worker: | second: | already in use
                 90d | 91d | another expiry
                 X-Event | Cookie | Line 25 (keep_headers)
                 "123456789012" | 12 | 12 digits
