@@ -118,12 +118,6 @@ public record TopicEntry(
         return Stream.concat(specs().stream(), hiddenSpecs().stream()).toList();
     }
 
-    /** Whether a group that has begun to claim relies on each key staying in its partition. */
-    public boolean ordersByKey() {
-        return groups.values().stream()
-                .anyMatch(group -> group.hasFixedOrder() && group.options().order() == GroupOptions.Order.KEY);
-    }
-
     /** The queue for which this topic was made, if it has the topic to itself; else null. */
     public @Nullable QueueEntry soleQueue() {
         return options.isMadeForQueue() && groups.size() == 1
@@ -249,7 +243,7 @@ public record TopicEntry(
 
         /**
          * Whether retention keeps what it has not finished, also in partitions where it has no offset. A group that
-         * was never declared, given options or asked for a claim may only be meant for polls.
+         * was never created as protecting, declared, given options or asked for a claim may only be meant for polls.
          */
         public boolean protectsJobs() {
             return starts != null || claimed || !options.explicit().isEmpty();
