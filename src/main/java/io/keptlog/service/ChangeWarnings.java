@@ -41,7 +41,6 @@ public final class ChangeWarnings {
         QUEUES_SHARE_TOPIC,
         RUNS_CAN_OVERLAP,
         ORDERED_BY_DEFAULT,
-        CALENDAR_INTERVAL,
         UNEVEN_STEP,
         SENDERS_STOPPED
     }

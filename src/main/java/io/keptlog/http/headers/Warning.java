@@ -38,10 +38,8 @@ public enum Warning {
             "A schedule has a `key`, but its topic has a standard queue or a group with `order=none`. Its jobs can run side by side there, unless you set `max_in_flight_per_key=1`."),
     ORDERED_BY_DEFAULT(
             "A group got `fair`, or a `max_in_flight_per_key` above 1, but it has the order `key` by default, so each key's jobs run one at a time. Set `order` to the value that you mean."),
-    CALENDAR_INTERVAL(
-            "A schedule's `every` is in months or years, which count as 30.44 and 365.25 days and do not follow the calendar. `15M` means months, and `15m` minutes."),
     UNEVEN_STEP(
-            "A step in a schedule's `cron` does not divide its hour, day, week, month or year, so it is no fixed interval. `*/90 * * * *` runs hourly. Use `every` instead."),
+            "A step in a schedule's `cron` does not divide its hour, day, week, month or year, so it is no fixed interval. `*/45 * * * *` runs at the minutes 0 and 45. Use `every` instead."),
 
     // The cluster
     BOOKIES_OUTDATED(

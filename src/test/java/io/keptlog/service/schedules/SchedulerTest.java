@@ -454,4 +454,25 @@ class SchedulerTest {
         assertThat(view.last()).isNotNull();
         assertThat(view.entry().settings().payload()).isEqualTo("x");
     }
+
+    @Test
+    void aStoredIntervalOfMonthsRunsOnAndIsShownInAFormThatCanBeSet() {
+        set("1h", null, false);
+        ScheduleEntry old = Objects.requireNonNull(topic().schedules().get("tick"));
+        // Earlier releases stored this for 15M.
+        Duration every = Duration.ofSeconds(39_450_240);
+        var settings =
+                new ScheduleEntry.Settings(null, every.toMillis(), "UTC", null, "x", null, new TreeMap<>(), null, false);
+        server.catalogStore.change(state -> new CatalogChange.ScheduleSaved(
+                0,
+                0,
+                new ScheduleEntry("tick", settings, old.userId(), old.since(), null, old.newestId(), old.places())));
+
+        runAfter(every.toString());
+        set(Objects.requireNonNull(ScheduleRules.every(settings)), null, false);
+
+        ScheduleService.View view = service().get(id(0), id(0), "tick");
+        assertThat(view.last()).isNotNull();
+        assertThat(view.entry().settings().everyMillis()).isEqualTo(every.toMillis());
+    }
 }
