@@ -27,10 +27,16 @@ public final class CsvRecords extends TextLines {
     /** Excel's way to name the delimiter in the first line. */
     private static final Pattern DECLARATION = Pattern.compile("(?i)\uFEFF?\"?sep=([\\t\\p{Punct}&&[^\"]])\"?[\r\n]");
 
+    /** What has no delimiter of a header: quoted text, and the commas of {@code 1,50} and {@code Smith, John}. */
+    private static final Pattern WITHIN_A_CELL = Pattern.compile("\"[^\"]*\"?|(?<=[0-9]),(?=[0-9])|, ");
+
     private static final int DECLARATION_MAX_BYTES = 11;
     private static final int SAMPLE_LINE_ENDS = 40;
+    /** After so many lines, a delimiter that alone fits the header is chosen, so that each byte is read only once. */
+    private static final int LINES_TO_SETTLE = 100;
 
     private final List<CsvCandidate> candidates = new ArrayList<>();
+    private boolean hasHeader;
     private @Nullable CsvScanner chosen;
     private @Nullable String problem;
 
@@ -74,6 +80,12 @@ public final class CsvRecords extends TextLines {
                 return new CsvScanner(declared.group(1), 1);
             }
         }
+        boolean isEmpty = piece[0] == '\n' || piece[0] == '\r';
+        if (!hasHeader && !isEmpty) {
+            hasHeader = true;
+            String header = WITHIN_A_CELL.matcher(new String(piece, 0, length, UTF_8)).replaceAll("");
+            candidates.forEach(candidate -> candidate.useHeader(header));
+        }
         boolean isOpen = false;
         for (CsvCandidate candidate : candidates) {
             candidate.read(piece, length, !hasEnd);
@@ -81,11 +93,14 @@ public final class CsvRecords extends TextLines {
         }
         if (isOpen) {
             byte[] sample = lookAhead(SAMPLE_LINE_ENDS);
-            candidates.forEach(candidate -> candidate.readSample(sample, endsAfter(sample.length)));
+            candidates.forEach(candidate -> candidate.read(sample, sample.length, endsAfter(sample.length)));
         }
         CsvCandidate best = Collections.min(candidates, CsvCandidate.BEST_FIRST);
         problem = best.lastProblem();
-        return isOpen || best.isFarAheadOf(candidates) ? new CsvScanner(best.delimiter(), index + 1) : null;
+        boolean isSettled = index >= LINES_TO_SETTLE && !isEmpty
+                && best.fitsHeader()
+                && candidates.stream().filter(CsvCandidate::fitsHeader).count() == 1;
+        return isOpen || isSettled ? new CsvScanner(best.delimiter(), index + 1) : null;
     }
 
     @Override

@@ -23,8 +23,6 @@ public final class CsvScanner {
     /** By the unsigned value of a byte: whether it ends a cell that is not quoted. */
     private final boolean[] endsCell = new boolean[1 << Byte.SIZE];
 
-    private long scanned;
-    private long firstDelimiter = Long.MAX_VALUE;
     private int delimiters;
     private int strayQuotes;
     private State state = State.CELL_START;
@@ -60,33 +58,15 @@ public final class CsvScanner {
             if (afterCr || next == '\n') {
                 line += endsCrLf ? 0 : 1;
                 if (state != State.QUOTED) {
-                    scanned += i + 1 - from;
                     return i;
                 }
             } else if (state == State.CELL_START && endsCell[Byte.toUnsignedInt(next)]) {
                 delimiters++;
-                if (firstDelimiter == Long.MAX_VALUE && !isPunctuation(bytes, i, from, to)) {
-                    firstDelimiter = scanned + i - from;
-                }
             } else if (next == '"' && state == State.UNQUOTED) {
                 strayQuotes++;
             }
         }
-        scanned += to - from;
         return to;
-    }
-
-    /** Whether this is a comma as in {@code 1,50} or {@code Smith, John}, which may well belong to a cell. */
-    private static boolean isPunctuation(byte[] bytes, int at, int from, int to) {
-        if (bytes[at] != ',' || at == from || at + 1 == to) {
-            return false;
-        }
-        return (isDigit(bytes[at - 1]) && isDigit(bytes[at + 1]))
-                || (bytes[at + 1] == ' ' && at + 2 < to && bytes[at + 2] != '"' && bytes[at + 2] != ' ');
-    }
-
-    private static boolean isDigit(byte one) {
-        return one >= '0' && one <= '9';
     }
 
     /** For a reader that splits at every line feed, and only asks for {@link #firstLineBreak}. */
@@ -166,11 +146,6 @@ public final class CsvScanner {
     /** Whether the cells without quotes since then contain a quote that has no partner. */
     boolean hasUnpairedQuote() {
         return strayQuotes % 2 != 0;
-    }
-
-    /** The position of the first delimiter that does not look like punctuation; the largest long if there was none. */
-    long firstDelimiter() {
-        return firstDelimiter;
     }
 
     void forgetRecord() {

@@ -70,6 +70,8 @@ class CsvRecordsTest {
                 "id,\tnote¶1,\t\"x\ny\"¶2,\tz",
                 "note¶\"a,b\nc\"¶d;e",
                 "id,note¶1,a¶id;note¶1;\"x\ny\"",
+                "Export | 2026¶id,note¶1,\"a|b\nc\"¶2,d",
+                "Report;2026¶id|note¶1|\"a;b\nc;d\"",
                 "sep=;¶1,5;\"x\ny,z\"",
                 "sep=^¶1^\"x\ny\""
             })
