@@ -83,9 +83,11 @@ class Password(Credentials):
 
 
 def read_token(file: Path) -> str:
-    """Returns the first line of a file in UTF-8 or UTF-16."""
+    """Returns the first line of a file. PowerShell writes UTF-16 with a byte order mark."""
     content = file.read_bytes()
     text = content.decode("utf-16" if content[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE) else "utf-8-sig")
+    if "\0" in text:
+        raise ValueError(f"{file} is not text in UTF-8, or in UTF-16 with a byte order mark.")
     return text.strip().partition("\n")[0]
 
 

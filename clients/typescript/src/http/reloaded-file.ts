@@ -22,9 +22,9 @@ export function reloadedFile(path: string, parse: (text: string) => string, log:
   };
 }
 
-/** Decodes text that begins with ASCII. PowerShell writes UTF-16, which shows in its mark or in a zero byte. */
+/** PowerShell writes UTF-16 with a byte order mark, whose bytes never occur in UTF-8. */
 function decode(bytes: Buffer): string {
-  const isBigEndian = bytes[0] === 0xfe || bytes[0] === 0;
-  const isUtf16 = isBigEndian || bytes[0] === 0xff || bytes[1] === 0;
-  return (isBigEndian ? bytes.swap16() : bytes).toString(isUtf16 ? "utf16le" : "utf8").replace(/^\uFEFF/, "");
+  const text = new TextDecoder(bytes[0] === 0xff ? "utf-16le" : bytes[0] === 0xfe ? "utf-16be" : "utf-8").decode(bytes);
+  if (text.includes("\0")) throw new KeptlogError("It is not text in UTF-8, or in UTF-16 with a byte order mark.");
+  return text;
 }

@@ -35,7 +35,7 @@ import picocli.CommandLine.Parameters;
 final class ClientJarCommand implements Callable<Integer> {
     private static final String CLASSES = "BOOT-INF/classes/";
     private static final Pattern LIBRARY = Pattern.compile(
-            "BOOT-INF/lib/(picocli|httpcore5-5|jackson-annotations|jackson-core-3|jackson-databind-3|jspecify|progressbar|jline-terminal).*\\.jar");
+            "BOOT-INF/lib/(picocli|commons-io|httpcore5-5|jackson-annotations|jackson-core-3|jackson-databind-3|jspecify|progressbar|jline-terminal).*\\.jar");
     private static final int MAJOR_VERSION_POSITION = 7;
 
     @Parameters(paramLabel = "FILE")

@@ -1,24 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain;
 
+import static org.apache.commons.io.ByteOrderMark.UTF_16BE;
+import static org.apache.commons.io.ByteOrderMark.UTF_16LE;
+import static org.apache.commons.io.ByteOrderMark.UTF_32BE;
+import static org.apache.commons.io.ByteOrderMark.UTF_32LE;
+import static org.apache.commons.io.ByteOrderMark.UTF_8;
+
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
+import java.util.Objects;
 import java.util.Optional;
+import org.apache.commons.io.input.BOMInputStream;
+import org.jspecify.annotations.Nullable;
 
-/** Reads settings and secrets as editors and shells save them: in UTF-8, UTF-16 or UTF-32, with or without a byte order mark. */
+/** Reads text as editors and shells save it: in the encoding that its byte order mark names, or else in UTF-8. */
 public final class SavedText {
+    /** Completes a sentence about a file that {@link #decode} cannot read. */
+    public static final String UNREADABLE =
+            "is not text in UTF-8, or in UTF-16 with a byte order mark. Save it as UTF-8.";
+
     private static final char BYTE_ORDER_MARK = '\uFEFF';
 
     private SavedText() {}
 
-    /** The text without its byte order mark; empty if the bytes are in none of these encodings. */
+    /** The text without its byte order mark; empty if the bytes are not valid in that encoding. */
     public static Optional<String> decode(byte[] bytes) {
+        Charset charset = Objects.requireNonNullElse(markedCharset(bytes, bytes.length), StandardCharsets.UTF_8);
         try {
-            String text =
-                    charset(bytes).newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
-            return Optional.of(text.substring(marks(text)));
+            String text = charset.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
+            // UTF-16 without a mark would pass as UTF-8 with zeros.
+            return text.contains("\0") ? Optional.empty() : Optional.of(text.substring(marks(text)));
         } catch (CharacterCodingException e) {
             return Optional.empty();
         }
@@ -42,21 +59,15 @@ public final class SavedText {
         return count;
     }
 
-    /** Without a mark, the first zero byte shows UTF-16 and its byte order, because text in UTF-8 has none. */
-    private static Charset charset(byte[] bytes) {
-        int head = bytes.length < Integer.BYTES ? 0 : ByteBuffer.wrap(bytes).getInt();
-        if (head == 0xFFFE_0000 || head == 0x0000_FEFF) {
-            return StandardCharsets.UTF_32;
+    /** Returns the encoding that a byte order mark at the start of these bytes names, or null if there is none. */
+    public static @Nullable Charset markedCharset(byte[] bytes, int length) {
+        try (BOMInputStream in = BOMInputStream.builder()
+                .setInputStream(new ByteArrayInputStream(bytes, 0, length))
+                .setByteOrderMarks(UTF_8, UTF_16LE, UTF_16BE, UTF_32LE, UTF_32BE)
+                .get()) {
+            return in.hasBOM() ? Charset.forName(in.getBOMCharsetName()) : null;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
-        int mark = bytes.length < Character.BYTES ? 0 : ByteBuffer.wrap(bytes).getChar();
-        if (mark == 0xFFFE || mark == 0xFEFF) {
-            return StandardCharsets.UTF_16;
-        }
-        for (int i = 0; i < bytes.length; i++) {
-            if (bytes[i] == 0) {
-                return i % 2 == 0 ? StandardCharsets.UTF_16BE : StandardCharsets.UTF_16LE;
-            }
-        }
-        return StandardCharsets.UTF_8;
     }
 }

@@ -69,6 +69,6 @@ public final class KeyFetcher implements Issuer.KeySource {
         if (bytes.length > DOCUMENT_MAX_BYTES) {
             throw new IOException(file + " has more than " + DOCUMENT_MAX_BYTES + " bytes.");
         }
-        return SavedText.decode(bytes).orElseThrow(() -> new IOException(file + " is not text."));
+        return SavedText.decode(bytes).orElseThrow(() -> new IOException(file + " " + SavedText.UNREADABLE));
     }
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.settings;
 
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.SavedText;
 import java.io.IOException;
 import java.io.InputStream;
@@ -33,7 +35,10 @@ final class SecretFiles extends EnumerablePropertySource<Path> implements Origin
             return null;
         }
         try (InputStream in = value.getInputStream()) {
-            return SavedText.value(SavedText.decode(in.readAllBytes()).orElseGet(value::toString));
+            return SavedText.value(SavedText.decode(in.readAllBytes())
+                    .orElseThrow(() -> new KeptlogException(
+                            ErrorCode.INVALID_CONFIGURATION,
+                            "The file " + name + " in " + getSource() + " " + SavedText.UNREADABLE)));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.settings;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.keptlog.domain.ErrorCode;
@@ -73,15 +72,13 @@ final class SettingsFileLoader implements PropertySourceLoader {
                 return documents(name, path, loader.load(name, resource, encoding), UnaryOperator.identity());
             }
             byte[] bytes = read(resource, path);
+            String text = encoding != null && !isYaml
+                    ? SavedText.value(new String(bytes, encoding))
+                    : SavedText.decode(bytes).orElseThrow(() -> refused(path, SavedText.UNREADABLE));
             if (isYaml) {
-                String text = SavedText.decode(bytes)
-                        .orElseThrow(() -> refused(path, "is not in UTF-8 or UTF-16. Save it as UTF-8."));
                 var scalars = new YamlScalars(text);
                 return documents(name, path, loader.load(name, inUtf8(text, resource)), scalars::asTyped);
             }
-            String text = encoding != null
-                    ? SavedText.value(new String(bytes, encoding))
-                    : SavedText.decode(bytes).orElseGet(() -> new String(bytes, ISO_8859_1));
             refuseAmbiguousBackslashes(path, text);
             return documents(name, path, loader.load(name, inUtf8(text, resource), UTF_8), SettingsFileLoader::trimmed);
         } catch (YAMLException e) {

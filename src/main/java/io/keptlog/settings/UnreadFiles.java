@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.SavedText;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
@@ -55,7 +54,8 @@ final class UnreadFiles {
     private static boolean hasSettings(Path file) {
         try (InputStream in = Files.newInputStream(file)) {
             byte[] bytes = in.readNBytes(EXAMINED_BYTES);
-            return SETTING.matcher(SavedText.decode(bytes).orElseGet(() -> new String(bytes, ISO_8859_1)))
+            // The names of settings are in ASCII, so this finds them in any encoding.
+            return SETTING.matcher(new String(bytes, ISO_8859_1).replaceAll("[^\\x01-\\x7f]", ""))
                     .find();
         } catch (IOException e) {
             throw new KeptlogException(

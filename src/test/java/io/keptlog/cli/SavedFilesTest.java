@@ -55,25 +55,17 @@ class SavedFilesTest {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "UTF-8, true",
-        "UTF-16LE, true",
-        "UTF-16BE, true",
-        "UTF-16LE, false",
-        "UTF-16BE, false",
-        "UTF-32LE, true"
-    })
-    void passwordsAndLinesAreReadInTheirEncoding(Charset charset, boolean marked) throws IOException {
-        String mark = marked ? MARK : "";
+    @CsvSource({"UTF-8", "UTF-16LE", "UTF-16BE", "UTF-32LE"})
+    void passwordsAndLinesAreReadInTheEncodingOfTheirMark(Charset charset) throws IOException {
         String user = Client.freshName("u");
-        Path password = file((mark + "gehäim-上-1\r\nsecond line\r\n").getBytes(charset));
+        Path password = file((MARK + "gehäim-上-1\r\nsecond line\r\n").getBytes(charset));
         assertThat(run("user create " + user + " --new-password-file " + password)
                         .exitCode())
                 .isZero();
         root.as(user, "gehäim-上-1").get("/personal-access-tokens").expect(200);
         assertThat(as(user, password)).returns(0, CommandRun::exitCode).returns("", CommandRun::err);
 
-        byte[] log = (mark + TEXT).getBytes(charset);
+        byte[] log = (MARK + TEXT).getBytes(charset);
         assertThat(produce(file(log) + " " + file(gzip(log))).exitCode()).isZero();
         assertThat(CommandRun.of("produce " + stream + " t" + connection(), gzip(log))
                         .exitCode())
@@ -97,26 +89,19 @@ class SavedFilesTest {
     @Test
     void aPasswordInAnUnknownEncodingIsRefusedWithTheCause() throws IOException {
         assertThat(as("anna", file("gehäim-1\n".getBytes(ISO_8859_1))).err()).contains("Save it as UTF-8");
+        assertThat(as("anna", file("secret-1\n".getBytes(UTF_16LE))).err()).contains("byte order mark");
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "28b52ffd0a41, zstd -dc",
-        "fd377a585a000a, xz -dc",
-        "425a6839314159265359, bzip2 -dc",
-        "04224d18, lz4 -dc",
-        "504b03040a00, unzip -p",
-        "89504e470d0a1a0a00, binary data",
-        "ff02830a91, binary data"
-    })
-    void whatIsNotTextIsRefusedBeforeAnyFileIsSent(String hex, String advice) throws IOException {
+    @CsvSource({"28b52ffd04580a", "fd377a585a000a", "504b03040a00", "89504e470d0a1a0a00", "ff02830a91", "61000a00"})
+    void whatIsNotTextIsRefusedBeforeAnyFileIsSent(String hex) throws IOException {
         byte[] bytes = HexFormat.of().parseHex(hex);
         CommandRun run = produce(file(TEXT.getBytes(UTF_8)) + " " + file(bytes));
         assertThat(run.exitCode()).isEqualTo(2);
-        assertThat(run.err()).contains(advice, "--whole", "--raw");
+        assertThat(run.err()).contains("is not text", "--whole", "--raw");
         assertThat(CommandRun.of("produce " + stream + " t" + connection(), bytes)
                         .err())
-                .contains(advice);
+                .contains("is not text");
         assertThat(root.readAll(topic, 0)).isEmpty();
     }
 

@@ -7,6 +7,7 @@ import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class SavedTextTest {
@@ -17,17 +18,15 @@ class SavedTextTest {
                 .contains("gehäim\r\n");
     }
 
-    @ParameterizedTest
-    @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
-    void theCommonEncodingsNeedNoMark(String charset) {
-        assertThat(SavedText.decode("gehäim".getBytes(Charset.forName(charset))))
-                .contains("gehäim");
+    @Test
+    void onlyUtf8NeedsNoMark() {
+        assertThat(SavedText.decode("gehäim".getBytes(StandardCharsets.UTF_8))).contains("gehäim");
     }
 
-    @Test
-    void anotherEncodingIsNotGuessed() {
-        assertThat(SavedText.decode("gehäim".getBytes(StandardCharsets.ISO_8859_1)))
-                .isEmpty();
+    @ParameterizedTest
+    @CsvSource({"ISO-8859-1, gehäim", "UTF-16LE, secret", "UTF-16BE, secret", "UTF-32LE, secret"})
+    void anotherEncodingIsNotGuessed(Charset charset, String text) {
+        assertThat(SavedText.decode(text.getBytes(charset))).isEmpty();
     }
 
     @Test

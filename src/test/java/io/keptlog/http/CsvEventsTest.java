@@ -72,27 +72,30 @@ class CsvEventsTest extends EventsFixture {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "504b03040a00, unzip -p",
-        "fd377a585a000a, xz -dc",
-        "d0cf11e0a1b11ae1, spreadsheet",
-        "255044462d310a, PDF"
-    })
-    void aFileThatIsNotTextIsRefusedUnlessItStaysWhole(String hex, String advice) {
+    @CsvSource({"504b03040a00", "fd377a585a000a", "d0cf11e0a1b11ae1", "255044462d310a"})
+    void aFileThatIsNotTextIsRefusedUnlessItStaysWhole(String hex) {
         byte[] file = HexFormat.of().parseHex(hex);
         for (String split : List.of("csv", "lines", "array")) {
             assertThat(root.send("POST", topic + "/events?split=" + split, file)
                             .refused(400)
                             .text("/reason"))
-                    .contains(advice, "split=none");
+                    .contains("is not text", "split=none");
         }
         assertThat(payloads()).isEmpty();
         root.send("POST", topic + "/events?split=none", file).expect(201);
     }
 
     @Test
-    void utf16NeedsNoMark() {
-        root.send("POST", topic + "/events?split=csv", CSV.getBytes(UTF_16LE)).expect(201);
+    void utf16WithoutAMarkNeedsItsByteOrderInTheType() {
+        String path = topic + "/events?split=csv";
+        byte[] body = CSV.getBytes(UTF_16LE);
+        assertThat(root.send("POST", path, body).refused(400).text("/reason")).contains("byte order mark");
+        assertThat(root.send("POST", path, body, "Content-Type", "text/csv; charset=utf-16")
+                        .refused(415)
+                        .text("/reason"))
+                .contains("UTF-16LE");
+        root.send("POST", path, body, "Content-Type", "text/csv; charset=utf-16le")
+                .expect(201);
         assertThat(payloads()).containsExactly(RECORDS);
     }
 

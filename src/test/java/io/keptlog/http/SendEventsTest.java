@@ -82,7 +82,7 @@ class SendEventsTest extends EventsFixture {
     void otherEncodingsBecomeUtf8() {
         send("?split=lines", "text/plain", "\uFEFFä\r\n\u010A😀\r\n".getBytes(UTF_16LE))
                 .expect(201);
-        send("?split=lines", "text/plain; charset=UTF-16", "bä\n".getBytes(UTF_16LE))
+        send("?split=lines", "text/plain; charset=UTF-16LE", "bä\n".getBytes(UTF_16LE))
                 .expect(201);
         send("?split=array", Client.JSON, "[\"ö\"]".getBytes(UTF_16)).expect(201);
         assertThat(payloads()).containsExactly("ä", "\u010A😀", "bä", "\"ö\"");
@@ -139,7 +139,15 @@ class SendEventsTest extends EventsFixture {
     }
 
     @ParameterizedTest
-    @CsvSource({"1f8b0800, gzip", "28b52ffd, zstd", "fffe6100, UTF-16", "0000feff, UTF-32", "1f8b, ", "efbbbf61, "})
+    @CsvSource({
+        "1f8b0800, gzip",
+        "28b52ffd04, zstd",
+        "fffe6100, UTF-16",
+        "0000feff, UTF-32",
+        "61006200, byte order mark",
+        "e4, ",
+        "efbbbf61, "
+    })
     void linesAtIggysDoorThatAreNotTextAreRefusedUnlessTheRequestAsksForThem(String hex, String found) {
         byte[] body = HexFormat.of().parseHex(hex);
         Reply reply = root.send("POST", topic + "/messages", body, "Content-Type", Client.NDJSON);

@@ -106,7 +106,7 @@ class SettingsSourcesTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"UTF-8,false", "UTF-8,true", "UTF-16LE,true", "UTF-16BE,true", "UTF-16LE,false", "UTF-32LE,true"})
+    @CsvSource({"UTF-8,false", "UTF-8,true", "UTF-16LE,true", "UTF-16BE,true", "UTF-32LE,true"})
     void filesAreReadInEveryEncodingOfUnicodeAndWithCrLf(String charset, boolean mark) throws IOException {
         for (var file : Map.of("s.yaml", ROOT_IN_YAML, "s.properties", ROOT_IN_PROPERTIES)
                 .entrySet()) {
@@ -216,11 +216,12 @@ class SettingsSourcesTest {
         assertThat(warningsOfAStart()).isEmpty();
     }
 
-    @Test
-    void latin1IsTheEncodingOfPropertiesButNotOfYaml() throws IOException {
-        Files.writeString(named("s.properties", ""), ROOT_IN_PROPERTIES + "gehäim", ISO_8859_1);
-        assertThat(settings().rootPassword()).isEqualTo("gehäim");
-        Files.writeString(named("s.yaml", ""), ROOT_IN_YAML + "gehäim", ISO_8859_1);
+    @ParameterizedTest
+    @ValueSource(strings = {"ISO-8859-1", "UTF-16LE"})
+    void anEncodingIsNotGuessed(Charset charset) throws IOException {
+        Files.writeString(named("s.properties", ""), ROOT_IN_PROPERTIES + "gehäim", charset);
+        assertThatThrownBy(this::start).hasMessageContainingAll("s.properties", "Save it as UTF-8");
+        Files.writeString(named("s.yaml", ""), ROOT_IN_YAML + "gehäim", charset);
         assertThatThrownBy(this::start).hasMessageContainingAll("s.yaml", "Save it as UTF-8");
     }
 
@@ -297,10 +298,14 @@ class SettingsSourcesTest {
         Path secrets = Files.createDirectory(directory.resolve("secrets"));
         Files.writeString(secrets.resolve("keptlog.root-username"), "\uFEFFroot\n\n");
         Files.writeString(secrets.resolve("keptlog.root-password"), "gehäim\r\n", UTF_16);
+        Files.write(secrets.resolve("keystore.p12"), new byte[] {0x30, -126, 0});
         variables.put("SPRING_CONFIG_IMPORT", "configtree:" + secrets + "/");
         assertThat(settings())
                 .extracting(KeptlogProperties::rootUsername, KeptlogProperties::rootPassword)
                 .containsExactly("root", "gehäim");
+
+        Files.writeString(secrets.resolve("keptlog.root-password"), "gehäim", ISO_8859_1);
+        assertThatThrownBy(this::settings).hasStackTraceContaining("Save it as UTF-8");
     }
 
     @ParameterizedTest

@@ -46,7 +46,7 @@ final class BenchReport {
         List<Measurement> measurements = new ArrayList<>();
         int number = 0;
         String text = SavedText.decode(Files.readAllBytes(file))
-                .orElseThrow(() -> new IOException(file + " is not text in UTF-8 or UTF-16"));
+                .orElseThrow(() -> new IOException(file + " " + SavedText.UNREADABLE));
         for (String line : text.lines().toList()) {
             number++;
             if (line.isBlank()) {

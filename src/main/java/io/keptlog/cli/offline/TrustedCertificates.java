@@ -4,7 +4,6 @@ package io.keptlog.cli.offline;
 import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.domain.SavedText;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import javax.net.ssl.SSLContext;
@@ -19,8 +18,9 @@ public final class TrustedCertificates {
     /** @param option names the file in an error */
     public static SSLContext read(String option, Path certificates) throws IOException {
         byte[] saved = Files.readAllBytes(certificates);
-        var trusted = PemSslStoreDetails.forCertificates(
-                SavedText.decode(saved).orElseGet(() -> new String(saved, StandardCharsets.ISO_8859_1)));
+        var trusted = PemSslStoreDetails.forCertificates(SavedText.decode(saved)
+                .orElseThrow(() ->
+                        new Misuse(option + " needs a PEM file, and " + certificates + " " + SavedText.UNREADABLE)));
         try {
             return SslBundle.of(new PemSslStoreBundle(null, trusted)).createSslContext();
         } catch (RuntimeException e) {

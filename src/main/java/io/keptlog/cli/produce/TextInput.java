@@ -5,32 +5,28 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.keptlog.cli.terminal.Misuse;
-import io.keptlog.domain.text.BinaryFormat;
+import io.keptlog.domain.SavedText;
 import io.keptlog.domain.text.TextLines;
 import io.keptlog.domain.text.TextStart;
 import io.keptlog.domain.text.Utf8Converter;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.ByteBuffer;
-import java.nio.CharBuffer;
 import java.nio.charset.Charset;
-import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.zip.GZIPInputStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Turns an input into bytes that can be split at line feeds: unpacks gzip, converts UTF-16 and UTF-32 to UTF-8, and drops a byte order mark.
+ * Turns an input into bytes that can be split at line feeds: unpacks gzip, converts to UTF-8 what a byte order mark names, and drops the mark.
  * Refuses what is not text. It decides by the first bytes, and waits for no more than one line.
  */
 final class TextInput {
     private static final int HEAD_BYTES = 8192;
+    private static final String GZIP_MAGIC = "\u001f\u008b\b";
     private static final int GZIP_BUFFER_BYTES = 1 << 16;
     /** Enough for UTF-16 in a file that was compressed twice. */
     private static final int LAYERS_MAX = 3;
-    /** In random bytes, one in ten is a control character that text does not have. */
-    private static final int BYTES_PER_CONTROL_MAX = 50;
 
     private static final int CONVERTED_CHARS = 1 << 18;
 
@@ -54,19 +50,16 @@ final class TextInput {
             in = buffered;
             byte[] head = TextStart.peek(buffered, HEAD_BYTES);
             String start = new String(head, ISO_8859_1);
-            Optional<Charset> wide = Optional.ofNullable(TextStart.markedCharset(head, head.length))
-                    .or(() -> Optional.ofNullable(TextStart.unmarkedCharset(head, head.length)));
-            BinaryFormat format = BinaryFormat.of(head);
-            if (format == BinaryFormat.GZIP) {
+            Charset marked = SavedText.markedCharset(head, head.length);
+            if (start.startsWith(GZIP_MAGIC)) {
                 notes.accept("Unpacking " + source + " (gzip).");
                 in = new GZIPInputStream(in, GZIP_BUFFER_BYTES);
-            } else if (format != null) {
-                throw notText(source, format.description(), format.tool());
-            } else if (wide.isPresent()) {
-                notes.accept("Converting " + source + " from " + wide.get() + " to UTF-8.");
-                in = new Utf8Converter(in, wide.get(), CONVERTED_CHARS);
+            } else if (marked != null && !marked.equals(UTF_8)) {
+                notes.accept("Converting " + source + " from " + marked + " to UTF-8.");
+                in = new Utf8Converter(in, marked, CONVERTED_CHARS);
+            } else if (TextStart.isBinary(head, head.length)) {
+                throw notText(source);
             } else {
-                requireText(head, start, source);
                 in.readNBytes(TextStart.markLength(head, head.length));
                 if (split != null && split != EventOptions.Split.lines) {
                     return in;
@@ -81,18 +74,7 @@ final class TextInput {
                 return json ? in : new CsvWatch(in, source, linesByDefault, notes);
             }
         }
-        throw notText(source, "compressed many times", "");
-    }
-
-    private static void requireText(byte[] head, String start, String source) throws Misuse {
-        // Text in Latin-1 is not UTF-8 either, and some logs separate their fields with control characters.
-        boolean isUtf8 = !UTF_8.newDecoder()
-                .decode(ByteBuffer.wrap(head), CharBuffer.allocate(head.length), false)
-                .isError();
-        long controls = start.chars().filter(TextStart::isUnusualControl).count();
-        if (start.contains("\0") || (!isUtf8 && controls * BYTES_PER_CONTROL_MAX > head.length)) {
-            throw notText(source, "binary data", "");
-        }
+        throw notText(source);
     }
 
     private static void requireLines(byte[] head, String source, boolean linesByDefault) throws Misuse {
@@ -108,11 +90,8 @@ final class TextInput {
         }
     }
 
-    private static Misuse notText(String source, String what, String tool) {
-        return new Misuse("Nothing was sent: " + source + " is " + what + ", not lines of text. "
-                + (tool.isEmpty()
-                        ? ""
-                        : "To send the lines in it, use '" + tool + " FILE | keptlog produce STREAM TOPIC'. ")
-                + "Use --whole to send it as one message, or --raw to split its bytes at each line feed.");
+    private static Misuse notText(String source) {
+        return new Misuse("Nothing was sent: " + source + " " + TextStart.NOT_TEXT
+                + ". Use --whole to send it as one message, or --raw to split its bytes at each line feed.");
     }
 }

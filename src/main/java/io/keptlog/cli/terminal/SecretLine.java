@@ -48,8 +48,7 @@ public record SecretLine(String text) {
             }
         }
         String text = SavedText.decode(bytes.toByteArray())
-                .orElseThrow(() -> new IOException(
-                        "Can't read " + source + ": it is not text in UTF-8 or UTF-16. Save it as UTF-8."));
+                .orElseThrow(() -> new IOException("Can't read " + source + ": it " + SavedText.UNREADABLE));
         return new SecretLine(text.lines().findFirst().orElse(""));
     }
 

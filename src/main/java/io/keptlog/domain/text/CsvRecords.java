@@ -83,7 +83,8 @@ public final class CsvRecords extends TextLines {
         boolean isEmpty = piece[0] == '\n' || piece[0] == '\r';
         if (!hasHeader && !isEmpty) {
             hasHeader = true;
-            String header = WITHIN_A_CELL.matcher(new String(piece, 0, length, UTF_8)).replaceAll("");
+            String header =
+                    WITHIN_A_CELL.matcher(new String(piece, 0, length, UTF_8)).replaceAll("");
             candidates.forEach(candidate -> candidate.useHeader(header));
         }
         boolean isOpen = false;
@@ -97,7 +98,8 @@ public final class CsvRecords extends TextLines {
         }
         CsvCandidate best = Collections.min(candidates, CsvCandidate.BEST_FIRST);
         problem = best.lastProblem();
-        boolean isSettled = index >= LINES_TO_SETTLE && !isEmpty
+        boolean isSettled = index >= LINES_TO_SETTLE
+                && !isEmpty
                 && best.fitsHeader()
                 && candidates.stream().filter(CsvCandidate::fitsHeader).count() == 1;
         return isOpen || isSettled ? new CsvScanner(best.delimiter(), index + 1) : null;

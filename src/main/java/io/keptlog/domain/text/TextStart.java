@@ -2,25 +2,25 @@
 package io.keptlog.domain.text;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.nio.charset.StandardCharsets.UTF_16;
-import static java.nio.charset.StandardCharsets.UTF_16BE;
-import static java.nio.charset.StandardCharsets.UTF_16LE;
-import static java.nio.charset.StandardCharsets.UTF_32;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.BufferedInputStream;
 import java.io.IOException;
-import java.nio.charset.Charset;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
 import java.util.Arrays;
-import java.util.List;
-import org.jspecify.annotations.Nullable;
 
-/** Reads the first bytes of an input, and tells its encoding from them. */
+/** Reads the first bytes of an input, and tells from them whether it can be split into lines. */
 public final class TextStart {
     public static final int MARK_BYTES = 3;
-    /** Fewer bytes can look like UTF-16 by chance. */
-    public static final int CERTAIN_BYTES = 16;
+    /** Completes "The input …" for one that {@link #isBinary is binary}. */
+    public static final String NOT_TEXT =
+            "is not text. It may be compressed, an archive, a spreadsheet, a PDF, or UTF-16"
+                    + " without a byte order mark. Unpack it, or save it as text in UTF-8";
 
     private static final byte[] MARK = {(byte) 0xEF, (byte) 0xBB, (byte) 0xBF};
+    /** Unlike other binary files, a PDF can begin with many lines of plain text. */
+    private static final byte[] PDF = "%PDF-".getBytes(UTF_8);
 
     private TextStart() {}
 
@@ -30,15 +30,12 @@ public final class TextStart {
         in.mark(maxBytes);
         int length = 0;
         boolean hasLine = false;
-        boolean hasZero = false;
-        while (length < maxBytes && (!hasLine || (hasZero && length < CERTAIN_BYTES))) {
+        while (length < maxBytes && !hasLine) {
             int got = in.read(head, length, maxBytes - length);
             if (got < 0) {
                 break;
             }
-            String more = new String(head, length, got, ISO_8859_1);
-            hasLine |= more.contains("\n");
-            hasZero |= more.contains("\0");
+            hasLine = new String(head, length, got, ISO_8859_1).contains("\n");
             length += got;
         }
         in.reset();
@@ -47,34 +44,37 @@ public final class TextStart {
 
     /** The length of UTF-8's byte order mark if the text begins with it, otherwise 0. */
     public static int markLength(byte[] text, int length) {
-        return length >= MARK_BYTES && Arrays.equals(text, 0, MARK_BYTES, MARK, 0, MARK_BYTES) ? MARK_BYTES : 0;
+        return startsWith(text, length, MARK) ? MARK_BYTES : 0;
     }
 
-    /** UTF-16 or UTF-32 if the text begins with its byte order mark, otherwise null. */
-    public static @Nullable Charset markedCharset(byte[] text, int length) {
-        String start = new String(text, 0, Math.min(length, Integer.BYTES), ISO_8859_1);
-        if (start.equals("\377\376\0\0") || start.equals("\0\0\376\377")) {
-            return UTF_32;
-        }
-        return start.startsWith("\377\376") || start.startsWith("\376\377") ? UTF_16 : null;
-    }
-
-    /** UTF-16 without a mark, or null. Only text that is mostly ASCII can be told from binary data. */
-    public static @Nullable Charset unmarkedCharset(byte[] head, int length) {
-        if (new String(head, 0, length, ISO_8859_1).contains("\0")) {
-            for (Charset charset : List.of(UTF_16LE, UTF_16BE)) {
-                String text = new String(head, 0, length, charset);
-                if (text.chars().noneMatch(TextStart::isUnusualControl)
-                        && 2 * text.chars().filter(c -> c <= '~').count() > text.length()) {
-                    return charset;
-                }
+    /**
+     * Whether these first bytes are no text in UTF-8, Latin-1 or a similar encoding. Text has no zero byte, and only in UTF-8
+     * may it have unusual control characters, with which some logs separate their fields.
+     */
+    public static boolean isBinary(byte[] head, int length) {
+        boolean hasControl = false;
+        for (int i = 0; i < length; i++) {
+            if (head[i] == 0) {
+                return true;
             }
+            hasControl |= isUnusualControl(head[i]);
         }
-        return null;
+        return (hasControl && !isUtf8(head, length)) || startsWith(head, length, PDF);
     }
 
-    /** Bell to carriage return, and escape, are usual in logs. */
-    public static boolean isUnusualControl(int c) {
-        return c < '\007' || (c > '\r' && c < ' ' && c != '\033');
+    /** Bell to carriage return, and escape, are usual in logs. Old programs for Windows end a file with Ctrl-Z. */
+    private static boolean isUnusualControl(byte one) {
+        return one > 0 && one < ' ' && (one < '\007' || one > '\r') && one != '\032' && one != '\033';
+    }
+
+    /** The bytes may end inside a character. */
+    private static boolean isUtf8(byte[] head, int length) {
+        return !UTF_8.newDecoder()
+                .decode(ByteBuffer.wrap(head, 0, length), CharBuffer.allocate(length), false)
+                .isError();
+    }
+
+    private static boolean startsWith(byte[] text, int length, byte[] start) {
+        return length >= start.length && Arrays.equals(text, 0, start.length, start, 0, start.length);
     }
 }

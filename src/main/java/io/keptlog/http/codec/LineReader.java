@@ -4,13 +4,16 @@ package io.keptlog.http.codec;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
+import io.keptlog.domain.SavedText;
 import io.keptlog.domain.message.BatchBuilder;
-import io.keptlog.domain.text.BinaryFormat;
 import io.keptlog.domain.text.TextLines;
+import io.keptlog.domain.text.TextStart;
 import io.keptlog.http.codec.MessageIds.RandomIds;
 import io.keptlog.http.codec.ProduceCodec.BatchSink;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.function.LongSupplier;
 
@@ -28,7 +31,7 @@ final class LineReader {
     private final RandomIds randomIds;
     private final LongSupplier nowMicros;
     private final MessageIds id = new MessageIds();
-    private final byte[] head = new byte[BinaryFormat.HEAD_BYTES];
+    private final byte[] head = new byte[Utf8Text.HEAD_BYTES];
     private long storedLines;
     private boolean lineOpen;
     private int lineLength;
@@ -105,10 +108,12 @@ final class LineReader {
         if (raw) {
             return;
         }
-        String format = Utf8Text.otherFormat(start);
-        if (format != null) {
-            throw notLines(
-                    "The body looks like " + format + ". Send UTF-8, and name a compression in Content-Encoding");
+        Charset marked = SavedText.markedCharset(start, start.length);
+        if (marked != null && !marked.equals(StandardCharsets.UTF_8)) {
+            throw notLines("The body is in " + marked + ". Send UTF-8");
+        }
+        if (TextStart.isBinary(start, start.length)) {
+            throw notLines("The body " + TextStart.NOT_TEXT + ". You can also name gzip or zstd in Content-Encoding");
         }
         if (TextLines.beginsWithIndentedJson(start)) {
             throw notLines("The body is JSON that spans lines. Put each value on one line, as 'jq -c .' does");

@@ -75,8 +75,7 @@ public record DefinitionsFile(String text, Map<String, String> variables) {
         byte[] bytes = in.readNBytes(MAX_BYTES + 1);
         requireSmall(bytes.length, subject);
         return SavedText.decode(bytes)
-                .orElseThrow(() -> new KeptlogException(
-                        ErrorCode.BAD_REQUEST, subject + " is not valid UTF-8 or UTF-16. Save it in UTF-8."));
+                .orElseThrow(() -> new KeptlogException(ErrorCode.BAD_REQUEST, subject + " " + SavedText.UNREADABLE));
     }
 
     static void requireSmall(int size, String subject) {

@@ -111,7 +111,10 @@ class EventSplittingPropertyTest {
             // Without a line feed, a CR would make the body one whose lines end in CR alone.
             String text = any.contains("\r") && !any.contains("\n") ? any + "\n" : any;
             Charset charset = oneOf(List.of(UTF_8, StandardCharsets.UTF_16LE, StandardCharsets.UTF_16BE), random);
-            byte[] body = (charset.equals(UTF_8) && random.nextBoolean() ? text : "\uFEFF" + text).getBytes(charset);
+            byte[] body = (charset.equals(UTF_8) && !text.contains("\0") && random.nextBoolean()
+                            ? text
+                            : "\uFEFF" + text)
+                    .getBytes(charset);
             assertThat(split(body, form(Split.LINES, null, random.nextBoolean()), random).stream()
                             .map(Event::payload)
                             .toList())

@@ -65,9 +65,7 @@ class DefinitionsFileTest {
                 PLAIN.replace("2}", "'${UNSET:-2}'}").replace("012345670123", "${EMPTY:-012345670123}"),
                 "x-two: &two {partitions: 2}\n" + PLAIN.replace("partitions: 2", "<<: *two"))) {
             assertThat(meaning(text.getBytes(UTF_8))).as(text).isEqualTo(expected);
-            assertThat(meaning(text.getBytes(StandardCharsets.UTF_16LE)))
-                    .as(text)
-                    .isEqualTo(expected);
+            assertThat(meaning(text.getBytes(StandardCharsets.UTF_16))).as(text).isEqualTo(expected);
         }
         assertThat(meaning(PLAIN.replace("2}", "3}").getBytes(UTF_8))).isNotEqualTo(expected);
     }

@@ -461,8 +461,8 @@ class SchedulerTest {
         ScheduleEntry old = Objects.requireNonNull(topic().schedules().get("tick"));
         // Earlier releases stored this for 15M.
         Duration every = Duration.ofSeconds(39_450_240);
-        var settings =
-                new ScheduleEntry.Settings(null, every.toMillis(), "UTC", null, "x", null, new TreeMap<>(), null, false);
+        var settings = new ScheduleEntry.Settings(
+                null, every.toMillis(), "UTC", null, "x", null, new TreeMap<>(), null, false);
         server.catalogStore.change(state -> new CatalogChange.ScheduleSaved(
                 0,
                 0,

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client.internal;
 
+import java.io.BufferedInputStream;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
-import java.io.PushbackInputStream;
-import java.nio.ByteBuffer;
-import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +20,8 @@ import java.util.function.Supplier;
  */
 public final class ReloadedFile<T> implements Supplier<T> {
     private static final int COMPARED_MAX_BYTES = 4 << 20;
+    /** The byte order marks of UTF-16 begin with FE or FF, which never occur in UTF-8. */
+    private static final int UTF_16_MARK_MIN = 0xFE;
 
     private final Path file;
     private final Parser<T> parser;
@@ -53,40 +53,25 @@ public final class ReloadedFile<T> implements Supplier<T> {
             String token =
                     Objects.toString(lines.readLine(), "").replace("\uFEFF", "").strip();
             if (!token.matches("\\p{Graph}+")) {
-                throw new IOException("The first line is not a token.");
+                throw new IOException("The first line is not a token in UTF-8, or in UTF-16 with a byte order mark.");
             }
             return token;
         }
     }
 
-    /** Opens a file in UTF-8, UTF-16 or UTF-32 whose text begins with ASCII, perhaps after a byte order mark. */
+    /** Opens a file in UTF-8, or in UTF-16 with a byte order mark. */
     public static BufferedReader open(Path file) throws IOException {
-        var in = new PushbackInputStream(Files.newInputStream(file), Integer.BYTES);
+        var in = new BufferedInputStream(Files.newInputStream(file));
         try {
-            byte[] head = in.readNBytes(Integer.BYTES);
-            in.unread(head);
-            return new BufferedReader(new InputStreamReader(in, charsetOf(head)));
+            in.mark(1);
+            boolean isUtf16 = in.read() >= UTF_16_MARK_MIN;
+            in.reset();
+            return new BufferedReader(
+                    new InputStreamReader(in, isUtf16 ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8));
         } catch (IOException e) {
             in.close();
             throw e;
         }
-    }
-
-    /** Without a mark, a zero byte shows UTF-16 and its byte order, because text in UTF-8 has none. */
-    private static Charset charsetOf(byte[] head) {
-        if (head.length < Integer.BYTES) {
-            return StandardCharsets.UTF_8;
-        }
-        int start = ByteBuffer.wrap(head).getInt();
-        if (start == 0xFFFE_0000 || start == 0x0000_FEFF) {
-            return Charset.forName("UTF-32");
-        }
-        int mark = start >>> Character.SIZE;
-        if (mark == 0xFFFE || mark == 0xFEFF || head[0] == 0) {
-            // This is big-endian unless a mark says otherwise.
-            return StandardCharsets.UTF_16;
-        }
-        return head[1] == 0 ? StandardCharsets.UTF_16LE : StandardCharsets.UTF_8;
     }
 
     private static byte[] contentOf(Path file) throws IOException {
