@@ -460,7 +460,7 @@ class SchedulerTest {
         set("1h", null, false);
         ScheduleEntry old = Objects.requireNonNull(topic().schedules().get("tick"));
         // Earlier releases stored this for 15M.
-        Duration every = Duration.ofSeconds(39_450_240);
+        Duration every = Duration.ofMinutes(657_504);
         var settings = new ScheduleEntry.Settings(
                 null, every.toMillis(), "UTC", null, "x", null, new TreeMap<>(), null, false);
         server.catalogStore.change(state -> new CatalogChange.ScheduleSaved(
