@@ -124,6 +124,10 @@ def test_an_annotation_that_only_a_type_checker_can_read_means_plain_json(keptlo
 
 
 def test_any_sender_can_make_a_job(keptlog_server, api, queue):
+    # Unlike a queue that the library creates, this one takes any payload.
+    api.call("POST", "/streams", {"name": api.stream})
+    api.call("POST", "queues", {"name": "jobs", "options": {"max_deliveries": 3}})
+
     @queue.task
     def double(n: int) -> int:
         return 2 * n

@@ -56,6 +56,19 @@ def test_a_queue_may_have_a_name_of_digits(keptlog_server):
     assert keptlog.Queue("2027").send("t").status().state == "ready"
 
 
+def test_a_stream_must_not_have_a_name_of_digits(own_clients):
+    with pytest.raises(ValueError, match="read as an id"):
+        keptlog.Queue("jobs", stream="2027").send("t")
+
+
+def test_a_queue_of_the_library_refuses_a_job_that_is_no_json_object(api, queue):
+    queue.send("t")
+
+    with pytest.raises(AssertionError, match="must be a JSON object"):
+        api.call("POST", "topics/jobs/events?task=t", b"id,name")
+    assert api.call("GET", "topics/jobs")["messages_count"] == 1
+
+
 def test_jobs_for_later(queue):
     at = datetime.now(UTC).replace(microsecond=0) + timedelta(days=1)
 

@@ -20,6 +20,8 @@ export interface Place {
 
 /** The server's own defaults for a queue are those of SQS, which retries at once and for ever. */
 const NEW_QUEUE = { backoff: "1s", max_deliveries: 10 };
+/** Makes the server refuse a job that a worker could only turn into a dead letter. */
+const NEW_QUEUE_TAGS = { "keptlog-task-payload": "json-object" };
 
 /** A queue as one client sees it on the server. It finds the queue at the first use, or creates it. */
 export class RemoteQueue {
@@ -69,7 +71,7 @@ export class RemoteQueue {
       if (!isRefusal(error, 404)) throw error;
       if (error.code === "stream_id_not_found") await this.#create("/streams", { name: this.stream });
       const options = { ...NEW_QUEUE, ...asMembers(this.options) };
-      queue = await this.#createQueue({ name: this.name, options });
+      queue = await this.#createQueue({ name: this.name, options, tags: NEW_QUEUE_TAGS });
     }
     const topicPath = `${this.streamPath}/topics/${identifier(queue.topic_name, queue.topic_id)}`;
     const options = Object.entries(queue.group.options).map(([name, { value }]) => [name, value] as const);

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { InvalidInput, Queue, SendUnconfirmed } from "keptlog";
 import { drain } from "keptlog/testing";
 import { z } from "zod";
-import { api, Fixture } from "./support/fixture.js";
+import { api, Fixture, SERVER } from "./support/fixture.js";
 import { Program } from "./support/program.js";
 import { onlyOnce, startProxy } from "./support/proxy.js";
 
@@ -32,6 +32,19 @@ test("the first send creates a synced and fair queue, and stores an event that n
   assert.deepEqual(await f.options("fair", "backoff", "max_deliveries", "lease"), ["true", "1s", "10", "5s"]);
   assert.equal((await api("GET", `/streams/${f.stream}/queues/jobs`)).durability, "persisted");
   assert.deepEqual(f.warnings, []);
+});
+
+test("a queue that the library has created refuses a job that is no JSON object", async (t) => {
+  const f = new Fixture(t);
+  await f.queue().send("quick", { n: 1 });
+  const reply = await fetch(`${SERVER}${f.topicPath()}/events?task=quick`, { method: "POST", body: "n\n2" });
+  assert.equal(reply.status, 400);
+  assert.match(await reply.text(), /must be a JSON object/);
+  assert.equal((await stored(f)).length, 1);
+});
+
+test("a stream cannot have a name of digits", async () => {
+  await assert.rejects(async () => new Queue("jobs", { stream: "2027" }).send("quick", {}), /read as an id/);
 });
 
 test("clients that use a new queue at the same time all succeed", async (t) => {

@@ -20,6 +20,8 @@ from ._transport import REQUEST_SECONDS, Transport
 
 # The server gives a new queue the defaults of SQS, which retries at once and for ever.
 _NEW_QUEUE = {"backoff": "1s", "max_deliveries": "10", "fair": "true"}
+# Makes the server refuse a job that a worker could only turn into a dead letter.
+_NEW_QUEUE_TAGS = {"keptlog-task-payload": "json-object"}
 _SAFE_IN_HEADERS = string.punctuation.replace("%", "")
 
 
@@ -117,7 +119,7 @@ class RemoteQueue:
         try:
             if missing.code == "stream_id_not_found":
                 self._create("/streams", {"name": self._stream}, timeout)
-            queue = {"name": self.name, "options": {**_NEW_QUEUE, **self._options}}
+            queue = {"name": self.name, "options": {**_NEW_QUEUE, **self._options}, "tags": _NEW_QUEUE_TAGS}
             taken = self._create(f"{self.stream_path}/queues", queue, timeout)
             return self.transport.request(find, timeout).json()
         except RequestFailed as error:
