@@ -153,10 +153,10 @@ class ClientPipelineTest extends ClientFixture {
     }
 
     @Test
-    void aServerThatKnowsNoFollowersGetsOneRequestAtATime() {
-        Fault unknown = FaultyProxy.refuse(400, "invalid_command", 0);
+    void afterARefusedFollowerOneRequestGoesAtATime() {
+        Fault refusal = FaultyProxy.refuse(400, "invalid_command", 0);
         Producer producer = oneByOne().build();
-        var results = inFlight(producer, proxy::pass, unknown, unknown);
+        var results = inFlight(producer, proxy::pass, refusal, refusal);
         assertThat(offsets(results)).containsExactly(0L, 1L, 2L);
         offsets(IntStream.range(0, 20).mapToObj(i -> send(producer, "x")).toList());
         assertThat(proxy.count(FOLLOWER)).isEqualTo(2);

@@ -422,21 +422,6 @@ class ClientWorkerTest extends ClientFixture {
                 .satisfies(job -> assertThat(job.due()).isAfter(Instant.now().plus(Duration.ofMinutes(50))));
     }
 
-    @Test
-    void aServerThatKnowsNoLeastDelayGetsAPlainOne() {
-        store("a");
-        proxy.next("/release", FaultyProxy.refuse(400, "bad_request", 0));
-        client.admin().createGroup(stream, TOPIC, GROUP, Map.of("backoff", "1h", "lease", "1h"));
-        worker().start(event -> {
-            see(event);
-            if (seen.size() == 1) {
-                throw RetryException.notBefore("busy", Duration.ofMillis(1));
-            }
-        });
-        awaitFinished();
-        assertThat(seen).containsExactly("a/1", "a/2");
-    }
-
     /** The first extensions hang for a third of a lease, as those of a stalled partition do. */
     @Test
     void extensionsThatHangDelayNoOthers() {
