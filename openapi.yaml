@@ -843,7 +843,8 @@ paths:
       - Cluster
   /consumer-groups:
     get:
-      description: Lists the groups of the topics for which the caller has read_topic.
+      description: Lists the groups of the topics for which the caller has read_topic
+        or manage_jobs.
       operationId: listAllConsumerGroups
       responses:
         "200":
@@ -871,7 +872,7 @@ paths:
   /consumer-groups/rates:
     get:
       description: "Adds up the first 1,000 groups of the topics for which the caller\
-        \ has read_topic."
+        \ has read_topic or manage_jobs."
       operationId: getAllGroupRates
       responses:
         "200":
@@ -938,8 +939,9 @@ paths:
       tags:
       - Definitions
     post:
-      description: "Needs the permissions for each change. Makes all changes or none,\
-        \ and never deletes. An error names the line."
+      description: Needs the permissions for each change. Makes all changes or none.
+        It deletes only the declared tokens and keys that a list has dropped. An error
+        names the line.
       operationId: applyDefinitions
       requestBody:
         content:
@@ -1056,9 +1058,9 @@ paths:
       - Login
   /inboxes/{secret}:
     get:
-      description: "Needs no credentials, and stores nothing. HEAD and the OPTIONS\
-        \ handshake of CloudEvents work too. In the example, replace the secret by\
-        \ that of an inbox."
+      description: "Needs no credentials. With a query or a body, it works like POST.\
+        \ Otherwise it stores nothing, and neither do HEAD and the OPTIONS handshake\
+        \ of CloudEvents. In the example, replace the secret by that of an inbox."
       operationId: testInbox
       parameters:
       - example: the-end-of-the-url
@@ -1069,7 +1071,17 @@ paths:
           type: string
       responses:
         "200":
-          description: The inbox exists. The reply has no body.
+          description: "The inbox exists, and the reply has no body. For a repeated\
+            \ event, the reply is the first receipt."
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "201":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmations"
+          description: The event was stored.
           headers:
             Keptlog-Warning:
               $ref: "#/components/headers/Keptlog-Warning"
@@ -1081,12 +1093,18 @@ paths:
           $ref: "#/components/responses/Refused403"
         "404":
           $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
         "429":
           $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
         "503":
           $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
       security: []
-      summary: Test an inbox's URL
+      summary: "Test an inbox's URL, or send an event in a query"
       tags:
       - Inboxes and read links
     post:
@@ -1750,7 +1768,8 @@ paths:
       - Durability
   /schedules:
     get:
-      description: Lists the schedules of the topics for which the caller has manage_topic.
+      description: "Lists the schedules of the topics for which the caller has read_topic,\
+        \ poll_messages or manage_jobs."
       operationId: listAllSchedules
       responses:
         "200":
@@ -2144,12 +2163,12 @@ paths:
       - Streams
   /streams/{stream_id}/jobs:
     get:
-      description: "Needs any permission on the stream, and searches the topics that\
-        \ you may poll. The reply has one job for each group that was given the message,\
-        \ including dead letters and the copies of SNS. An id that the server has\
-        \ made is usually found at once. For a key or any other id, the server reads\
-        \ the messages in pages of about two seconds, beginning with the most recent\
-        \ ones."
+      description: "Needs any permission on the stream, and searches the topics whose\
+        \ jobs you may see. The reply has one job for each group that was given the\
+        \ message, including dead letters and the copies of SNS. An id that the server\
+        \ has made is usually found at once. For a key or any other id, the server\
+        \ reads the messages in pages of about two seconds, beginning with the most\
+        \ recent ones."
       operationId: findJobs
       parameters:
       - example: orders
@@ -2258,8 +2277,8 @@ paths:
       - Streams
   /streams/{stream_id}/queues:
     get:
-      description: "Lists the queues for whose topics the caller has read_topic, sorted\
-        \ by name."
+      description: "Lists the queues for whose topics the caller has read_topic or\
+        \ manage_jobs, sorted by name."
       operationId: listQueues
       parameters:
       - example: orders
@@ -2358,7 +2377,7 @@ paths:
       - Queues
   /streams/{stream_id}/queues/{name}:
     get:
-      description: "Needs read_topic, send_messages or poll_messages. Without read_topic,\
+      description: "Needs any permission on its topic. Without read_topic or manage_jobs,\
         \ the reply has only name, url, topic_id, topic_name, durability, dead_letter_queue,\
         \ and the group's id, name, partitions_count, options and paused."
       operationId: getQueue
@@ -2444,8 +2463,8 @@ paths:
       - Queues
   /streams/{stream_id}/queues/{name}/move-tasks:
     get:
-      description: "Needs read_topic. Lists the last ten, including those of SQS clients,\
-        \ with the newest first."
+      description: "Needs read_topic or manage_jobs. Lists the last ten, including\
+        \ those of SQS clients, with the newest first."
       operationId: listMoveTasks
       parameters:
       - example: orders
@@ -2488,7 +2507,7 @@ paths:
       tags:
       - Queues
     post:
-      description: "Needs manage_topic, and send_messages on the sources. Starts a\
+      description: "Needs manage_jobs, and send_messages on the sources. Starts a\
         \ move task, which returns each message that the queue has now to its source.\
         \ A queue runs one task at a time. In the example, replace the name by that\
         \ of a dead letter queue."
@@ -2552,7 +2571,7 @@ paths:
       - Queues
   /streams/{stream_id}/queues/{name}/move-tasks/{task_id}/cancel:
     post:
-      description: "Needs manage_topic. The task ends after the batch that is under\
+      description: "Needs manage_jobs. The task ends after the batch that is under\
         \ way. What it has not moved stays in the queue. In the example, replace the\
         \ id by that of a running task."
       operationId: cancelMoveTask
@@ -3058,7 +3077,7 @@ paths:
       - Topics
   /streams/{stream_id}/topics/{topic_id}:
     get:
-      description: Needs read_topic.
+      description: Needs read_topic or manage_jobs.
       operationId: getTopic
       parameters:
       - example: orders
@@ -3195,7 +3214,7 @@ paths:
       - Topics
   /streams/{stream_id}/topics/{topic_id}/consumer-groups:
     get:
-      description: Needs read_topic.
+      description: Needs read_topic or manage_jobs.
       operationId: listConsumerGroups
       parameters:
       - example: orders
@@ -3298,8 +3317,8 @@ paths:
       - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}:
     get:
-      description: "Needs read_topic. Shows its options, its lag, and what holds it\
-        \ up."
+      description: "Needs read_topic or manage_jobs. Shows its options, its lag, and\
+        \ what holds it up."
       operationId: getConsumerGroup
       parameters:
       - example: orders
@@ -3348,8 +3367,8 @@ paths:
       tags:
       - Consumer groups
     put:
-      description: Needs manage_topic. Absent options stay unchanged. order cannot
-        be changed after the first claim.
+      description: "Needs manage_topic; for paused alone, manage_jobs is enough. Absent\
+        \ options stay unchanged. order cannot be changed after the first claim."
       operationId: updateConsumerGroup
       parameters:
       - example: orders
@@ -3406,7 +3425,7 @@ paths:
       tags:
       - Consumer groups
     delete:
-      description: "Needs read_topic; if the group has options, manage_topic."
+      description: "Needs read_topic; if the group has options or has claimed, manage_topic."
       operationId: deleteConsumerGroup
       parameters:
       - example: orders
@@ -3452,7 +3471,7 @@ paths:
       - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/blocked/{partition_id}/{offset}/retry:
     post:
-      description: "Needs manage_topic. Its count starts anew. In the example, replace\
+      description: "Needs manage_jobs. Its count starts anew. In the example, replace\
         \ partition and offset by one of the group's blocked_messages."
       operationId: retryBlockedMessage
       parameters:
@@ -3530,7 +3549,7 @@ paths:
       - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/blocked/{partition_id}/{offset}/skip:
     post:
-      description: "Needs manage_topic. The group goes on without it. In the example,\
+      description: "Needs manage_jobs. The group goes on without it. In the example,\
         \ replace partition and offset by one of the group's blocked_messages."
       operationId: skipBlockedMessage
       parameters:
@@ -4133,9 +4152,10 @@ paths:
       - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs:
     get:
-      description: "Needs poll_messages. Unfinished jobs come by partition and offset.\
-        \ Ready jobs are listed only with state=ready, id or task. Finished jobs are\
-        \ listed only with their state, such as done, and begin with the newest message."
+      description: "Needs read_topic, poll_messages or manage_jobs. Unfinished jobs\
+        \ come by partition and offset. Ready jobs are listed only with state=ready,\
+        \ id or task. Finished jobs are listed only with their state, such as done,\
+        \ and begin with the newest message."
       operationId: listJobs
       parameters:
       - example: orders
@@ -4295,7 +4315,7 @@ paths:
       - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/retry:
     post:
-      description: "Needs manage_topic. Dead, retrying and scheduled jobs come now,\
+      description: "Needs manage_jobs. Dead, retrying and scheduled jobs come now,\
         \ to this group alone. Dead ones begin their count of deliveries anew."
       operationId: retryJobs
       parameters:
@@ -4366,7 +4386,7 @@ paths:
       - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/skip:
     post:
-      description: "Needs manage_topic; for scheduled jobs, poll_messages is enough.\
+      description: "Needs manage_jobs; for scheduled jobs, poll_messages is enough.\
         \ Running jobs are left alone."
       operationId: skipJobs
       parameters:
@@ -4437,9 +4457,9 @@ paths:
       - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/{partition_id}/{offset}:
     get:
-      description: "Needs poll_messages. The job can be finished or not. If the message\
-        \ is not a job of this group, or no longer exists, the reply is a 404 with\
-        \ the reason."
+      description: "Needs read_topic, poll_messages or manage_jobs. The job can be\
+        \ finished or not. If the message is not a job of this group, or no longer\
+        \ exists, the reply is a 404 with the reason."
       operationId: getJob
       parameters:
       - example: orders
@@ -4523,10 +4543,10 @@ paths:
       - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/{partition_id}/{offset}/cancel:
     post:
-      description: "Needs poll_messages. The job is never handed out again. A waiting\
-        \ job ends as skipped. A running job is marked as cancelled, and ends as skipped\
-        \ unless its worker acknowledges it. A finished job and a dead letter stay\
-        \ as they are. It is safe to repeat."
+      description: "Needs poll_messages or manage_jobs. The job is never handed out\
+        \ again. A waiting job ends as skipped. A running job is marked as cancelled,\
+        \ and ends as skipped unless its worker acknowledges it. A finished job and\
+        \ a dead letter stay as they are. It is safe to repeat."
       operationId: cancelJob
       parameters:
       - example: orders
@@ -4603,8 +4623,8 @@ paths:
       - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/{partition_id}/{offset}/failures:
     get:
-      description: "Needs poll_messages. Lists the releases that had a detail, as\
-        \ far as the server still has them."
+      description: "Needs read_topic, poll_messages or manage_jobs. Lists the releases\
+        \ that had a detail, as far as the server still has them."
       operationId: listJobFailures
       parameters:
       - example: orders
@@ -4677,7 +4697,7 @@ paths:
       - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/rates:
     get:
-      description: Needs read_topic.
+      description: Needs read_topic or manage_jobs.
       operationId: getGroupRates
       parameters:
       - example: orders
@@ -4727,10 +4747,11 @@ paths:
       - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/reset:
     post:
-      description: "Needs poll_messages; if the group has options, manage_topic. Sets\
-        \ its offset in every partition, and ends its open claims. After an error,\
-        \ repeat it: some partitions may have moved. A warning counts the events that\
-        \ are scheduled for later and that it passes."
+      description: "Needs read_topic or poll_messages; if the group has options or\
+        \ has claimed, manage_topic. Ends its open claims. Older jobs stay as they\
+        \ are, and so do skipped and cancelled ones. A reset that would only move\
+        \ forward, or that might run jobs whose end is forgotten, gets 409. After\
+        \ an error, repeat it: some partitions may have moved."
       operationId: resetConsumerGroup
       parameters:
       - example: orders
@@ -4773,6 +4794,8 @@ paths:
           $ref: "#/components/responses/Refused404"
         "408":
           $ref: "#/components/responses/Refused408"
+        "409":
+          $ref: "#/components/responses/Refused409"
         "413":
           $ref: "#/components/responses/Refused413"
         "415":
@@ -4787,13 +4810,13 @@ paths:
           $ref: "#/components/responses/Refused504"
         "507":
           $ref: "#/components/responses/Refused507"
-      summary: "Move a group to the first message, to now or to a time"
+      summary: Repeat the jobs of a group from the first message or from a time on
       tags:
       - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/workers:
     get:
-      description: "Needs poll_messages. Lists those that hold jobs, wait for some,\
-        \ or have claimed in the last 90 seconds."
+      description: "Needs read_topic, poll_messages or manage_jobs. Lists those that\
+        \ hold jobs, wait for some, or have claimed in the last 90 seconds."
       operationId: listWorkers
       parameters:
       - example: orders
@@ -4843,8 +4866,8 @@ paths:
       - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-offsets:
     get:
-      description: Needs poll_messages. 404 when this consumer has not stored an offset
-        for this partition.
+      description: Needs read_topic or poll_messages. 404 when this consumer has not
+        stored an offset for this partition.
       operationId: getConsumerOffset
       parameters:
       - example: orders
@@ -4914,10 +4937,10 @@ paths:
       tags:
       - Consumer offsets
     put:
-      description: "Needs poll_messages. 204 means that the offset is stored as the\
-        \ topic's consumer_offset_durability promises. A lower offset rewinds the\
-        \ consumer. For a group, it ends the open claims of the partition, and needs\
-        \ manage_topic if the group has options."
+      description: "Needs read_topic or poll_messages. 204 means that the offset is\
+        \ stored as the topic's consumer_offset_durability promises. A lower offset\
+        \ rewinds the consumer. For a group with options, it needs manage_topic. A\
+        \ queue, or a group that has claimed, gets 409."
       operationId: storeConsumerOffset
       parameters:
       - example: orders
@@ -4954,6 +4977,8 @@ paths:
           $ref: "#/components/responses/Refused404"
         "408":
           $ref: "#/components/responses/Refused408"
+        "409":
+          $ref: "#/components/responses/Refused409"
         "413":
           $ref: "#/components/responses/Refused413"
         "415":
@@ -4973,10 +4998,10 @@ paths:
       - Consumer offsets
   /streams/{stream_id}/topics/{topic_id}/consumer-offsets/{consumer_id}:
     delete:
-      description: "Needs poll_messages. 204 means that the deletion is as durable\
-        \ as the topic's consumer_offset_durability promises. For a group, it ends\
-        \ the open claims of the partition, and needs manage_topic if the group has\
-        \ options."
+      description: "Needs read_topic or poll_messages. 204 means that the deletion\
+        \ is as durable as the topic's consumer_offset_durability promises. For a\
+        \ group with options, it needs manage_topic. A queue, or a group that has\
+        \ claimed, gets 409."
       operationId: deleteConsumerOffset
       parameters:
       - example: orders
@@ -5029,6 +5054,8 @@ paths:
           $ref: "#/components/responses/Refused403"
         "404":
           $ref: "#/components/responses/Refused404"
+        "409":
+          $ref: "#/components/responses/Refused409"
         "429":
           $ref: "#/components/responses/Refused429"
         "500":
@@ -5133,13 +5160,13 @@ paths:
       - Durability
   /streams/{stream_id}/topics/{topic_id}/events:
     get:
-      description: "Needs poll_messages. Reads all partitions, each in its own order.\
-        \ Send the reply's cursor with the next read. With Accept: application/x-ndjson,\
-        \ each line is an event or {\"gap\": …}. With Accept: text/event-stream, the\
-        \ reply follows the topic, and its ids are cursors; its named events are cursor,\
-        \ gap, heartbeat and end. Long replies are compressed if Accept-Encoding allows\
-        \ gzip. Unknown parameters are refused; an event stream and a read link ignore\
-        \ those that resemble no known one."
+      description: "Needs read_topic or poll_messages. Reads all partitions, each\
+        \ in its own order. Send the reply's cursor with the next read. With Accept:\
+        \ application/x-ndjson, each line is an event or {\"gap\": …}. With Accept:\
+        \ text/event-stream, the reply follows the topic, and its ids are cursors;\
+        \ its named events are cursor, gap, heartbeat and end. Long replies are compressed\
+        \ if Accept-Encoding allows gzip. Unknown parameters are refused; an event\
+        \ stream and a read link ignore those that resemble no known one."
       operationId: readEvents
       parameters:
       - example: orders
@@ -5304,7 +5331,8 @@ paths:
         name: task
         schema:
           type: string
-      - description: "A JSON pointer to each event's key, such as /customer/id."
+      - description: "A JSON pointer to each event's key, such as /customer/id. An\
+          \ event without that key is refused."
         in: query
         name: key_from
         schema:
@@ -5350,7 +5378,7 @@ paths:
           type: string
       - description: "Within the topic's idempotency_window, the same key with the\
           \ same body and task stores nothing and gets the first receipt. Trace headers\
-          \ may differ."
+          \ may differ. X-Idempotency-Key works too."
         in: header
         name: Idempotency-Key
         schema:
@@ -5544,7 +5572,8 @@ paths:
         "408":
           $ref: "#/components/responses/Refused408"
         "409":
-          description: "sequence_gap, sequence_reused or producer_fenced, as for messages."
+          description: "sequence_gap, sequence_reused, sequence_not_compared or producer_fenced,\
+            \ as for messages."
         "412":
           description: "offset_mismatch: the first event would not get the expected\
             \ offset. Nothing was stored."
@@ -5570,7 +5599,8 @@ paths:
       - Events
   /streams/{stream_id}/topics/{topic_id}/events/{partition_id}/{offset}:
     get:
-      description: "Needs poll_messages. The exact bytes of one event, as an attachment."
+      description: "Needs read_topic or poll_messages. The exact bytes of one event,\
+        \ as an attachment."
       operationId: readEventPayload
       parameters:
       - example: orders
@@ -5802,11 +5832,12 @@ paths:
       - Inboxes and read links
   /streams/{stream_id}/topics/{topic_id}/messages:
     get:
-      description: "Needs poll_messages. With Accept: application/octet-stream, the\
-        \ reply contains only the payloads, each followed by LF. With Accept: text/event-stream,\
-        \ it is a stream of server-sent events that continues as messages are appended:\
-        \ each message is an event whose id is its offset and whose data is an element\
-        \ of messages. The other events are gap, heartbeat and end."
+      description: "Needs read_topic or poll_messages. With Accept: application/octet-stream,\
+        \ the reply contains only the payloads, each followed by LF. With Accept:\
+        \ text/event-stream, it is a stream of server-sent events that continues as\
+        \ messages are appended: each message is an event whose id is its offset and\
+        \ whose data is an element of messages. The other events are gap, heartbeat\
+        \ and end."
       operationId: pollMessages
       parameters:
       - example: orders
@@ -6036,6 +6067,22 @@ paths:
         name: Keptlog-Partition
         schema:
           type: string
+      - description: "For ndjson: split the body at each line feed even if it looks\
+          \ like compressed data, UTF-16, indented JSON or lines that end in CR alone,\
+          \ which are refused otherwise."
+        in: query
+        name: split
+        schema:
+          type: string
+          enum:
+          - lines
+      - description: "Within the topic's idempotency_window, the same key with the\
+          \ same messages stores nothing and gets the first receipt. X-Idempotency-Key\
+          \ works too. With Keptlog-Producer-Id, the sequence decides instead."
+        in: header
+        name: Idempotency-Key
+        schema:
+          type: string
       - description: "For octet-stream: the message id."
         in: header
         name: Keptlog-Message-Id
@@ -6096,9 +6143,9 @@ paths:
             application/json:
               schema:
                 $ref: "#/components/schemas/Confirmations"
-          description: "All messages of this idempotent producer had already been\
-            \ stored. The reply is their first confirmation, sent once they are as\
-            \ durable as Iggy-Durability says."
+          description: "All messages of this idempotent producer or idempotency key\
+            \ had already been stored. The reply is their first confirmation, sent\
+            \ once they are as durable as Iggy-Durability says."
           headers:
             Iggy-Durability:
               $ref: "#/components/headers/Iggy-Durability"
@@ -6136,10 +6183,11 @@ paths:
           $ref: "#/components/responses/Refused408"
         "409":
           description: "sequence_gap: expected_sequence is the next sequence to send.\
-            \ sequence_reused: a key chose the partition, and other messages are stored\
-            \ there under these sequence numbers. producer_fenced: the producer has\
-            \ already written with a newer epoch. Each has partition_id. Nothing was\
-            \ stored."
+            \ sequence_reused: other messages are stored under these sequence numbers.\
+            \ producer_fenced: the producer has already written with a newer epoch.\
+            \ Each has partition_id, and nothing was stored. sequence_not_compared:\
+            \ the numbers are used, but their messages cannot be read. If it has confirmations,\
+            \ a retry has succeeded."
         "412":
           description: "offset_mismatch: the first message would not get the expected\
             \ offset; end_offset is the next offset to be given. Nothing was stored."
@@ -6147,6 +6195,9 @@ paths:
           $ref: "#/components/responses/Refused413"
         "415":
           $ref: "#/components/responses/Refused415"
+        "422":
+          description: "idempotency_key_reused: the key was used for other messages.\
+            \ Nothing was stored."
         "429":
           $ref: "#/components/responses/Refused429"
         "500":
@@ -6162,8 +6213,8 @@ paths:
       - Messages
   /streams/{stream_id}/topics/{topic_id}/messages/deferred:
     get:
-      description: "Needs poll_messages. Answers when there are min_count messages\
-        \ or max_bytes, or when the wait ends."
+      description: "Needs read_topic or poll_messages. Answers when there are min_count\
+        \ messages or max_bytes, or when the wait ends."
       operationId: pollDeferred
       parameters:
       - example: orders
@@ -6304,8 +6355,8 @@ paths:
       tags:
       - Messages
     post:
-      description: "Needs poll_messages. The same as GET, with an empty body; can\
-        \ store the offset of the last message returned."
+      description: "Needs read_topic or poll_messages. The same as GET, with an empty\
+        \ body; can store the offset of the last message returned."
       operationId: pollDeferredAndCommit
       parameters:
       - example: orders
@@ -6560,8 +6611,9 @@ paths:
       - Partitions
   /streams/{stream_id}/topics/{topic_id}/partitions:
     post:
-      description: "Needs manage_topic. Keys are distributed over all partitions,\
-        \ so messages with the same key may go to a different partition afterwards."
+      description: "Needs manage_topic. Messages with the same key may go to a different\
+        \ partition afterwards, so the answer is 409 while an ordered group that protects\
+        \ its jobs has unfinished ones."
       operationId: createPartitions
       parameters:
       - example: orders
@@ -6612,8 +6664,10 @@ paths:
       tags:
       - Partitions
     delete:
-      description: "Needs manage_topic. Their messages, carried jobs and stored offsets\
-        \ have been deleted when the reply arrives."
+      description: "Needs manage_topic. Their messages and stored offsets have been\
+        \ deleted when the reply arrives. The answer is 409 while they have unfinished\
+        \ jobs, or while an ordered group has any. Only groups that protect their\
+        \ jobs count."
       operationId: deletePartitions
       parameters:
       - example: orders
@@ -6997,10 +7051,10 @@ paths:
       - Topics
   /streams/{stream_id}/topics/{topic_id}/read-links:
     post:
-      description: "Needs poll_messages. A GET of the link reads this topic's events,\
-        \ with the same parameters and formats, without credentials and from any origin.\
-        \ Nothing is stored. The link ends when it expires, when you lose the permission,\
-        \ or with the token or password that made it."
+      description: "Needs read_topic or poll_messages. A GET of the link reads this\
+        \ topic's events, with the same parameters and formats, without credentials\
+        \ and from any origin. Nothing is stored. The link ends when it expires, when\
+        \ you lose the permission, or with the token or password that made it."
       operationId: createReadLink
       parameters:
       - example: orders
@@ -7057,7 +7111,7 @@ paths:
       - Inboxes and read links
   /streams/{stream_id}/topics/{topic_id}/schedules:
     get:
-      description: Needs manage_topic.
+      description: "Needs read_topic, poll_messages or manage_jobs."
       operationId: listSchedules
       parameters:
       - example: orders
@@ -7103,7 +7157,7 @@ paths:
       - Schedules
   /streams/{stream_id}/topics/{topic_id}/schedules/{name}:
     get:
-      description: Needs manage_topic.
+      description: "Needs read_topic, poll_messages or manage_jobs."
       operationId: getSchedule
       parameters:
       - example: orders
@@ -7152,9 +7206,9 @@ paths:
       tags:
       - Schedules
     put:
-      description: "Needs manage_topic and send_messages. Creates the schedule or\
-        \ replaces all its settings. It then sends with your permissions, and makes\
-        \ no job for the past. The same settings again are no change."
+      description: "Needs manage_jobs and send_messages. Creates the schedule or replaces\
+        \ its settings. It then sends with your permissions, and makes no job for\
+        \ the past. The same settings again are no change."
       operationId: setSchedule
       parameters:
       - example: orders
@@ -7217,7 +7271,8 @@ paths:
       tags:
       - Schedules
     delete:
-      description: Needs manage_topic. The jobs that it has made stay.
+      description: Needs manage_jobs and send_messages. The jobs that it has made
+        stay.
       operationId: deleteSchedule
       parameters:
       - example: orders
@@ -7263,7 +7318,7 @@ paths:
       - Schedules
   /streams/{stream_id}/topics/{topic_id}/schedules/{name}/pause:
     post:
-      description: "Needs manage_topic and send_messages. Sets paused to true, and\
+      description: "Needs manage_jobs and send_messages. Sets paused to true, and\
         \ changes no other setting."
       operationId: pauseSchedule
       parameters:
@@ -7285,6 +7340,11 @@ paths:
         required: true
         schema:
           type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/PauseSchedule"
       responses:
         "200":
           content:
@@ -7305,6 +7365,12 @@ paths:
           $ref: "#/components/responses/Refused404"
         "406":
           $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
         "429":
           $ref: "#/components/responses/Refused429"
         "503":
@@ -7316,7 +7382,7 @@ paths:
       - Schedules
   /streams/{stream_id}/topics/{topic_id}/schedules/{name}/resume:
     post:
-      description: "Needs manage_topic and send_messages. Sets paused to false, and\
+      description: "Needs manage_jobs and send_messages. Sets paused to false, and\
         \ changes no other setting."
       operationId: resumeSchedule
       parameters:
@@ -7369,7 +7435,7 @@ paths:
       - Schedules
   /streams/{stream_id}/topics/{topic_id}/schedules/{name}/run:
     post:
-      description: "Needs manage_topic and send_messages. Stores one extra job, even\
+      description: "Needs manage_jobs and send_messages. Stores one extra job, even\
         \ if the schedule is paused. The schedule's next, last_job and missed stay\
         \ as they are."
       operationId: runSchedule
@@ -7498,8 +7564,8 @@ paths:
     post:
       description: "Returns an access token that is valid for one hour. Failed logins\
         \ are limited per username and address. In the example, replace the username\
-        \ and password with your own. If you did not configure a root user, they are\
-        \ in the log of the first start."
+        \ and password with your own. If you did not configure a root user, it is\
+        \ iggy, and its password is in secret/root-password in the data directory."
       operationId: login
       requestBody:
         content:
@@ -7715,6 +7781,15 @@ paths:
           $ref: "#/components/responses/Refused403"
         "404":
           $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Error"
+          description: "user_still_sends: inboxes, schedules or dead letters send\
+            \ with the permissions of this active user."
         "429":
           $ref: "#/components/responses/Refused429"
         "503":
@@ -7964,8 +8039,10 @@ paths:
       - Users
   /users/{user_id}/permissions:
     put:
-      description: Needs manage_users and every permission that the user has or gets.
-        Root's permissions cannot be changed.
+      description: "Needs manage_users and every permission that the user has or gets.\
+        \ Root's permissions cannot be changed. A body that names all ten global permissions\
+        \ of Iggy, and manage_jobs nowhere, is taken to come from a client of Iggy,\
+        \ and keeps manage_jobs wherever the user has it."
       operationId: changePermissions
       parameters:
       - example: orders-writer
@@ -9154,12 +9231,6 @@ components:
           format: uint64
           example: 40
           minimum: 0
-        content_differs:
-          type:
-          - boolean
-          - "null"
-          description: "Only if true. Other messages are stored under sequence numbers\
-            \ of this request; they stay, and these were not stored."
         copies:
           type: integer
           format: int32
@@ -9394,6 +9465,14 @@ components:
     CreateGroup:
       type: object
       properties:
+        implicit:
+          type:
+          - boolean
+          - "null"
+          description: "True if a worker or a reader creates the group only because\
+            \ it is missing. That gets 404 on a topic that was made for a queue, where\
+            \ a misspelled name would run the finished jobs again."
+          example: false
         name:
           type: string
           description: "1 to 255 bytes of UTF-8, without control characters."
@@ -9408,10 +9487,18 @@ components:
             \ lease, backoff, backoff_max, max_deliveries, dead_letter_topic, dead_letter_queue,\
             \ on_dead_letter (block or skip), delay, paused, pause_after, rate_limit\
             \ (such as 10/s), max_in_flight, rate_limit_per_key, max_in_flight_per_key,\
-            \ fair, keep_scheduled, result_expiry, queue. Durations need a unit."
+            \ fair, result_expiry, queue. Durations need a unit."
           example:
             lease: 1m
             max_deliveries: 5
+        protects_jobs:
+          type:
+          - boolean
+          - "null"
+          description: "Whether retention keeps the group's unfinished jobs from its\
+            \ creation on. A group with options always does that, and any other one\
+            \ from its first claim."
+          example: true
       required:
       - name
     CreateInbox:
@@ -9481,6 +9568,14 @@ components:
           additionalProperties:
             $ref: "#/components/schemas/OptionText"
           description: "The options of a group, except queue."
+        tags:
+          type:
+          - object
+          - "null"
+          additionalProperties:
+            $ref: "#/components/schemas/OptionText"
+          description: "Tags, as SQS has them. With keptlog-task-payload set to json-object,\
+            \ a job that names a task is refused unless its payload is a JSON object."
         topic:
           type:
           - string
@@ -9695,7 +9790,8 @@ components:
       properties:
         action:
           type: string
-          description: create or update.
+          description: "create, update, or delete for a token or an access key that\
+            \ a list has dropped."
         details:
           type: array
           description: "The differences, for people to read."
@@ -10115,6 +10211,8 @@ components:
     GlobalPermissions:
       type: object
       properties:
+        manage_jobs:
+          type: boolean
         manage_servers:
           type: boolean
         manage_streams:
@@ -10283,6 +10381,10 @@ components:
           type: integer
           format: int64
           description: Jobs that have never been due. They are not lag.
+        takes_offsets:
+          type: boolean
+          description: "Whether a client may store its offset. False for a queue,\
+            \ and for a group that has claimed."
     GroupMembership:
       type: object
       properties:
@@ -10424,6 +10526,10 @@ components:
           format: int32
         stream_name:
           type: string
+        takes_offsets:
+          type: boolean
+          description: "Whether a client may store its offset. False for a queue,\
+            \ and for a group that has claimed."
         topic_id:
           type: integer
           format: int32
@@ -10667,6 +10773,10 @@ components:
           type: integer
           format: int64
           description: Jobs that have never been due. They are not lag.
+        takes_offsets:
+          type: boolean
+          description: "Whether a client may store its offset. False for a queue,\
+            \ and for a group that has claimed."
     HeaderPart:
       type: object
       properties:
@@ -10722,6 +10832,13 @@ components:
       description: A token of this issuer that has all of these claims may act as
         the user.
       properties:
+        allow_anybody:
+          type:
+          - boolean
+          - "null"
+          description: "Must be true for a new identity whose claims anybody at a\
+            \ shared issuer can get, such as aud alone."
+          example: false
         claims:
           type: object
           additionalProperties:
@@ -10758,6 +10875,11 @@ components:
           - string
           - "null"
           description: Null if that user was deleted.
+        events_without_key:
+          type: integer
+          format: int64
+          description: "The events in which key_from found no key, and which this\
+            \ server has stored since its start."
         id_from:
           type:
           - string
@@ -10924,11 +11046,20 @@ components:
         \ has only its partition_id and offset beside them."
     JobChoice:
       type: object
-      description: "Either jobs, or state with key and reason if wanted."
+      description: "Either jobs, or a filter. A filter has a state, or for a skip,\
+        \ before or before_offset. The other members narrow it."
       example:
         dry_run: true
         state: dead
       properties:
+        before:
+          type: string
+          description: "The jobs that were sent before now, an RFC 3339 time, or a\
+            \ duration ago. Without a state, jobs for later are left out."
+        before_offset:
+          type: integer
+          format: int64
+          description: "Like before, but the jobs of one partition before this offset."
         dry_run:
           type: boolean
           description: Only counts.
@@ -10937,6 +11068,10 @@ components:
           items:
             type: object
             properties:
+              id:
+                type: string
+                description: "The id of the job's message. If the offset now holds\
+                  \ another message, the reply is a 404, and no job is changed."
               offset:
                 type: integer
                 format: int64
@@ -10950,6 +11085,11 @@ components:
           minItems: 1
         key:
           $ref: "#/components/schemas/EventValue"
+        partition_id:
+          type: integer
+          format: int32
+          description: Limits before to one partition. before_offset needs it if the
+            topic has several.
         reason:
           type: string
           description: "A part of the reason, in any case."
@@ -11071,6 +11211,10 @@ components:
     JobsDecided:
       type: object
       properties:
+        before:
+          type: string
+          description: The time that the request's before stood for. Send it when
+            you call again.
         count:
           type: integer
           format: int64
@@ -11557,8 +11701,9 @@ components:
           type:
           - string
           - "null"
-          description: "Of the waiting jobs that have outlived retention, which size\
-            \ and messages_count leave out. Absent if there are none."
+          description: "Of the jobs that have outlived retention, because they wait\
+            \ or have a result. Absent if there are none. size and messages_count\
+            \ leave them out."
           example: 1.2 MB
         context:
           $ref: "#/components/schemas/PartitionContext"
@@ -11597,6 +11742,18 @@ components:
           format: byte
           description: "Base64. Empty for balanced, 4 bytes (little-endian) for partition_id,\
             \ 1 to 255 bytes for messages_key."
+    PauseSchedule:
+      type: object
+      example: {}
+      properties:
+        dropped_by:
+          type:
+          - string
+          - "null"
+          description: "Pauses the schedule only if code has declared it, and only\
+            \ until it is declared again."
+          enum:
+          - code
     Permissions:
       type: object
       description: "On the whole server, and on single streams by id. An absent permission\
@@ -11784,12 +11941,13 @@ components:
           description: "The name of the queue that gets the dead letters, or null."
         dead_letter_sources:
           type: array
-          description: "Those other queues, if the caller has read_topic for them."
+          description: "Those other queues, if the caller has read_topic or manage_jobs\
+            \ for them."
           items:
             $ref: "#/components/schemas/SourceQueue"
         durability:
           type: string
-          description: The topic's durability.
+          description: What a send to the queue waits for.
           example: persisted
         gets_dead_letters:
           type: boolean
@@ -12039,22 +12197,20 @@ components:
           type:
           - boolean
           - "null"
-          description: "Changes nothing, and only sends the warning that the reset\
-            \ would."
+          description: "Changes nothing, but is refused if the reset would be."
           example: false
-        keep_scheduled:
+        include_skipped:
           type:
           - boolean
           - "null"
-          description: "Whether events that were sent before that time, and scheduled\
-            \ for after it, still run. True needs manage_topic, and sets the options\
-            \ start and keep_scheduled. Absent means as the group's option says."
+          description: "Whether skipped and cancelled jobs run too, and those whose\
+            \ end the group has forgotten."
           example: false
         to:
           type:
           - string
           - "null"
-          description: "first, now, an RFC 3339 time, or a duration ago such as 15m."
+          description: "first, an RFC 3339 time, or a duration ago such as 15m."
           example: first
       required:
       - to
@@ -12105,6 +12261,16 @@ components:
           type:
           - string
           - "null"
+        declared_by:
+          type:
+          - string
+          - "null"
+          description: "Who has last declared it: file or code. It is null if neither\
+            \ has."
+        dropped:
+          type: boolean
+          description: Whether it is paused only because its declarer has dropped
+            it.
         every:
           type:
           - string
@@ -12259,6 +12425,14 @@ components:
           - "null"
           description: "The five fields of Unix, or a name such as @daily. Give this\
             \ or every."
+        declared_by:
+          type:
+          - string
+          - "null"
+          description: "Says that a worker's code declares the schedule, which lifts\
+            \ the pause of a dropped one."
+          enum:
+          - code
         every:
           type:
           - string
@@ -12281,7 +12455,8 @@ components:
           type:
           - boolean
           - "null"
-          description: The default is false. Paused times don't count as missed.
+          description: "Without it, a paused schedule stays paused. Paused times don't\
+            \ count as missed."
         payload:
           type:
           - string
@@ -12697,6 +12872,8 @@ components:
     StreamPermissions:
       type: object
       properties:
+        manage_jobs:
+          type: boolean
         manage_stream:
           type: boolean
         manage_topics:
@@ -12891,8 +13068,9 @@ components:
           type:
           - string
           - "null"
-          description: "Of the waiting jobs that have outlived retention, which size\
-            \ and messages_count leave out. Absent if there are none."
+          description: "Of the jobs that have outlived retention, because they wait\
+            \ or have a result. Absent if there are none. size and messages_count\
+            \ leave them out."
           example: 1.2 MB
         compression_algorithm:
           type: string
@@ -12956,6 +13134,8 @@ components:
     TopicPermissions:
       type: object
       properties:
+        manage_jobs:
+          type: boolean
         manage_topic:
           type: boolean
         poll_messages:
@@ -12971,8 +13151,9 @@ components:
           type:
           - string
           - "null"
-          description: "Of the waiting jobs that have outlived retention, which size\
-            \ and messages_count leave out. Absent if there are none."
+          description: "Of the jobs that have outlived retention, because they wait\
+            \ or have a result. Absent if there are none. size and messages_count\
+            \ leave them out."
           example: 1.2 MB
         compression_algorithm:
           type: string
@@ -13061,8 +13242,8 @@ components:
             \ lease, backoff, backoff_max, max_deliveries, dead_letter_topic, dead_letter_queue,\
             \ on_dead_letter (block or skip), delay, paused, pause_after, rate_limit\
             \ (such as 10/s), max_in_flight, rate_limit_per_key, max_in_flight_per_key,\
-            \ fair, keep_scheduled, result_expiry, queue. Durations need a unit. Null\
-            \ returns an option to its default."
+            \ fair, result_expiry, queue. Durations need a unit. Null returns an option\
+            \ to its default."
           example:
             paused: false
         reset:
