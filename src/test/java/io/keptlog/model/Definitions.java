@@ -73,6 +73,7 @@ final class Definitions {
                 "Applying an export has changed %s",
                 changes);
         model.groups().forEach(Group::protect);
+        model.schedules.exportWasApplied();
     }
 
     /** A declared group protects its jobs, and one whose user has left sends its dead letters as the file's user. */

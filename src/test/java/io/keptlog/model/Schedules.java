@@ -100,6 +100,11 @@ final class Schedules {
         return model.stream + "/topics/" + TOPIC;
     }
 
+    /** An export is a file that declares every schedule, except for the dropped ones. */
+    void exportWasApplied() {
+        all.values().stream().filter(schedule -> !schedule.dropped).forEach(schedule -> schedule.declarer = "file");
+    }
+
     static void act(Model model, Dice dice) {
         Schedules schedules = model.schedules;
         switch (schedules.all.isEmpty() ? 0 : dice.below(12)) {
