@@ -293,8 +293,8 @@ public final class JobIdSearch {
                         2 * attempt + (TimedIds.pointsToTopic(id, where.topic.id()) ? 0 : 1),
                         () -> {
                             MessageScan scan = open(where);
-                            long to = scan.offsetAt(madeMicros + distanceMicros, false);
-                            return new Offsets(scan.offsetAt(fromMicros, isLast), to);
+                            long to = scan.exactOffsetAt(madeMicros + distanceMicros);
+                            return new Offsets(scan.exactOffsetAt(fromMicros), to);
                         },
                         range -> {
                             readPartition(where, () -> read(where, range.get()));

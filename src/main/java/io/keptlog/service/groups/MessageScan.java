@@ -43,6 +43,16 @@ final class MessageScan {
         return orCarried && offset <= log.status().firstOffset() ? 0 : offset;
     }
 
+    /**
+     * Returns the offset at which the messages reach this Unix time, also if that lies within the carry log. It reads
+     * only a few of that log's directories, because the log can have millions of jobs with results.
+     */
+    long exactOffsetAt(long micros) {
+        long offset = offsetAt(micros, false);
+        CarryLog carry = offset > 0 && offset <= log.status().firstOffset() ? carryLog.get() : null;
+        return carry == null ? offset : carry.offsetAt(micros, offset);
+    }
+
     /** Returns whether the log seems to end early, because recovery has found damage there. */
     boolean endsAtDamage() {
         return log.status().state() == PartitionLog.LogStatus.State.DAMAGED;

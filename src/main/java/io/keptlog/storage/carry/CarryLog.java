@@ -81,8 +81,10 @@ public final class CarryLog {
      * reads only a few directories.
      *
      * @param toOffset the messages from this offset on do not count
+     * @throws KeptlogException PARTITION_DAMAGED, because damage could hide the messages of that time
      */
     public long offsetAt(long appendMicros, long toOffset) {
+        requireUndamaged();
         long low = 0;
         long high = toOffset;
         while (low < high) {
