@@ -61,9 +61,14 @@ public final class Carrier implements WaitingJobs {
     private final Cache<Opened, Long> scannedEnds =
             Caffeine.newBuilder().expireAfterAccess(Duration.ofHours(1)).build();
 
-    /** By the incarnation of the partition; see {@link #bytesForResults}. */
-    private final Cache<Long, Long> bytesForResults =
+    /** The cleaner's last count, by the incarnation of the partition. It exists only where the carry log is owned. */
+    private final Cache<Long, Counted> counts =
             Caffeine.newBuilder().expireAfterWrite(Duration.ofHours(1)).build();
+
+    /** The stored bytes of the carried messages that must still run, and of those that stay only for their results. */
+    record Counted(long waitingBytes, long resultBytes) {
+        static final Counted NOTHING = new Counted(0, 0);
+    }
 
     /** The options and groups decide which events must be carried, so a scan with others does not count. */
     private record Opened(long incarnation, long epoch, TopicEntry.TopicOptions options, Set<Integer> groups) {}
@@ -309,22 +314,32 @@ public final class Carrier implements WaitingJobs {
 
     @Override
     public long carriedBytes(TopicEntry topic) {
-        long all = topic.carrySpecs().stream()
-                .map(openLogs::statusNow)
-                .filter(Objects::nonNull)
-                .mapToLong(LogStatus::sizeBytes)
+        return topic.partitions().stream()
+                .mapToLong(partition -> carriedBytes(topic, partition))
                 .sum();
-        return Math.max(
-                0, all - topic.specs().stream().mapToLong(this::bytesForResults).sum());
+    }
+
+    private long carriedBytes(TopicEntry topic, TopicEntry.PartitionEntry partition) {
+        PartitionSpec carrySpec = topic.carrySpec(partition);
+        LogStatus status = carrySpec == null ? null : openLogs.statusNow(carrySpec);
+        if (status == null) {
+            return 0;
+        }
+        // With results, most of the log can be finished jobs, so its size says nothing about the waiting ones.
+        return partition.resultLogs().isEmpty() ? status.sizeBytes() : lastCount(topic.spec(partition)).waitingBytes;
     }
 
     @Override
     public long bytesForResults(PartitionSpec partition) {
-        return Objects.requireNonNullElse(bytesForResults.getIfPresent(partition.incarnation()), 0L);
+        return lastCount(partition).resultBytes;
     }
 
-    void countedForResults(PartitionSpec partition, long bytes) {
-        bytesForResults.put(partition.incarnation(), bytes);
+    private Counted lastCount(PartitionSpec partition) {
+        return Objects.requireNonNullElse(counts.getIfPresent(partition.incarnation()), Counted.NOTHING);
+    }
+
+    void counted(PartitionSpec partition, Counted count) {
+        counts.put(partition.incarnation(), count);
     }
 
     /** Of the partition with the largest carry log. */

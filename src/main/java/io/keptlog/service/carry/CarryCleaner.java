@@ -214,7 +214,8 @@ public final class CarryCleaner implements AutoCloseable {
             Predicate<Entry> mayGo = entry -> isShort || state.afterGrace.contains(entry.offset());
             Count count = count(topic, log, carry, mayGo);
             double storedShare = (double) status.sizeBytes() / (status.sizeBytes() + status.savedBytes());
-            carrier.countedForResults(log.spec(), (long) (storedShare * count.resultBytes));
+            carrier.counted(log.spec(), new Carrier.Counted((long) (storedShare * count.waitingBytes), (long)
+                    (storedShare * count.resultBytes)));
             if (state.inGrace == null && count.inGrace > 0) {
                 state.inGrace = count.finished;
                 state.notedAtMicros = needs.nowMicros();
@@ -294,13 +295,20 @@ public final class CarryCleaner implements AutoCloseable {
 
     /**
      * @param kept the messages that a rewrite would keep, including those in their grace period
+     * @param waitingBytes the part of {@code keptBytes} that must still run
      * @param resultBytes the part of {@code keptBytes} that only results need
      * @param inGrace the finished messages that must still stay
      * @param droppable the finished messages that may go
      * @param finished both of these kinds
      */
     private record Count(
-            long kept, long keptBytes, long resultBytes, long inGrace, long droppable, FinishedCopies finished) {}
+            long kept,
+            long keptBytes,
+            long waitingBytes,
+            long resultBytes,
+            long inGrace,
+            long droppable,
+            FinishedCopies finished) {}
 
     private Count count(TopicEntry topic, PartitionLog log, CarryLog carry, Predicate<Entry> mayGo) {
         long first = log.status().firstOffset();
@@ -308,6 +316,7 @@ public final class CarryCleaner implements AutoCloseable {
         var finished = new FinishedCopies.Builder();
         long keptCount = 0;
         long keptBytes = 0;
+        long waitingBytes = 0;
         long resultBytes = 0;
         long inGrace = 0;
         long droppable = 0;
@@ -315,12 +324,15 @@ public final class CarryCleaner implements AutoCloseable {
             Needs.Page page =
                     needs.page(topic, log.spec(), from, carry.endOfBatches(from, PAGE_BATCHES), dueAfterMillis);
             var kept = new ArrayList<Entry>();
+            var waiting = new ArrayList<Entry>();
             var forResults = new ArrayList<Entry>();
             for (Entry entry : list(log, carry, from, page)) {
                 if (isNeeded(entry, page, first)) {
                     finished.addNeeded();
                     kept.add(entry);
-                    if (entry.offset() < first && !page.mustRun(entry.offset(), entry.deliverAtMillis())) {
+                    if (page.mustRun(entry.offset(), entry.deliverAtMillis())) {
+                        waiting.add(entry);
+                    } else if (entry.offset() < first) {
                         forResults.add(entry);
                     }
                 } else if (mayGo.test(entry)) {
@@ -334,10 +346,11 @@ public final class CarryCleaner implements AutoCloseable {
             }
             keptCount += kept.size();
             keptBytes += CarryWriter.storedBytes(kept);
+            waitingBytes += CarryWriter.storedBytes(waiting);
             resultBytes += CarryWriter.storedBytes(forResults);
             from = page.endOffset();
         }
-        return new Count(keptCount, keptBytes, resultBytes, inGrace, droppable, finished.build());
+        return new Count(keptCount, keptBytes, waitingBytes, resultBytes, inGrace, droppable, finished.build());
     }
 
     private static List<Entry> list(PartitionLog log, CarryLog carry, long fromOffset, Needs.Page page) {

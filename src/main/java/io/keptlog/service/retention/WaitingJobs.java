@@ -36,7 +36,10 @@ public interface WaitingJobs {
      */
     record Cleared(long endOffset, boolean moreSoon, @Nullable KeptlogException failure) {}
 
-    /** The stored size of all that was carried out of the topic, except for {@link #bytesForResults}. */
+    /**
+     * Returns the stored size of what was carried out of the topic. Of a partition with results, it includes only the
+     * waiting jobs, as of the last count. Only the server that owns the carry log counts those.
+     */
     long carriedBytes(TopicEntry topic);
 
     /**

@@ -25,6 +25,7 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Decide.Action;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
 import io.keptlog.domain.claims.JobState;
+import io.keptlog.domain.claims.JobValue;
 import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
@@ -85,6 +86,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.UUID;
 import org.springframework.aop.support.AopUtils;
 
 /**
@@ -122,7 +124,7 @@ final class CarryNode implements AutoCloseable {
 
     private final InstantSource clock = () -> Instant.ofEpochMilli(wallMillis);
     private ClaimCoordinator coordinator;
-    private ClaimRouter router;
+    ClaimRouter router;
     private ClaimService claims;
     private JobService jobs;
     DeadLetterService deadLetters;
@@ -369,9 +371,14 @@ final class CarryNode implements AutoCloseable {
 
     /** A message of about 300 bytes, persisted. */
     Message send(String key, long deliverAtMillis) {
+        return send(key, deliverAtMillis, null);
+    }
+
+    /** @param messageId null for a random one */
+    Message send(String key, long deliverAtMillis, UUID messageId) {
         String payload = Long.toString(random.nextLong()).repeat(10);
         String header = "h" + random.nextInt();
-        long id = random.nextLong();
+        long id = messageId == null ? random.nextLong() : messageId.getLeastSignificantBits();
         try (var batch = new BatchBuilder(POOL, 1024)) {
             batch.attributes(new EventAttributes(
                             key.getBytes(UTF_8),
@@ -380,7 +387,7 @@ final class CarryNode implements AutoCloseable {
                     .withDeliverAt(deliverAtMillis));
             batch.begin();
             batch.payload(payload.getBytes(UTF_8), 0, payload.length());
-            batch.end(0, id, 0);
+            batch.end(messageId == null ? 0 : messageId.getMostSignificantBits(), id, 0);
             PartitionLog.Appended appended = log().append(batch.build(), Deadline.in(PATIENCE));
             appended.awaitPersisted(Deadline.in(PATIENCE));
             try (var slice = log().read(appended.baseOffset(), 1, 1, Durability.Visibility.TOPIC)) {
@@ -423,6 +430,14 @@ final class CarryNode implements AutoCloseable {
 
     void ack(Claim claim) {
         claims.settle(claim.group, claim.id, token -> new ClaimCall.Acknowledge(0, token, null));
+    }
+
+    /** Gives each job of the claim this JSON as its result. */
+    void ack(Claim claim, String result) {
+        List<JobValue> results = claim.offsets().stream()
+                .map(offset -> new JobValue(offset, result.getBytes(UTF_8)))
+                .toList();
+        claims.settle(claim.group, claim.id, token -> new ClaimCall.Acknowledge(0, token, null, null, results));
     }
 
     void release(Claim claim, Outcome outcome, Long delayMillis) {
