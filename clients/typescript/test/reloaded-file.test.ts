@@ -4,11 +4,13 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { Log } from "../src/http/log.js";
+import type * as Logging from "../src/http/log.js";
 import type * as Files from "../src/http/reloaded-file.js";
 
-const module = new URL("../dist/esm/http/reloaded-file.js", import.meta.url);
-const { reloadedFile } = (await import(module.href)) as typeof Files;
+/** Loads a module that the package does not export. */
+const load = (name: string): Promise<unknown> => import(new URL(`../dist/esm/${name}.js`, import.meta.url).href);
+const { Log } = (await load("http/log")) as typeof Logging;
+const { reloadedFile } = (await load("http/reloaded-file")) as typeof Files;
 
 test("a file is in UTF-8, or in UTF-16 with a byte order mark", (t) => {
   const directory = mkdtempSync(join(tmpdir(), "keptlog-"));
@@ -16,7 +18,7 @@ test("a file is in UTF-8, or in UTF-16 with a byte order mark", (t) => {
   const read = (bytes: Buffer) => {
     const path = join(directory, "token");
     writeFileSync(path, bytes);
-    return reloadedFile(path, (text) => text, {} as Log)();
+    return reloadedFile(path, (text) => text, new Log(() => undefined))();
   };
   const marked = () => Buffer.from("\ufeffa.token", "utf16le");
 
