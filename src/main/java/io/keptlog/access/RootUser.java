@@ -29,6 +29,9 @@ public final class RootUser {
     private static final int PASSWORD_BYTES = 18;
     private static final Pattern GENERATED = Pattern.compile("[\\w-]{24}");
 
+    /** A variable in the syntax of Spring, of Kubernetes or of a template. Whoever sees the settings knows that text. */
+    private static final Pattern VARIABLE = Pattern.compile("\\$\\{[\\w.-]+}|\\$\\(\\w+\\)|\\{\\{.+}}");
+
     /**
      * The configured username and password. Line endings that they have picked up from a file or a script are removed.
      */
@@ -135,6 +138,8 @@ public final class RootUser {
         } else if (value.chars().anyMatch(Character::isISOControl)) {
             why = "has a line break or another control character. In a .properties file, and between double quotes in"
                     + " YAML, write a backslash twice.";
+        } else if (VARIABLE.matcher(value).matches()) {
+            why = "is a variable that was not replaced. Write the variable as ${NAME}, and set it.";
         } else {
             return;
         }

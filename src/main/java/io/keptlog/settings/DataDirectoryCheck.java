@@ -32,8 +32,8 @@ final class DataDirectoryCheck {
     /** Only a shell removes quotes and expands a tilde. */
     private static final Pattern FOR_A_SHELL = Pattern.compile("^([\"']|~/)");
 
-    /** A variable in the syntax of a shell, of Spring, of Kubernetes or of Windows. */
-    private static final Pattern VARIABLE = Pattern.compile("\\$[\\w{(]|%[A-Za-z_]\\w{2,}%");
+    /** A variable in the syntax of a shell, of Spring, of Kubernetes, of a template or of Windows. */
+    private static final Pattern VARIABLE = Pattern.compile("\\$[\\w{(]|\\{\\{|%[A-Za-z_]\\w{2,}%");
 
     private DataDirectoryCheck() {}
 

@@ -72,7 +72,14 @@ class RootUserTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"'',is empty", "'two\nlines',line break", "geh\uFFFDim,LANG=C.UTF-8"})
+    @CsvSource({
+        "'',is empty",
+        "'two\nlines',line break",
+        "geh\uFFFDim,LANG=C.UTF-8",
+        "${ROOT_PASSWORD},variable",
+        "$(ROOT_PASSWORD),variable",
+        "{{ root_password }},variable"
+    })
     void aPasswordThatNobodyTypedStopsOnlyTheFirstStart(String password, String cause) {
         var given = new RootUser.Credentials("root", password);
         assertThatThrownBy(() -> RootUser.ensure(users, given, data, ""))

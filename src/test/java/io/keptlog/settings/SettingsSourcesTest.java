@@ -148,7 +148,7 @@ class SettingsSourcesTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"${NO_SUCH_VARIABLE}", "$HOME", "$(VOLUME)", "%APPDATA%"})
+    @ValueSource(strings = {"${NO_SUCH_VARIABLE}", "$HOME", "$(VOLUME)", "%APPDATA%", "{{ data_dir }}"})
     void aVariableThatNobodyReplacedIsRefusedUnlessItsDirectoryHasData(String name) throws IOException {
         named("s.properties", "keptlog.data-dir=" + directory.resolve(name));
         assertThatThrownBy(this::start).hasMessageContainingAll("variable", name);
