@@ -6,6 +6,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.inboxes.InboxController;
+import io.keptlog.lifecycle.ArchiveBesideKeys;
 import io.keptlog.lifecycle.BackgroundWork;
 import io.keptlog.lifecycle.Stage;
 import io.keptlog.service.catalog.CatalogService;
@@ -97,8 +98,7 @@ class DefinitionsConfiguration {
             return earlierCatalog -> {};
         }
         boolean forDevelopment = development.isPresent();
-        boolean exposesKeys =
-                properties.archive().url() != null && properties.sqs().masterSecret() == null;
+        boolean exposesKeys = properties.sqs().masterSecret() == null && ArchiveBesideKeys.hasArchive(properties);
         return earlierCatalog -> earlierCatalog.get().ifPresent(stored -> {
             try {
                 StricterRules.check(read(file, forDevelopment), forDevelopment, stored, exposesKeys);

@@ -4,6 +4,7 @@ package io.keptlog.config;
 import io.keptlog.access.SignatureCheck;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.domain.message.BufferPool;
+import io.keptlog.lifecycle.ArchiveBesideKeys;
 import io.keptlog.lifecycle.BackgroundWork;
 import io.keptlog.lifecycle.Stage;
 import io.keptlog.service.OpenLogs;
@@ -40,7 +41,7 @@ class SqsConfiguration {
                 catalog,
                 clock,
                 properties.sqs().masterSecret(),
-                () -> properties.archive().url() != null || archive.status() != null);
+                () -> ArchiveBesideKeys.hasArchive(properties) || archive.status() != null);
     }
 
     @Bean

@@ -5,10 +5,12 @@ import io.keptlog.archive.NewArchive;
 import io.keptlog.archive.format.LineageFile;
 import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.settings.KeptlogProperties;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.journal.JournalImages;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,6 +23,18 @@ public final class ArchiveBesideKeys {
     private static final Logger LOG = LoggerFactory.getLogger(ArchiveBesideKeys.class);
 
     private ArchiveBesideKeys() {}
+
+    /** Whether the server has an archive, or its data directory has gone to one, as with {@code keptlog backup}. */
+    public static boolean hasArchive(KeptlogProperties properties) {
+        Path dataDir = properties.dataDir();
+        try {
+            return properties.archive().url() != null
+                    || (Files.isDirectory(dataDir) && LineageFile.anyIn(FileLayer.system(), dataDir));
+        } catch (IOException e) {
+            LOG.debug("The data directory cannot be listed, so it counts as archived: {}", e.getMessage());
+            return true;
+        }
+    }
 
     public static void check(FileLayer files, Path dataDir, String url) {
         CatalogState catalog;

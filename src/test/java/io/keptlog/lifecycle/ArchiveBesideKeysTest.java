@@ -5,13 +5,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.keptlog.Keptlog;
 import io.keptlog.archive.format.ArchiveMarker;
 import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.cli.Commands;
+import io.keptlog.domain.Finding;
+import io.keptlog.domain.Identifier;
 import io.keptlog.domain.catalog.AccessKeyEntry;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.service.users.AccessKeyService;
+import io.keptlog.service.users.Actor;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.StoreNode;
 import io.keptlog.storage.file.FileLayer;
@@ -98,5 +103,23 @@ class ArchiveBesideKeysTest {
 
         String other = newArchive("other");
         assertThatThrownBy(() -> start(other)).hasMessageContaining("master-secret");
+    }
+
+    @Test
+    void aBackupOfARunningServerCountsAsItsArchive() {
+        try (var server = Keptlog.application()
+                .run("--server.port=0", "--server.address=127.0.0.1", "--keptlog.data-dir=" + data)) {
+            AccessKeyService keys = server.getBean(AccessKeyService.class);
+            var stream = new Identifier.Name("of-keys");
+            assertThat(backUp()).isZero();
+
+            assertThatThrownBy(() -> keys.create(UserEntry.ROOT_ID, stream, "new", Actor.SERVER))
+                    .hasMessageContainingAll("master-secret", "none");
+
+            addKey(server.getBean(Catalog.class), null);
+            assertThat(keys.findings())
+                    .extracting(Finding::reason)
+                    .containsExactly(Finding.Reason.ACCESS_KEYS_UNPROTECTED);
+        }
     }
 }

@@ -49,7 +49,7 @@ public final class AccessKeyService {
 
     /** Why a new key is refused beside an archive. */
     public static final String EXPOSED_BY_ARCHIVE =
-            "Anybody who can read the server's archive could use this access key. Start the server with "
+            "Anybody who can read the server's archive or backups could use this access key. Start the server with "
                     + MASTER_SECRET_SETTING + " set to a random text, or to none to accept that.";
 
     private static final Logger LOG = LoggerFactory.getLogger(AccessKeyService.class);
