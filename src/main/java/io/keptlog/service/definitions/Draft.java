@@ -178,7 +178,7 @@ final class Draft {
 
     /** Whether there is nothing to store. */
     boolean isEmpty() {
-        return changes.isEmpty() && !hasUnreportedChanges && !secrets.hasNewNotes();
+        return changes.isEmpty() && users.isEmpty() && !hasUnreportedChanges && !secrets.hasNewNotes();
     }
 
     Outcome outcome() {

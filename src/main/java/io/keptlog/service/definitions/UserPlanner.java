@@ -237,7 +237,8 @@ public final class UserPlanner {
         Tree present = NamedPermissions.write(user.effectivePermissions(), state);
         Tree wanted = NamedPermissions.write(permissions, state);
         if (wanted.equals(present)) {
-            return user;
+            // The file confirms what the upgrade has added, so no later start lists this user as an upgraded reader.
+            return user.with(user.permissions());
         }
         if (user.isRoot()) {
             throw declared.invalid("The permissions of root cannot be changed. Leave them out.");
