@@ -171,6 +171,35 @@ class ResetAndSkipTest {
         group.get().has("/partitions/0/stored_offset", 0).has("/takes_offsets", true);
     }
 
+    @Test
+    void aSkipBeforeTheFirstReadLeavesAGroupFreeToStoreOffsets() {
+        WorkGroup group = group("").fill("a", "b");
+
+        group.post("/jobs/skip", "{'before': 'now'}").has("/count", 2);
+
+        group.fill("c", "d").get().has("/partitions/0/stored_offset", 1).has("/takes_offsets", true);
+        storeOffset(group, 2).expect(204);
+        group.get().has("/lag_messages", 1);
+        group.post("/jobs/skip", "{'before': 'now'}").has("/count", 1);
+        group.post("/reset", "{'to': 'first', 'include_skipped': true}").expect(204);
+        storeOffset(group, 0).expect(204);
+        assertThat(work(group)).containsExactly(1L, 2L, 3L);
+        storeOffset(group, 0).refused(409, 409, "group_takes_no_offset");
+    }
+
+    @Test
+    void aResetBeforeTheFirstClaimRunsNoSkippedJob() {
+        WorkGroup group = group("").fill("a");
+        remind(group.topic());
+        group.post("/jobs/skip", "{'before': 'now'}").has("/count", 1);
+        group.fill("b").post("/jobs/skip", "{'before': 'now'}").has("/count", 1);
+
+        group.fill("c").post("/reset", "{'to': 'first'}").expect(204);
+
+        group.get().has("/scheduled", 1);
+        assertThat(work(group)).containsExactly(3L);
+    }
+
     @ParameterizedTest
     @ValueSource(
             strings = {

@@ -249,9 +249,17 @@ public record TopicEntry(
             return starts != null || claimed || !options.explicit().isEmpty();
         }
 
-        /** Whether a client may store its offset. The offset of a queue, or of a group that has claimed, follows its jobs. */
+        /**
+         * Whether a client may store its offset. The offset of a queue, or of a group from which a worker has claimed,
+         * follows its jobs. A skip alone leaves open how the group will be read.
+         */
         public boolean takesOffsets() {
-            return !claimed && options.queue() == null;
+            return !hasFixedOrder() && options.queue() == null;
+        }
+
+        /** Whether it stores the state of each job. Any other group is only a stored offset in each partition. */
+        public boolean storesJobs() {
+            return claimed || options.queue() != null;
         }
 
         /** Null if the group has no stored start. */

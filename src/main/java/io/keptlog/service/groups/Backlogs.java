@@ -92,8 +92,8 @@ public final class Backlogs {
     }
 
     /**
-     * Skips the selected jobs. A group that stores its own offsets passes its backlog by those offsets, because a
-     * decision about its jobs would keep it from storing any more.
+     * Skips the selected jobs. A group that stores its own offsets passes its backlog by those offsets, because its
+     * readers know no other state of a job.
      */
     public Outcome skip(GroupName name, Selection selection, boolean dryRun) {
         Group group = Group.find(catalog.state(), name);
@@ -118,7 +118,7 @@ public final class Backlogs {
     }
 
     private boolean storesOffsets(Group group) {
-        return group.entry().takesOffsets()
+        return !group.entry().storesJobs()
                 && group.topic().specs().stream().anyMatch(partition -> offsets.find(OffsetService.Place.ofGroup(
                                 partition, group.entry().id()))
                         .isPresent());

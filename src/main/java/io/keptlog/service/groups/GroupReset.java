@@ -75,7 +75,7 @@ public final class GroupReset {
         if (start.isNow()) {
             throw nothingToRepeat();
         }
-        boolean hasJobs = !group.entry().takesOffsets();
+        boolean hasJobs = group.entry().storesJobs();
         if (hasJobs) {
             new FormatGate(catalog).require(Format.MANAGE_JOBS, "Resets of queues and of groups that have claimed");
         }

@@ -378,7 +378,7 @@ public final class GroupService {
         GroupEntry group = topic == null ? null : CatalogLookup.findGroup(topic, name.group());
         if (topic != null
                 && group != null
-                && (group.claimed() || !group.options().explicit().isEmpty())
+                && (group.hasFixedOrder() || !group.options().explicit().isEmpty())
                 && !permissions(state, userId).on(topic.streamId(), topic.id()).manageTopic()) {
             throw new KeptlogException(
                     ErrorCode.UNAUTHORIZED,
