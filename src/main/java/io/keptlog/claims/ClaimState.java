@@ -12,7 +12,6 @@ import io.keptlog.claims.Change.Transition;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.GroupOptions.Order;
-import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.Progress.DeadLetter;
 import io.keptlog.storage.ClaimRecord;
 import java.util.ArrayList;
@@ -25,7 +24,6 @@ import java.util.Map;
 import java.util.NavigableSet;
 import java.util.TreeSet;
 import java.util.function.Function;
-import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
 /**
@@ -338,13 +336,8 @@ final class ClaimState {
     }
 
     private void staySkipped(Change.StaySkipped change) {
-        OffsetRanges offsets = change.offsets();
-        var skipped = new JobHistory.Outcome(JobEnd.SKIPPED, false);
-        history.cutAt(window.endOffset());
-        history.add(IntStream.range(0, offsets.ranges())
-                .mapToObj(range -> new JobHistory.Span(offsets.from(range), offsets.to(range), skipped))
-                .toList());
-        window.skipAhead(offsets);
+        history.repeatFrom(window.endOffset(), change.offsets());
+        window.skipAhead(change.offsets());
         skippedEpoch = change.epoch();
     }
 

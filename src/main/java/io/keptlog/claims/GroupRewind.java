@@ -85,7 +85,7 @@ final class GroupRewind {
         for (JobHistory.Span span : history.spans()) {
             Range<Long> range = Range.closedOpen(span.from(), span.to());
             forgotten.remove(range);
-            if (span.outcome().end() == JobEnd.SKIPPED) {
+            if (span.outcome().countsAsSkipped()) {
                 skipped.add(range);
             }
         }

@@ -30,19 +30,8 @@ final class HistoryWriter {
     /** Call this at the beginning of each step. */
     void beginIfNew() {
         if (!history.hasBegun()) {
-            begin();
+            changes.make(new Change.History(changes.now().wallMillis(), window.endOffset(), List.of()));
         }
-    }
-
-    /** Forgets how all earlier jobs have ended, because a new balance begins. */
-    void startOver() {
-        if (history.hasBegun()) {
-            begin();
-        }
-    }
-
-    private void begin() {
-        changes.make(new Change.History(changes.now().wallMillis(), window.endOffset(), List.of()));
     }
 
     void setMemoryShort(boolean shortOfMemory) {

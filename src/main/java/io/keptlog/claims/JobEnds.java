@@ -143,7 +143,8 @@ final class JobEnds {
     }
 
     /**
-     * Clears all counters after a reset of the group, so that the balance begins again with only the unfinished jobs. The step must end with a snapshot.
+     * Clears all counters after a reset of the group, so that the balance begins again with only the unfinished jobs.
+     * The step must end with a snapshot.
      */
     void startOver() {
         changes.make(new Change.Counts(0, 0, 0));

@@ -39,6 +39,11 @@ final class JobHistory {
     record Outcome(JobEnd end, boolean wasMoved) {
         static final Outcome DONE = new Outcome(JobEnd.DONE, false);
         static final Outcome UNKNOWN = new Outcome(JobEnd.FINISHED, false);
+
+        /** Whether a user has given the job up. Skipping a letter in its dead letter queue discards the source's job. */
+        boolean countsAsSkipped() {
+            return end == JobEnd.SKIPPED || (end == JobEnd.DISCARDED && wasMoved);
+        }
     }
 
     /** @param to exclusive */
@@ -186,6 +191,23 @@ final class JobHistory {
         if (hasBegun()) {
             exactFrom = Math.min(exactFrom, logEnd);
         }
+    }
+
+    /**
+     * Forgets the ends from this offset on, because a reset repeats those jobs. Only the given offsets stay finished. They
+     * keep their outcome, or count as skipped if it is forgotten.
+     */
+    void repeatFrom(long offset, OffsetRanges skipped) {
+        var kept = new ArrayList<Span>();
+        for (Range<Long> range : skipped.toRangeSet().asRanges()) {
+            kept.add(new Span(range.lowerEndpoint(), range.upperEndpoint(), new Outcome(JobEnd.SKIPPED, false)));
+            ranges.subRangeMap(range).asMapOfRanges().entrySet().stream()
+                    .map(JobHistory::span)
+                    .filter(span -> span.outcome.countsAsSkipped())
+                    .forEach(kept::add);
+        }
+        cutAt(offset);
+        add(kept);
     }
 
     /**

@@ -122,7 +122,11 @@ final class OperatorCalls {
                         && !machine.intake.restIsDelayed());
     }
 
+    /** Call this before {@link #rewind}, because it also learns which letters were skipped in their dead letter queue. */
     Repeatable checkRewind(ClaimCall.Repeat call, Deadline deadline) {
+        if (!call.includeSkipped()) {
+            copies.requireInStep(deadline);
+        }
         return executor.step(Caller.READ_ONLY, deadline, machine -> new GroupRewind(
                                 partition, machine, call, fetcher.actions())
                         .repeatable())

@@ -61,10 +61,7 @@ final class Resets {
                 }
                 continue;
             }
-            boolean runs = certain
-                    && since
-                    && readable.contains(message)
-                    && (includeSkipped || !job.mayHaveEndedAs(Balance.End.SKIPPED));
+            boolean runs = certain && since && readable.contains(message) && (includeSkipped || !mayBeSkipped(job));
             // A job that runs again leaves its dead letter queue.
             Job letter = job.copies.letter();
             job.lettersMayBeTakenAway();
@@ -84,6 +81,12 @@ final class Resets {
                 job.owe(group.syncsAnswers());
             }
         }
+    }
+
+    /** A letter that is skipped in its queue discards the job of its source. */
+    private static boolean mayBeSkipped(Job job) {
+        return job.mayHaveEndedAs(Balance.End.SKIPPED)
+                || (job.copies.mayExist() && job.mayHaveEndedAs(Balance.End.DISCARDED));
     }
 
     private static boolean isSince(Message message, long time) {

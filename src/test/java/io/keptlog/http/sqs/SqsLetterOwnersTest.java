@@ -272,6 +272,23 @@ class SqsLetterOwnersTest extends DeadLetterFixture {
     }
 
     @Test
+    void aResetRunsNoJobWhoseLetterWasSkippedInItsQueueUnlessItIsAskedTo() {
+        fail("jobs", "a");
+        root.post(group("dead") + "/jobs/skip", "{'before': 'now'}").has("/count", 1);
+        fail("jobs", "b");
+
+        for (int i = 0; i < 2; i++) {
+            root.post(group("jobs") + "/reset", "{'to': 'first'}").expect(204);
+
+            root.get(group("jobs") + "/jobs/0/0").has("/state", "discarded");
+            assertThat(peek("jobs")).containsExactly("b");
+        }
+        root.post(group("jobs") + "/reset", "{'to': 'first', 'include_skipped': true}")
+                .expect(204);
+        assertThat(peek("jobs")).containsExactly("a", "b");
+    }
+
+    @Test
     void aSenderCannotClaimAnOrigin() {
         fail("jobs", "real");
         sendEvent(
