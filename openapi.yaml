@@ -8854,6 +8854,12 @@ components:
           - "null"
           description: "Text, an object with the member base64 for other bytes, or\
             \ null."
+        message_id:
+          type:
+          - string
+          - "null"
+          description: Send it with a retry or skip. It is null if the message cannot
+            be read.
         offset:
           type: integer
           format: int64

@@ -49,6 +49,19 @@ class GroupCommandTest {
     }
 
     @Test
+    void theIdThatShowPrintsNamesNoOtherJobAfterAPurge() {
+        group.fill("a").rejectNext();
+        String id = root.get(group.path() + "/jobs/0/0").text("/message_id");
+        assertThat(done("show", "")).containsPattern("0/0 .* " + id);
+        root.delete(group.topic() + "/purge").expect(204);
+        group.fill("a").rejectNext();
+
+        assertThat(run("skip", id).err()).contains("no unfinished job with the ID");
+
+        group.get().has("/dead", 1);
+    }
+
+    @Test
     void showsWhatBlocksAndRetriesOrSkipsIt() {
         group.fill("a%1B%0A", "a%1B%0A", "a%1B%0A").rejectNext();
         group.claim("").expect(204);

@@ -19,7 +19,7 @@ final class GroupText {
             "TOPIC", "NAME", "KIND", "LAG", "OLDEST", "CLAIMS", "RETRYING", "DEAD LETTERS", "BLOCKED", "STATE");
     private static final Table PARTITIONS =
             new Table("PARTITION", "STORED OFFSET", "LAG", "OLDEST", "CLAIMS", "RETRYING", "DEAD LETTERS", "BLOCKED");
-    private static final Table BLOCKED = new Table("MESSAGE", "KEY", "DELIVERIES", "REASON");
+    private static final Table BLOCKED = new Table("MESSAGE", "KEY", "DELIVERIES", "REASON", "ID");
     static final Table JOBS = new Table("MESSAGE", "STATE", "KEY", "DELIVERIES", "DUE", "REASON", "TASK", "ID");
     static final Table LETTERS = JOBS.with("SOURCE");
     private static final Table KEYS = new Table("MESSAGE", "KEY", "WAITING");
@@ -144,14 +144,15 @@ final class GroupText {
             text.add("\nJobs: " + parked + ". 'keptlog group jobs --state STATE' lists them.");
         }
         if (!group.path("blocked_messages").isEmpty()) {
-            text.add("\nBlocked messages; decide with 'keptlog group retry' or 'keptlog group skip':")
+            text.add("\nBlocked messages; give an ID to 'keptlog group retry' or 'keptlog group skip':")
                     .add(BLOCKED.text(
                             group.path("blocked_messages"),
                             one -> List.of(
                                     message(one),
                                     key(one),
                                     safe(one.path("delivery_count")),
-                                    safe(one.path("reason")))));
+                                    safe(one.path("reason")),
+                                    safe(one.path("message_id")))));
         }
         addKeys(text, "Keys behind which most messages wait:", group.path("blocking_keys"));
         addKeys(text, "Keys at their limit:", group.path("limited_keys"));

@@ -22,6 +22,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -166,7 +167,8 @@ final class GroupReplies {
                                     one.message().offset(),
                                     key(one.key()),
                                     one.message().deliveries(),
-                                    one.message().reason()))
+                                    one.message().reason(),
+                                    Objects.toString(one.id(), null)))
                             .toList(),
                     BlockingKey.ofAll(details.blockingKeys()),
                     BlockingKey.ofAll(details.limitedKeys()));
@@ -227,7 +229,9 @@ final class GroupReplies {
                     @Nullable
                     Object key,
             int deliveryCount,
-            String reason) {}
+            String reason,
+            @Schema(description = "Send it with a retry or skip. It is null if the message cannot be read.") @Nullable
+                    String messageId) {}
 
     public record BlockingKey(
             int partitionId,

@@ -24,6 +24,7 @@ import java.util.Comparator;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -97,8 +98,11 @@ public final class LagService {
         return standings.map(Standing::lag).reduce(Lag.NONE, Lag::plus);
     }
 
-    /** @param key null if the message has none, or cannot be read */
-    public record Named<T>(int partitionId, T message, byte @Nullable [] key) {}
+    /**
+     * @param key null if the message has none, or cannot be read
+     * @param id null if the message cannot be read
+     */
+    public record Named<T>(int partitionId, T message, byte @Nullable [] key, @Nullable UUID id) {}
 
     /** In {@code blockingKeys} and {@code limitedKeys}, the keys for which most messages wait come first. */
     public record GroupDetails(
@@ -144,7 +148,7 @@ public final class LagService {
     private static <T> Stream<Named<T>> listed(List<Standing> standings, Function<Progress, List<T>> list) {
         return standings.stream().flatMap(one -> Stream.ofNullable(one.claims())
                 .flatMap(claims -> list.apply(claims).stream())
-                .map(message -> new Named<>(one.partitionId(), message, null)));
+                .map(message -> new Named<>(one.partitionId(), message, null, null)));
     }
 
     private <T> List<Named<T>> withKeys(
@@ -152,20 +156,21 @@ public final class LagService {
         return messages.limit(LISTED_MAX)
                 .map(one -> deadline.passed()
                         ? one
-                        : new Named<>(
-                                one.partitionId,
-                                one.message,
-                                key(CatalogLookup.partition(topic, one.partitionId), offset.apply(one.message))))
+                        : read(one, CatalogLookup.partition(topic, one.partitionId), offset.apply(one.message)))
                 .toList();
     }
 
-    private byte @Nullable [] key(PartitionSpec partition, long offset) {
-        var found = new ArrayList<byte @Nullable []>(1);
+    private <T> Named<T> read(Named<T> listed, PartitionSpec partition, long offset) {
+        var found = new ArrayList<Named<T>>(1);
         try {
             PartitionLog log = openLogs.findNow(partition);
             if (log != null) {
                 new JobMessages(catalog, openLogs, log, new long[] {offset}, Map.of())
-                        .forEach((index, message, attributes) -> found.add(attributes.key()));
+                        .forEach((index, message, attributes) -> found.add(new Named<>(
+                                listed.partitionId,
+                                listed.message,
+                                attributes.key(),
+                                new UUID(message.idHigh(), message.idLow()))));
             }
         } catch (KeptlogException e) {
             LOG.debug(
@@ -174,7 +179,7 @@ public final class LagService {
                     offset,
                     e.reason());
         }
-        return found.isEmpty() ? null : found.getFirst();
+        return found.isEmpty() ? listed : found.getFirst();
     }
 
     public record ConsumerLag(ConsumerKey consumer, Lag lag) {}
