@@ -85,7 +85,10 @@ final class OffsetReplay {
         }
     }
 
-    /** Only a single large record makes an entry exceed the usual limit, so the average is the best guess for those. */
+    /**
+     * Returns how many entries one read may ask for to stay near {@link #READ_MAX_BYTES}. Their sizes are unknown, so it
+     * assumes the usual limit of an entry, or the average of the remaining ones if that is larger.
+     */
     private static long entriesThatFit(long entriesLeft, long bytesLeft) {
         long entryBytes = Math.max(OffsetWriter.ENTRY_MAX_BYTES, bytesLeft / entriesLeft);
         return bytesLeft <= READ_MAX_BYTES ? entriesLeft : Math.clamp(READ_MAX_BYTES / entryBytes, 1, entriesLeft);

@@ -47,7 +47,7 @@ public final class Carrier implements WaitingJobs {
     /** Their directories are in memory at once. */
     private static final int CHECKED_BATCHES = 64;
 
-    /** A full disk costs no results if retention has less than this to delete. */
+    /** On a full disk, results are given up for retention only if the segments that are due have at least this size. */
     private static final long WORTH_RESULTS_BYTES = 1 << 20;
 
     private final Catalog catalog;
