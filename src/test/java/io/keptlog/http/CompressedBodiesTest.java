@@ -58,7 +58,7 @@ class CompressedBodiesTest extends EventsFixture {
     @ValueSource(strings = {"gzip", "zstd"})
     void compressedLinesWithoutTheirHeaderAreRefused(String coding) throws IOException {
         byte[] file = compressed(coding, "a\nb");
-        assertThat(send("", Client.NDJSON, file).refused(400).text("/reason")).contains("Content-Encoding: " + coding);
+        assertThat(send("", Client.NDJSON, file).refused(400).text("/reason")).contains("Content-Encoding", coding);
         send("?split=lines", "", file).refused(400);
         send("?split=none", Client.NDJSON, file).expect(201);
         assertThat(payloads()).hasSize(1);

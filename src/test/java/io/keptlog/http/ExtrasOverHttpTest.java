@@ -115,7 +115,7 @@ class ExtrasOverHttpTest {
             DELETE T/partitions?partitions_count=1&partition_id=1 | `` | `` | 'partition_id'
             POST /streams | {'name':'one-copy','write_quorum':1} | `` | 'write_quorum'
             PUT U/permissions | {'permissions':{'global':{'manage_streams':true,'read_stream':true}}} | `` | 'permissions.global.read_stream'
-            PUT U/permissions | {'permissions':{'global':{'read_topics':true},'streams':{'0':{'topics':{'1':{'pollMessages':true}}}}}} | `` | pollMessages'
+            PUT U/permissions | {'permissions':{'global':{'poll_messages':true},'streams':{'0':{'topics':{'1':{'pollMessages':true}}}}}} | `` | pollMessages'
             GET /stats?_=17 | `` | `` | '_'
             GET S | `` | Keptlog-Color: red | 'Keptlog-Color'
             POST T/messages?partition=0 | BATCH | `` | 'partition'

@@ -49,6 +49,7 @@ class OpenApiExamplesTest {
     private static final List<String> FIRST = List.of(
             "createStream",
             "createTopic",
+            "createPartitions",
             "createConsumerGroup",
             "sendMessages",
             "storeConsumerOffset",

@@ -80,9 +80,9 @@ public abstract class IdempotentAppendContract extends PartitionLogContract {
 
         assertThat(log.append(follower, soon()).baseOffset()).isEqualTo(2);
         assertThat(log.append(follower, soon()).duplicate()).isTrue();
-        assertThat(log.append(sent(3, 2).at(MessageBatch.ONLY_FOLLOWING), soon())
-                        .baseOffset())
-                .isEqualTo(4);
+        MessageBatch overlapping = sent(3, 2).at(MessageBatch.ONLY_FOLLOWING);
+        Refusal.expect(ErrorCode.SEQUENCE_GAP, () -> log.append(overlapping, soon()));
+        assertThat(log.append(overlapping.after(1), soon()).baseOffset()).isEqualTo(4);
         assertThat(log.status().endOffset()).isEqualTo(5);
     }
 
@@ -214,10 +214,11 @@ public abstract class IdempotentAppendContract extends PartitionLogContract {
         assertThat(again.duplicate()).isTrue();
         assertThat(again.baseOffset()).isEqualTo(2);
         refused(ErrorCode.OFFSET_MISMATCH, () -> log.append(sent(3, 1).at(2), soon()));
-        assertThat(log.append(sent(0, 5).at(2), soon()).baseOffset())
+        refused(ErrorCode.SEQUENCE_GAP, () -> log.append(sent(0, 5).at(2), soon()));
+        assertThat(log.append(sent(0, 5).at(2).after(3), soon()).baseOffset())
                 .as("the rest of a batch that begins at offset 2")
                 .isEqualTo(5);
-        refused(ErrorCode.OFFSET_MISMATCH, () -> log.append(sent(0, 6).at(7), soon()));
+        refused(ErrorCode.OFFSET_MISMATCH, () -> log.append(sent(0, 6).at(7).after(5), soon()));
         assertThat(readAll(log)).hasSize(7);
     }
 
