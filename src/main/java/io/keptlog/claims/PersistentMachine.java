@@ -281,7 +281,12 @@ final class PersistentMachine {
         ClaimState state = machine.state();
         var bodies = new ArrayList<>(state.window.packAll());
         var changes = new ArrayList<>(state.snapshotBesidesPages());
-        if (!bodies.isEmpty() && catalog.uses(Format.MANAGE_JOBS)) {
+        if (!catalog.uses(Format.MANAGE_JOBS)) {
+            // A later result leaves a hole in the dropped offsets, and the previous release knows only one range.
+            changes.replaceAll(change -> change instanceof Change.ResultsDropped dropped
+                    ? new Change.ResultsDropped(OffsetRanges.range(0, dropped.offsets().end()))
+                    : change);
+        } else if (!bodies.isEmpty()) {
             changes.addFirst(new Change.Chained(machine.options().order()));
         }
         bodies.addAll(ChangeCodec.encode(now.wallMillis(), changes, SNAPSHOT_PART_BYTES));

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import com.google.common.collect.Range;
+import java.util.Set;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -269,6 +271,37 @@ class ResultsTest {
 
         assertThat(results()).startsWith(null, null).endsWith(GONE);
         assertThat(node.counts().resultLoss().cause()).isEqualTo(ResultLoss.Cause.PARTITION_LIMIT);
+    }
+
+    @Test
+    void duringAnUpgradeASnapshotHasDroppedResultsAsThePreviousReleaseReadsThem() {
+        node.catalog.upgrading(true);
+        node.produce(new String[43]);
+        node.ack(node.claim(1));
+        Grant late = node.claim(1);
+        ack(node.claim(20), offset -> "x".repeat(JobValue.RESULT_MAX_BYTES));
+        node.beforeMovingResults = () -> {
+            throw new KeptlogException(ErrorCode.NO_SPACE, "The disk is full.");
+        };
+        assertThat(ack(node.claim(1), offset -> "dropped").notKept()).isNotNull();
+        node.passes(1_000);
+        node.beforeMovingResults = () -> {};
+        assertThat(ack(late, offset -> "late").notKept()).isNull();
+        // Moving so many results ends with a snapshot.
+        ack(node.claim(20), offset -> "x".repeat(JobValue.RESULT_MAX_BYTES));
+        moveToTheLog();
+        node.tick();
+        assertThat(recordBytes()).isLessThan(JobValue.RESULT_MAX_BYTES);
+
+        assertThat(node.offsets.claims(node.spec, 0).replay().records().stream()
+                        .filter(record -> !JobCodec.isPage(record.body()))
+                        .flatMap(record -> ChangeCodec.decode(record.body()).changes().stream())
+                        .filter(Change.ResultsDropped.class::isInstance)
+                        .map(change -> ((Change.ResultsDropped) change).offsets().toRangeSet().asRanges()))
+                .containsOnly(Set.of(Range.closedOpen(0L, 23L)));
+        node.kill();
+        assertThat(result(1)).isEqualTo("late");
+        assertThat(result(22)).isEqualTo(GONE);
     }
 
     @Test
