@@ -273,7 +273,7 @@ class ClaimCoordinatorTest {
         }
         assertThat(node.deadLetters)
                 .usingRecursiveFieldByFieldElementComparatorIgnoringFields("mark")
-                .containsExactly(new DeadLetter(1, 3, "the last delivery failed", null, null));
+                .containsExactly(new DeadLetter(1, 3, "the last delivery failed", null, 0));
         assertThat(node.storedOffset()).isEqualTo(2);
     }
 
@@ -287,7 +287,7 @@ class ClaimCoordinatorTest {
         assertThat(node.claim(9).offsets()).containsExactly(2);
         assertThat(node.progress().blockedMessages())
                 .usingRecursiveFieldByFieldElementComparatorIgnoringFields("mark")
-                .containsExactly(new DeadLetter(0, 1, "no such customer", null, null));
+                .containsExactly(new DeadLetter(0, 1, "no such customer", null, 0));
         refused(ErrorCode.NOT_FOUND, () -> node.call(new ClaimCall.Unblock(1, true)));
 
         node.call(new ClaimCall.Unblock(0, false));

@@ -115,7 +115,7 @@ class KeyLimitsTest {
 
         node.ack(running);
         Progress progress = node.progress();
-        assertThat(progress.jobs().limitedJobs()).isEqualTo(149_999);
+        assertThat(progress.jobs().limited()).isEqualTo(149_999);
         assertThat(progress.backlog().firstOffset())
                 .as("the oldest job that waits for a worker")
                 .isGreaterThan(150_000);
@@ -329,12 +329,12 @@ class KeyLimitsTest {
 
         assertThat(node.decide(ClaimCall.Decide.Action.SKIP, ClaimsNode.named(1, 30_000)))
                 .isEqualTo(2);
-        assertThat(node.counts().limitedJobs()).isEqualTo(29_999);
+        assertThat(node.counts().limited()).isEqualTo(29_999);
         node.log.deleteSegments(30_000, Gap.Reason.RETENTION);
         node.passes(SPAN + 1_000);
 
         assertThat(node.claim(10).offsets()).contains(30_001);
         assertThat(node.progress().lost()).isEqualTo(29_998);
-        assertThat(node.counts().limitedJobs()).isZero();
+        assertThat(node.counts().limited()).isZero();
     }
 }

@@ -176,7 +176,7 @@ class QueueTest {
         assertThat(queue.receive(10, HOUR).offsets()).containsExactly(2);
         assertThat(node.deadLetters)
                 .usingRecursiveFieldByFieldElementComparatorIgnoringFields("mark")
-                .containsExactly(new Progress.DeadLetter(0, 2, "the lease ran out", null, null));
+                .containsExactly(new Progress.DeadLetter(0, 2, "the lease ran out", null, 0));
         assertThat(node.decide(Action.RETRY, ClaimsNode.all(JobState.DEAD))).isEqualTo(1);
         assertThat(queue.delete(last, 0)).isEqualTo(Outcome.STALE);
         assertThat(queue.counts()).isEqualTo(new QueueCounts(1, 1, 0));

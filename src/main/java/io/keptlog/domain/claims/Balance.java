@@ -13,11 +13,6 @@ package io.keptlog.domain.claims;
 public record Balance(long given, long done, long skipped, long discarded, long handedOver, long lost, long open) {
     public static final Balance NONE = new Balance(0, 0, 0, 0, 0, 0, 0);
 
-    /** For a group that keeps no balance, because it has never claimed. */
-    public static Balance of(long done, long lost, long open) {
-        return new Balance(done + lost + open, done, 0, 0, 0, lost, open);
-    }
-
     public Balance plus(Balance other) {
         return new Balance(
                 given + other.given,

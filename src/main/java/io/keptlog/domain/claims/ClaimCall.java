@@ -85,11 +85,6 @@ public sealed interface ClaimCall<R> {
             @Nullable String reason,
             @Nullable Long minDelayMillis)
             implements Settling {
-        public Release {
-            // A broker of an earlier release knows only the delay, and would hand the messages out again too soon.
-            delayMillis = minDelayMillis != null ? minDelayMillis : delayMillis;
-        }
-
         public enum Outcome {
             /** Counts as a delivery, and comes again after a pause. */
             RETRY,
@@ -236,8 +231,8 @@ public sealed interface ClaimCall<R> {
      *
      * @param knownVersion that of an earlier reply. If it still holds, the reply has no ranges
      * @param depth through how many further dead letter queues the question may be passed on
-     * @param asked the queues that it has reached on its way. A broker before 0.6.0 drops this and the next component
-     * @param exact whether the call fails if a further queue cannot answer. If not, its letters count as unfinished
+     * @param asked the queues that it has reached on its way. Null means none
+     * @param exact whether the call fails if a further queue cannot answer. If it is false or null, its letters count as unfinished
      */
     record ListFinished(
             long fromOffset,

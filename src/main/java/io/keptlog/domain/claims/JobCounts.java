@@ -11,9 +11,8 @@ import org.jspecify.annotations.Nullable;
  * @param done acknowledged messages
  * @param failed deliveries that ended in a retry, a dead letter or an expired lease
  * @param hinderedPartitions those that have a {@link Progress#hindrance}
- * @param atLimit whether jobs wait for the {@code rate_limit} or {@code max_in_flight} of the group. Null means no, as from a broker of an earlier release
- * @param balance null from such a broker
- * @param limited ready jobs and due retries that wait for the limit of their key; null from a broker before 0.8.0
+ * @param atLimit whether jobs wait for the {@code rate_limit} or {@code max_in_flight} of the group
+ * @param limited ready jobs and due retries that wait for the limit of their key
  * @param stalled those of them whose key has long been full of running jobs, which may hang; null from a broker before 0.9.0
  * @param resultLoss the last one of the past day; null if there was none, and from a broker before 0.9.0
  */
@@ -24,19 +23,16 @@ public record JobCounts(
         long done,
         long failed,
         int hinderedPartitions,
-        @Nullable Boolean atLimit,
-        @Nullable Balance balance,
-        @Nullable Long limited,
+        boolean atLimit,
+        Balance balance,
+        long limited,
         @Nullable Long stalled,
         @Nullable ResultLoss resultLoss) {
-    public static final JobCounts NONE = new JobCounts(0, 0, 0, 0, 0, 0, false, null, 0L, 0L, null);
+    public static final JobCounts NONE = ofUnread(0);
 
-    public boolean waitsForLimit() {
-        return Boolean.TRUE.equals(atLimit);
-    }
-
-    public long limitedJobs() {
-        return Objects.requireNonNullElse(limited, 0L);
+    /** Returns the counts of a consumer that has never claimed, and has so many messages left to read. */
+    public static JobCounts ofUnread(long messages) {
+        return new JobCounts(0, 0, 0, 0, 0, 0, false, new Balance(messages, 0, 0, 0, 0, 0, messages), 0, 0L, null);
     }
 
     public long stalledJobs() {
@@ -45,34 +41,12 @@ public record JobCounts(
 
     /** Returns whether jobs wait for a limit of the group, or of their key. */
     public boolean waitsForAnyLimit() {
-        return waitsForLimit() || limitedJobs() > 0;
+        return atLimit || limited > 0;
     }
 
     public JobCounts waitingForLimit() {
         return new JobCounts(
                 scheduled, held, dead, done, failed, hinderedPartitions, true, balance, limited, stalled, resultLoss);
-    }
-
-    public Balance balanceOrNone() {
-        return Objects.requireNonNullElse(balance, Balance.NONE);
-    }
-
-    /** Fills in a missing balance. */
-    public JobCounts withBalance(long lost, long lagBesidesDead) {
-        return balance != null
-                ? this
-                : new JobCounts(
-                        scheduled,
-                        held,
-                        dead,
-                        done,
-                        failed,
-                        hinderedPartitions,
-                        atLimit,
-                        Balance.of(done, lost, lagBesidesDead + scheduled + dead),
-                        limited,
-                        stalled,
-                        resultLoss);
     }
 
     public JobCounts plus(JobCounts other) {
@@ -83,9 +57,9 @@ public record JobCounts(
                 done + other.done,
                 failed + other.failed,
                 hinderedPartitions + other.hinderedPartitions,
-                waitsForLimit() || other.waitsForLimit(),
-                balanceOrNone().plus(other.balanceOrNone()),
-                limitedJobs() + other.limitedJobs(),
+                atLimit || other.atLimit,
+                balance.plus(other.balance),
+                limited + other.limited,
                 stalledJobs() + other.stalledJobs(),
                 ResultLoss.later(resultLoss, other.resultLoss));
     }

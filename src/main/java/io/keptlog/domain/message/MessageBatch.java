@@ -42,11 +42,10 @@ public record MessageBatch(
     public static final long ANY_OFFSET = -1;
     /** Any offset, but a batch whose first messages are already stored is refused instead of being cut; see {@link #without}. */
     public static final long ONLY_WHOLE = -2;
-    /** Any offset, but the batch must not be the first that the log knows of its producer's epoch. An earlier release refuses it as an offset. */
+    /** Any offset, but the batch must not be the first that the log knows of its producer's epoch. */
     public static final long ONLY_FOLLOWING = -3;
     /**
-     * No offset, so the batch is never stored. The append finds the batch that has its idempotency key, even if that had another body. An earlier
-     * release still refuses another body.
+     * No offset, so the batch is never stored. The append finds the batch that has its idempotency key, even if that had another body.
      */
     public static final long FIND_ANY_BODY = -4;
 

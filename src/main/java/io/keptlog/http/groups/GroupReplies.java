@@ -93,8 +93,8 @@ final class GroupReplies {
                     lag.jobs().failed(),
                     lag.jobs().hinderedPartitions() > 0,
                     lag.jobs().waitsForAnyLimit(),
-                    lag.jobs().limitedJobs(),
-                    BalanceReply.of(lag.jobs().balanceOrNone()));
+                    lag.jobs().limited(),
+                    BalanceReply.of(lag.jobs().balance()));
         }
     }
 

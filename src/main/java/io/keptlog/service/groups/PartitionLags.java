@@ -242,11 +242,8 @@ public final class PartitionLags {
                     ? retention.heldBy(log.spec(), consumer, next)
                     : null;
             Progress.Backlog backlog = claims == null ? null : claims.backlog();
-            JobCounts jobs = claims == null ? JobCounts.NONE : claims.jobs();
             long messages = claims == null ? Math.max(0, status.visibleEnd() - next) : claims.lag();
-            jobs = claims == null
-                    ? jobs.withBalance(0, messages)
-                    : jobs.withBalance(claims.lost(), messages - claims.blocked());
+            JobCounts jobs = claims == null ? JobCounts.ofUnread(messages) : claims.jobs();
             var lag = new Lag(
                     messages,
                     storedOffset == null ? 1 : 0,
@@ -289,7 +286,7 @@ public final class PartitionLags {
          * the age of the oldest retrying job that holds others is read instead.
          */
         private long heldAgeMillis(Progress claims, GroupEntry group, long oldestAgeMillis) {
-            if (claims.jobs().limitedJobs() == 0) {
+            if (claims.jobs().limited() == 0) {
                 return oldestAgeMillis;
             }
             Long holder = claims.backlog().holderOffset();

@@ -157,7 +157,7 @@ public final class GroupAttention {
         private Optional<Finding> ofBacklog(TopicEntry topic, GroupEntry group, Lag lag, int partitions) {
             long waiting = lag.ready()
                     + lag.dueRetries()
-                    - lag.jobs().limitedJobs()
+                    - lag.jobs().limited()
                     + lag.jobs().stalledJobs();
             if (waiting <= 0 || lag.readyAgeMillis() < WITHOUT_WORKER_MAX.toMillis()) {
                 return Optional.empty();
@@ -172,7 +172,7 @@ public final class GroupAttention {
                 return Optional.of(
                         warning(Reason.BEHIND, jobs + ", because unfinished jobs fill max_in_flight_per_key"));
             }
-            if (lag.jobs().waitsForLimit()) {
+            if (lag.jobs().atLimit()) {
                 // A limit is the operator's choice, as long as jobs get through it.
                 return lag.readyAgeMillis() >= WAIT_MAX.toMillis() && lags.isStalled(topic, group, WAIT_MAX)
                         ? Optional.of(warning(Reason.BEHIND, jobs + ", because unfinished jobs fill max_in_flight"))
@@ -217,7 +217,7 @@ public final class GroupAttention {
     /** A job that fails again and again holds up its key, in a queue without a limit of deliveries for ever. */
     private static Optional<Finding> ofHeld(Lag lag) {
         long held = lag.jobs().held();
-        return held == 0 || lag.blocked() > 0 || lag.jobs().waitsForLimit() || lag.heldAgeMillis() < WAIT_MAX.toMillis()
+        return held == 0 || lag.blocked() > 0 || lag.jobs().atLimit() || lag.heldAgeMillis() < WAIT_MAX.toMillis()
                 ? Optional.empty()
                 : Optional.of(warning(
                         Reason.BEHIND,

@@ -204,7 +204,7 @@ class GroupAttentionTest {
         server.produce("a", "b");
         claim();
         assertThat(findingsAfter(50)).isEmpty();
-        assertThat(standing().lag().jobs().waitsForLimit()).isTrue();
+        assertThat(standing().lag().jobs().atLimit()).isTrue();
         assertThat(findingsAfter(11)).singleElement().asString().startsWith("no worker");
     }
 
