@@ -2,21 +2,25 @@
 """Declaring tasks, and their arguments and results."""
 
 import enum
+import json
 import math
 import re
 import subprocess
 import sys
 import uuid
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
-from typing import Literal
+from typing import Any, Literal
+from zoneinfo import ZoneInfo
 
 import pydantic
 import pytest
 from support import APPS
 
 import keptlog
+from keptlog._signature import Signature
 
 
 class Colour(enum.Enum):
@@ -274,3 +278,87 @@ def test_a_dataclass_keeps_every_field_and_every_type(keptlog_server, queue):
     ]
     with pytest.raises(keptlog.JobFailed, match="owner: this name is not expected"):
         unknown.result()
+
+
+@pytest.mark.parametrize(
+    "at",
+    [
+        datetime(2026, 10, 25, 2, 30, tzinfo=ZoneInfo("Europe/Vienna")),
+        datetime(2026, 10, 25, 2, 30, fold=1, tzinfo=ZoneInfo("Europe/Vienna")),
+        datetime(2026, 3, 29, 2, 30, tzinfo=ZoneInfo("Europe/Vienna")),
+    ],
+)
+def test_a_time_is_sent_also_in_the_hour_in_which_the_clocks_change(at):
+    def remind(at: datetime) -> datetime: ...
+
+    signature = Signature("remind", remind)
+
+    assert json.loads(signature.encode_arguments([at], {})) == {"at": at.isoformat()}
+    assert json.loads(signature.encode_result(at)) == at.isoformat()
+
+
+def test_an_infinite_decimal_arrives():
+    def cap(limit: Decimal) -> None: ...
+
+    signature = Signature("cap", cap)
+    members = json.loads(signature.encode_arguments([Decimal("Infinity")], {}))
+
+    assert signature.decode_arguments(members) == {"limit": Decimal("Infinity")}
+
+
+@dataclass
+class Attachment:
+    content: Any
+    sizes: Iterable[int] = ()
+
+
+@pytest.mark.parametrize(
+    ("arguments", "problem"),
+    [
+        ({"options": {"tags": {"a"}}}, "options: the set would arrive as list"),
+        ({"rows": [{"pages": range(2)}]}, "rows: the range would arrive as list"),
+        ({"file": Attachment({"a"})}, "file: content: the set would arrive as list"),
+        ({"extra": Attachment(b"a")}, "extra: content: the bytes would arrive as str"),
+    ],
+)
+def test_a_part_without_an_annotation_must_be_plain_json(arguments, problem):
+    def store(
+        options: dict[str, Any] | None = None, rows: Iterable[dict] = (), file: Attachment | None = None, extra=None
+    ): ...
+
+    with pytest.raises(TypeError, match=problem):
+        Signature("store", store).encode_arguments([], arguments)
+
+
+def test_any_sequence_will_do_for_an_annotated_one_and_a_model_needs_no_annotation():
+    def store(ids: dict[str, list[int] | None], file: Attachment, extra): ...
+
+    file = Attachment("a", {1})
+    arguments = [{"new": range(2), "old": {2}}, file, [pydantic.RootModel[list[int]]([3]), file]]
+
+    assert json.loads(Signature("store", store).encode_arguments(arguments, {})) == {
+        "ids": {"new": [0, 1], "old": [2]},
+        "file": {"content": "a", "sizes": [1]},
+        "extra": [[3], {"content": "a", "sizes": [1]}],
+    }
+
+
+def test_a_result_that_would_arrive_changed_is_kept_with_a_warning(caplog):
+    def count() -> tuple[date, dict]: ...
+
+    assert Signature("count", count).encode_result((date(2020, 2, 29), {7: 1})) == b'["2020-02-29",{"7":1}]'
+    assert "the int would arrive as str" in caplog.text
+
+
+@dataclass
+class Draft:
+    number: int = field(init=False)
+
+
+def test_a_field_without_a_value_is_a_type_error():
+    def store(draft: Draft) -> Draft: ...
+
+    with pytest.raises(TypeError, match="no attribute 'number'"):
+        Signature("store", store).encode_arguments([Draft()], {})
+    with pytest.raises(TypeError, match="no attribute 'number'"):
+        Signature("store", store).encode_result(Draft())

@@ -31,36 +31,43 @@ _CONTAINERS: dict[Any, Any] = {
     frozenset: frozenset,
     tuple: tuple,
 }
+_ARRAYS = [kind for kind, arrives_as in _CONTAINERS.items() if arrives_as is not dict]
 _SCALARS: dict[Any, Any] = {
     **{kind: kind for kind in (str, bool, types.NoneType, uuid.UUID)},
     # As for a type checker, a bool is an int, and an int will do for a float. Each arrives as what it was.
     int: int | bool,
     float: Annotated[float | int | bool, pydantic.Field(union_mode="smart")],
-    # Pydantic would also make a Decimal of a number.
-    decimal.Decimal: Annotated[str, pydantic.AfterValidator(pydantic.TypeAdapter(decimal.Decimal).validate_python)],
 }
 # Pydantic writes this in the place of a SecretStr or SecretBytes.
 _MASKED_SECRET = "*" * 10
+
+
+class WouldChange(TypeError):
+    """A value fits its annotation, but would arrive as another value."""
+
+    def __init__(self, message: str, dumped: Any) -> None:
+        super().__init__(message)
+        self.dumped = dumped
 
 
 class Codec:
     """Converts the values of one annotation. Pydantic writes and reads them, in its strict mode."""
 
     def __init__(self, hint: Any) -> None:
-        self._hint = hint
+        self.hint = hint
 
     @functools.cached_property
     def _adapter(self) -> pydantic.TypeAdapter[Any] | None:
         """It is built at the first use, because a dataclass or an alias may refer to itself."""
-        checked = _checked_part(self._hint)
+        checked = _checked_part(self.hint)
         return None if checked is Any else pydantic.TypeAdapter(checked)
 
     def dump(self, value: Any) -> Any:
         """Returns the value in JSON's types, after reading it back to see that it will arrive unchanged."""
         dumped = _in_json_types(value)
         arrived = self.load(dumped)
-        if change := _change(value, arrived, is_annotated=self._adapter is not None):
-            raise TypeError(change)
+        if change := _change(value, arrived, [self.hint]):
+            raise TypeError(change) if self._adapter is None else WouldChange(change, dumped)
         return dumped
 
     def load(self, value: Any) -> Any:
@@ -137,16 +144,16 @@ def _checked_part(hint: Any) -> Any:
         return _read_by(lambda value: kind.model_validate_json(json.dumps(value)))
     if dataclasses.is_dataclass(kind):
         return _read_by(_dataclass_reader(kind))
-    if kind in (datetime.datetime, datetime.date, datetime.time):
-        return Annotated[str, pydantic.AfterValidator(functools.partial(_time, kind))]
+    if kind in (datetime.datetime, datetime.date, datetime.time, decimal.Decimal):
+        return Annotated[str, pydantic.AfterValidator(functools.partial(_parsed, kind))]
     return kind if issubclass(kind, enum.Enum) else _SCALARS.get(kind, Any)
 
 
-def _time(kind: Any, text: str) -> Any:
-    """Pydantic would also take a text of digits for a Unix time."""
+def _parsed(kind: Any, text: str) -> Any:
+    """Pydantic would take a text of digits for a Unix time and a number for a Decimal, and refuse an infinite one."""
     try:
-        return kind.fromisoformat(text)
-    except ValueError:
+        return kind(text) if kind is decimal.Decimal else kind.fromisoformat(text)
+    except (ValueError, decimal.InvalidOperation):
         raise ValueError(f"the text is not a valid {kind.__name__}") from None
 
 
@@ -182,12 +189,18 @@ def _union(members: tuple[Any, ...]) -> Any:
     return Annotated[union, pydantic.Field(union_mode="left_to_right")] if has_choice else union
 
 
-def _dataclass_reader(kind: Any) -> Converter:
-    """Pydantic's own reader would drop unknown fields, and refuse a class that has a field of an unknown type."""
+@functools.lru_cache(1_024)
+def _field_codecs(kind: Any) -> dict[str, Codec]:
+    """Returns the codec of each field of a dataclass."""
     namespace = {kind.__name__: kind}
     for base in reversed(kind.__mro__):
         namespace |= getattr(sys.modules.get(base.__module__), "__dict__", {})
-    readers = {field.name: Codec(resolve(field.type, namespace)).load for field in dataclasses.fields(kind)}
+    return {field.name: Codec(resolve(field.type, namespace)) for field in dataclasses.fields(kind)}
+
+
+def _dataclass_reader(kind: Any) -> Converter:
+    """Pydantic's own reader would drop unknown fields, and refuse a class that has a field of an unknown type."""
+    readers = {name: codec.load for name, codec in _field_codecs(kind).items()}
     computed = [field.name for field in dataclasses.fields(kind) if not field.init]
 
     def read(value: Any) -> Any:
@@ -219,7 +232,10 @@ def _in_json_types(value: Any) -> Any:
             return dict(unknown) if isinstance(unknown, Mapping) else list(unknown)
         raise TypeError(f"a value of the type {type(unknown).__name__} cannot be JSON")
 
-    dumped = pydantic_core.to_jsonable_python(value, by_alias=True, round_trip=True, fallback=other)
+    try:
+        dumped = pydantic_core.to_jsonable_python(value, by_alias=True, round_trip=True, fallback=other)
+    except AttributeError as error:  # A field with init=False may have no value.
+        raise TypeError(str(error)) from None
     if _MASKED_SECRET in repr(dumped) and _has_secret(value):
         raise TypeError("a secret would arrive as asterisks. Send its name instead")
     return dumped
@@ -233,21 +249,35 @@ def _has_secret(value: Any) -> bool:
     return hasattr(value, "get_secret_value")
 
 
-def _change(sent: Any, arrived: Any, is_annotated: bool) -> str | None:
-    """Says how a value would change on its way, apart from the changes that the manual allows."""
-    if sent == arrived or (_has_fields(type(sent)) and isinstance(arrived, dict)):
+def _change(sent: Any, arrived: Any, hints: list[Any]) -> str | None:
+    """Says how a value would change on its way, apart from the changes that the manual allows.
+
+    The hints are the annotations that may apply to the value.
+    """
+    if sent == arrived:
         return None
+    if isinstance(sent, datetime.datetime) and isinstance(arrived, datetime.datetime):
+        # In the hour in which its zone changes the clocks, a time equals no time of another zone.
+        return None if sent.isoformat() == arrived.isoformat() else "the datetime would arrive changed"
+    kind: Any = type(sent)
+    if _has_fields(kind) and kind is type(arrived):
+        return _change_of_fields(sent, arrived)
+    if isinstance(sent, pydantic.BaseModel) and arrived == _in_json_types(sent):
+        return None
+    if dataclasses.is_dataclass(sent) and isinstance(arrived, dict):
+        # The dataclass arrives as plain JSON, in which each field must still fit its own annotation.
+        dumpers = {name: codec.dump for name, codec in _field_codecs(kind).items()}
+        convert_members(_fields(sent), dumpers, unexpected)
+        return None
+    hints = [one for hint in hints for one in _alternatives(hint)]
+    is_annotated_array = any((typing.get_origin(hint) or hint) in _ARRAYS for hint in hints)
+    is_array = isinstance(sent, list | tuple) or (is_annotated_array and isinstance(sent, range | abc.Set))
     pairs: abc.Iterable[tuple[Any, Any]]
-    if _has_fields(type(sent)) and type(sent) is type(arrived):
-        # A class need not define equality, so its fields decide.
-        ours, theirs = _fields(sent), _fields(arrived)
-        changes = ((name, _change(ours[name], theirs.get(name), is_annotated)) for name in ours)
-        return next((f"{name}: {change}" for name, change in changes if change), None)
     if isinstance(sent, Mapping) and isinstance(arrived, dict) and len(sent) == len(arrived):
-        pairs = zip(sent.items(), arrived.items(), strict=True)
-    elif isinstance(sent, list | tuple | range | abc.Set) and isinstance(arrived, abc.Set) and set(sent) == arrived:
+        pairs = zip((*sent, *sent.values()), (*arrived, *arrived.values()), strict=True)
+    elif is_array and isinstance(arrived, abc.Set) and set(sent) == arrived:
         return None
-    elif _is_array(sent, is_annotated) and isinstance(arrived, list | tuple) and len(sent) == len(arrived):
+    elif is_array and isinstance(arrived, list | tuple) and len(sent) == len(arrived):
         pairs = zip(sent, arrived, strict=True)
     elif type(sent) is type(arrived):
         return f"a value of the type {type(sent).__name__} would arrive changed"
@@ -255,11 +285,30 @@ def _change(sent: Any, arrived: Any, is_annotated: bool) -> str | None:
         is_mistaken = _has_fields(type(sent)) and _has_fields(type(arrived))
         advice = "Tell the classes apart with a Literal field" if is_mistaken else "Convert it, or annotate its type"
         return f"the {type(sent).__name__} would arrive as {type(arrived).__name__}. {advice}"
-    return next(filter(None, (_change(one, other, is_annotated) for one, other in pairs)), None)
+    of_members = [parameter for hint in hints for parameter in typing.get_args(hint)]
+    return next(filter(None, (_change(one, other, of_members) for one, other in pairs)), None)
 
 
-def _is_array(value: Any, is_annotated: bool) -> bool:
-    return isinstance(value, list | tuple) or (is_annotated and isinstance(value, range | abc.Set))
+def _change_of_fields(sent: Any, arrived: Any) -> str | None:
+    """A class need not define equality, so its fields decide."""
+    ours, theirs = _fields(sent), _fields(arrived)
+    kind: Any = type(sent)
+    codecs = _field_codecs(kind) if dataclasses.is_dataclass(sent) else {}
+    for name in ours:
+        if change := _change(ours[name], theirs.get(name), [codecs[name].hint] if codecs else []):
+            return f"{name}: {change}"
+    return None
+
+
+def _alternatives(hint: Any) -> list[Any]:
+    """Returns the types for which a union, an alias or a NewType stands."""
+    if hasattr(hint, "__supertype__"):
+        return _alternatives(hint.__supertype__)
+    if type(hint).__name__ == "TypeAliasType":
+        return _alternatives(hint.__value__)
+    if typing.get_origin(hint) in (typing.Union, types.UnionType):
+        return [one for member in typing.get_args(hint) for one in _alternatives(member)]
+    return [hint]
 
 
 def _has_fields(kind: Any) -> bool:

@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 
-from ._codec import Codec, Converter, convert_members, resolve, to_json, unexpected
+from ._codec import Codec, Converter, WouldChange, convert_members, resolve, to_json, unexpected
 from ._transport import log
 
 ARGUMENTS_MAX_BYTES = 1 << 20
@@ -77,6 +77,9 @@ class Signature:
         """The work is done by now, so a wrong annotation must not cost its result."""
         try:
             return convert(result)
+        except WouldChange as error:
+            log.warning("The result of %s is kept, but not exactly: %s", self._name, error)
+            return error.dumped
         except (TypeError, ValueError) as error:
             log.warning("The result of %s does not fit its annotation, and is left as it is: %s", self._name, error)
             return result
