@@ -156,6 +156,23 @@ test("the variables name the servers, the token's file and the authority for TLS
   assert.match(JSON.stringify(await api("GET", `${f.groupPath()}/workers`)), /keptlog-typescript\/\d.*; pid \d+/);
 });
 
+test("https to a server without TLS says so", async (t) => {
+  const f = new Fixture(t);
+  const client = f.client({ url: SERVER.replace("http:", "https:"), retryTimeout: "1s" });
+  await assert.rejects(f.queue({ client }).send("quick"), { code: "tls_failed", message: /uses https/ });
+});
+
+test("a reply that switches to another protocol ends the request", async (t) => {
+  const f = new Fixture(t);
+  const upgrade = "HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: h2c\r\n\r\n";
+  const other = createServer((socket) => socket.once("data", () => socket.end(upgrade))).listen(0, "127.0.0.1");
+  t.after(() => other.close());
+  await once(other, "listening");
+  const client = f.client({ url: `http://127.0.0.1:${(other.address() as AddressInfo).port}`, retryTimeout: "1s" });
+  const job = f.queue({ client }).job("00000000-0000-0000-0000-000000000001");
+  await assert.rejects(job.status(), { code: "no_reply", message: /another protocol/ });
+});
+
 test("a worker moves to the next URL when a proxy without a server answers 404", async (t) => {
   const f = new Fixture(t);
   const proxy = await startProxy(t);

@@ -25,6 +25,11 @@ export function exchange(
     request.on("error", fail);
     const answered = deadline(timeout, () => fail(new Error(`it has not answered within ${timeout} ms`)));
     request.on("close", answered);
+    // Without this listener, a 101 closes the request with neither a response nor an error.
+    request.on("upgrade", (_response, socket) => {
+      socket.destroy();
+      fail(new Error("it has switched to another protocol"));
+    });
     request.on("socket", (socket) => {
       if (request.reusedSocket) return connected();
       const ready = deadline(CONNECT_TIMEOUT, () => fail(new Error(`no connection within ${CONNECT_TIMEOUT} ms`)));

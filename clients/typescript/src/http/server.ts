@@ -77,7 +77,7 @@ export class Server {
   }
 
   #noReply(cause: NodeJS.ErrnoException, hasConnected: boolean): RequestFailed {
-    const isTls = !hasConnected && /CERT|SSL|TLS|UNABLE_TO_/.test(cause.code ?? "");
+    const isTls = !hasConnected && /CERT|SSL|TLS|UNABLE_TO_|^EPROTO$/.test(cause.code ?? "");
     const advice = isTls
       ? " Check that it uses https, and name its authority in caFile or KEPTLOG_CLIENT_CA_FILE."
       : "";

@@ -284,7 +284,8 @@ final class PersistentMachine {
         if (!catalog.uses(Format.MANAGE_JOBS)) {
             // A later result leaves a hole in the dropped offsets, and the previous release knows only one range.
             changes.replaceAll(change -> change instanceof Change.ResultsDropped dropped
-                    ? new Change.ResultsDropped(OffsetRanges.range(0, dropped.offsets().end()))
+                    ? new Change.ResultsDropped(
+                            OffsetRanges.range(0, dropped.offsets().end()))
                     : change);
         } else if (!bodies.isEmpty()) {
             changes.addFirst(new Change.Chained(machine.options().order()));

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import com.google.common.collect.Range;
-import java.util.Set;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.collect.Range;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
@@ -28,6 +27,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.LongFunction;
 import java.util.stream.LongStream;
@@ -297,7 +297,10 @@ class ResultsTest {
                         .filter(record -> !JobCodec.isPage(record.body()))
                         .flatMap(record -> ChangeCodec.decode(record.body()).changes().stream())
                         .filter(Change.ResultsDropped.class::isInstance)
-                        .map(change -> ((Change.ResultsDropped) change).offsets().toRangeSet().asRanges()))
+                        .map(change -> ((Change.ResultsDropped) change)
+                                .offsets()
+                                .toRangeSet()
+                                .asRanges()))
                 .containsOnly(Set.of(Range.closedOpen(0L, 23L)));
         node.kill();
         assertThat(result(1)).isEqualTo("late");
