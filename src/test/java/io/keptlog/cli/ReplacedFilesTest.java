@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpExchange;
@@ -19,6 +18,7 @@ import java.nio.file.Path;
 import java.security.KeyStore;
 import java.time.Duration;
 import java.util.Base64;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -135,8 +135,16 @@ class ReplacedFilesTest {
                             uri,
                             exchange.getRequestBody().readAllBytes(),
                             "Content-Type",
-                            Client.JSON);
-            byte[] body = reply.text().getBytes(UTF_8);
+                            Client.JSON,
+                            "Accept",
+                            Objects.requireNonNullElse(
+                                    exchange.getRequestHeaders().getFirst("Accept"), "*/*"));
+            byte[] body = reply.body();
+            reply.headers().map().forEach((header, values) -> {
+                if (header.matches("(?i)content-type|keptlog-.*")) {
+                    exchange.getResponseHeaders().put(header, values);
+                }
+            });
             refusals.addAndGet(reply.status() == 401 ? 1 : 0);
             reads.addAndGet(uri.contains("/messages") ? 1 : 0);
             exchange.sendResponseHeaders(reply.status(), body.length == 0 ? -1 : body.length);

@@ -2,6 +2,7 @@
 package io.keptlog.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
@@ -145,7 +146,11 @@ class ResetAndSkipTest {
         remind(group.topic());
         root.send("POST", group.topic() + "/events", "1\n".repeat(30_000), "Content-Type", Client.NDJSON)
                 .expect(201);
-        group.fill("a", "b");
+        group.fill("a");
+        // A job shows its time in milliseconds.
+        Instant later = Instant.parse(timeOf(group, 30_002)).plusMillis(1);
+        await().until(() -> Instant.now().isAfter(later));
+        group.fill("b");
 
         group.post("/jobs/skip", "{'before_offset': 4, 'dry_run': true}").has("/count", 2);
         group.post("/jobs/skip", "{'before_offset': 4}").has("/count", 2);

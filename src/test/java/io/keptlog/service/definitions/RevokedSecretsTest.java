@@ -284,7 +284,8 @@ class RevokedSecretsTest extends DefinitionsFixture {
     @Test
     void keysMayShareASecretAndChangeTheirIds() {
         apply(WITHOUT_PASSWORD);
-        String second = "users: {web: {access_keys: {second: {stream: shop, id: %sweb, secret: '${SECRET}'}}}}";
+        String second =
+                "users: {web: {access_keys: {main: {stream: shop, id: KEYweb, secret: '${SECRET}'}, second: {stream: shop, id: %sweb, secret: '${SECRET}'}}}}";
         for (String id : List.of("ONE", "TWO", "ONE")) {
             assertThat(apply(second.formatted(id)).at("/changes")).hasSize(1);
         }
