@@ -136,6 +136,15 @@ class InboxTest extends EventsFixture {
     }
 
     @Test
+    void aGetWithAPathBelowTheUrlIsAnEvent() {
+        String path = inbox("{'name': 'hook'}");
+        RawSocket.send(port, "GET", path + "/", "").expect(200);
+        RawSocket.send(port, "GET", path + "/sms/7/delivered", "").expect(201);
+        read("").has("/events/0/headers/keptlog-path", "/sms/7/delivered");
+        assertThat(payloads()).containsExactly("");
+    }
+
+    @Test
     void anEventWithoutItsKeyIsStoredAndCounted() {
         String path = inbox("{'name': 'hook', 'split': 'lines', 'key_from': '/k'}");
         listed().has("/0/events_without_key", 0);

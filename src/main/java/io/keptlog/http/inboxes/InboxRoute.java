@@ -72,7 +72,7 @@ class InboxRoute implements SecretRoute {
         // Before the reply, so that whoever gets it finds the call in the list.
         activity.called(inbox, null);
         ErrorWriter.observe(request, error -> activity.called(inbox, error));
-        if (isEvent(request)) {
+        if (isEvent(request, below)) {
             admission.admit(
                     access.caller(inbox, secret),
                     FastRoute.Body.EVENTS,
@@ -92,11 +92,11 @@ class InboxRoute implements SecretRoute {
         }
     }
 
-    /** Some senders deliver by GET, with everything in the query. A GET without one only checks that the URL works. */
-    private static boolean isEvent(HttpServletRequest request) {
+    /** Some senders deliver by GET, with everything in the URL. A GET that adds nothing to the inbox's URL only checks that it works. */
+    private static boolean isEvent(HttpServletRequest request, String below) {
         return switch (request.getMethod()) {
             case "POST", "PUT" -> true;
-            case "GET" -> !Strings.isNullOrEmpty(request.getQueryString()) || SendEventsHandler.hasBody(request);
+            case "GET" -> below.length() > 1 || !Strings.isNullOrEmpty(request.getQueryString()) || SendEventsHandler.hasBody(request);
             default -> false;
         };
     }
