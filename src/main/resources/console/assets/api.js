@@ -91,11 +91,14 @@ export const remove = async (at, options) => (await call('DELETE', at, options))
 /** The reasons of a reply's warnings. */
 export const warningsOf = (headers) => [...(headers.get('Keptlog-Warning') ?? '').matchAll(/; reason="([^"]*)"/g)].map(([, reason]) => reason);
 
+/** These routes refuse an ID that is also the name of something else, unless it has a leading zero. */
+const withClearIds = (at) => at.replace(/^\/streams\/(\d+)\/topics\/(\d+)(?=\/(?:events|inboxes|read-links|schedules))/, '/streams/0$1/topics/0$2');
+
 async function send(method, at, token, {body, headers, signal}) {
   const limit = AbortSignal.timeout(TIMEOUT_MILLIS);
   try {
     // Relative to the page, so that a proxy may serve it below a prefix.
-    return await fetch(new URL(`.${at}`, document.baseURI), {
+    return await fetch(new URL(`.${withClearIds(at)}`, document.baseURI), {
       method,
       headers: {
         Accept: 'application/json',

@@ -65,8 +65,7 @@ export function sendJob(at, original) {
       base64: bytes.toBase64(readPayload()),
     };
     const query = task.value.trim() && `?${new URLSearchParams({task: task.value.trim()})}`;
-    // A leading zero tells an ID from a name of the same digits.
-    const topic = at.split('/consumer-groups/')[0].replaceAll(/\/(?=\d+(\/|$))/g, '/0');
+    const topic = at.split('/consumer-groups/')[0];
     const reply = await call('POST', `${topic}/events${query}`, {
       body: {events: [event]},
       headers: {'Content-Type': 'application/vnd.keptlog.events+json'},

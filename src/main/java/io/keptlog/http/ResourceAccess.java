@@ -46,6 +46,16 @@ public class ResourceAccess {
         return at;
     }
 
+    /**
+     * Works like {@link #topic}, and refuses an ambiguous number for every client. It is for the routes that Iggy lacks, and that read events
+     * or set up a sender or a reader of them.
+     */
+    public Topic unambiguousTopic(HttpServletRequest request, TopicCheck check) {
+        Topic at = needs(topic(named(request), check), check);
+        AmbiguousNumbers.refuse(request, catalog.state());
+        return at;
+    }
+
     private void refuseAmbiguousNumbersIfAsked(HttpServletRequest request) {
         if (AmbiguousNumbers.asksForCheck(request)) {
             AmbiguousNumbers.refuse(request, catalog.state());

@@ -293,6 +293,12 @@ class EntrancesTest {
         assertThat(root.send("POST", topics + "1/events", "x").refused(400).text("/reason"))
                 .contains("also the name of a topic", "write 03");
         assertThat(command("tail " + stream + " 1 --no-follow").refusal).contains("also the name of a topic");
+        assertThat(List.of(
+                        root.get(topics + "1/events"),
+                        root.post(topics + "1/read-links", "{}"),
+                        root.post(topics + "1/inboxes", "{'name': 'hook'}"),
+                        root.put(topics + "1/schedules/a", "{'cron': '@yearly', 'payload': 'x'}")))
+                .allSatisfy(reply -> assertThat(reply.refused(400).text("/reason")).contains("write 03"));
         root.send("POST", topics + "03/events", "x").expect(201).has("/confirmations/0/topic_id", 3);
         root.send("POST", topics + "01/events", "x").expect(201).has("/confirmations/0/topic_id", 1);
         root.get(topics + "1").expect(200).has("/id", 1).has("/messages_count", 1);

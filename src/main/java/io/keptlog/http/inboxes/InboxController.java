@@ -73,7 +73,7 @@ public class InboxController {
             description = "Needs manage_topic. Calls through other brokers of a cluster appear within about a minute.")
     @GetMapping
     List<InboxInfo> listInboxes(HttpServletRequest http) {
-        Topic at = resources.topic(http, AccessControl::manageTopic);
+        Topic at = resources.unambiguousTopic(http, AccessControl::manageTopic);
         return inboxes.list(at.stream(), at.topic()).stream()
                 .map(inbox -> info(inbox, null, null))
                 .toList();
@@ -93,7 +93,7 @@ public class InboxController {
             })
     @PostMapping
     InboxInfo createInbox(HttpServletRequest http, @Valid @RequestBody CreateInbox request) {
-        Topic at = resources.topic(http, AccessControl::manageTopic);
+        Topic at = resources.unambiguousTopic(http, AccessControl::manageTopic);
         access.createCredential();
         InboxService.Created created = inboxes.create(
                 at.stream(), at.topic(), request.name(), access.caller().userId(), settings(request));
@@ -130,7 +130,7 @@ public class InboxController {
     @DeleteMapping("/{name}")
     @ResponseStatus(HttpStatus.NO_CONTENT)
     void deleteInbox(HttpServletRequest http, @Parameter(example = "github") @PathVariable("name") String name) {
-        Topic at = resources.topic(http, AccessControl::manageTopic);
+        Topic at = resources.unambiguousTopic(http, AccessControl::manageTopic);
         inboxes.delete(at.stream(), at.topic(), name);
     }
 

@@ -48,7 +48,7 @@ public class ReadLinkController {
     @CatalogUse.Declared(CatalogUse.READ)
     @PostMapping(ApiPaths.TOPIC + "/read-links")
     ReadLink createReadLink(HttpServletRequest http, @RequestBody(required = false) @Nullable CreateReadLink request) {
-        Topic at = resources.topic(http, AccessControl::readMessages);
+        Topic at = resources.unambiguousTopic(http, AccessControl::readMessages);
         OptionText expiry = request == null ? null : request.expiry();
         long expiryMicros = Quantities.micros(expiry == null ? DEFAULT_EXPIRY : expiry.text())
                 .orElseThrow(ReadLinks::invalidExpiry);

@@ -62,7 +62,7 @@ class ReadController {
     @GetMapping("/events")
     void read(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
-        reader.serve(resources.topic(request, AccessControl::readMessages), request, response);
+        reader.serve(resources.unambiguousTopic(request, AccessControl::readMessages), request, response);
     }
 
     @Operation(hidden = true)

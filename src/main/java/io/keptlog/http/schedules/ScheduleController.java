@@ -63,7 +63,7 @@ class ScheduleController {
             description = "Needs read_topic, poll_messages or manage_jobs.")
     @GetMapping
     List<ScheduleInfo> listSchedules(HttpServletRequest http) {
-        Topic at = resources.topic(http, AccessControl::readJobs);
+        Topic at = resources.unambiguousTopic(http, AccessControl::readJobs);
         return schedules.list(at.stream(), at.topic()).stream()
                 .map(ScheduleInfo::of)
                 .toList();
@@ -72,7 +72,7 @@ class ScheduleController {
     @Operation(summary = "Get a schedule", description = "Needs read_topic, poll_messages or manage_jobs.")
     @GetMapping("/{name}")
     ScheduleInfo getSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name) {
-        Topic at = resources.topic(http, AccessControl::readJobs);
+        Topic at = resources.unambiguousTopic(http, AccessControl::readJobs);
         return ScheduleInfo.of(schedules.get(at.stream(), at.topic(), name));
     }
 
@@ -94,7 +94,7 @@ class ScheduleController {
             HttpServletResponse response,
             @Parameter(example = "daily") @PathVariable("name") String name)
             throws IOException {
-        Topic at = resources.topic(http, ScheduleController::manageAndSend);
+        Topic at = resources.unambiguousTopic(http, ScheduleController::manageAndSend);
         SetSchedule request = StrictBody.read(http, json, SetSchedule.class, MEMBERS, List::of);
         ScheduleService.Saved saved = schedules.set(
                 at.stream(),
@@ -119,7 +119,7 @@ class ScheduleController {
     @PostMapping("/{name}/pause")
     ScheduleInfo pauseSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
             throws IOException {
-        Topic at = resources.topic(http, ScheduleController::manageAndSend);
+        Topic at = resources.unambiguousTopic(http, ScheduleController::manageAndSend);
         PauseSchedule request = StrictBody.read(http, json, PauseSchedule.class, List.of("dropped_by"), List::of);
         Declarer declarer = declarer(request.droppedBy(), "dropped_by");
         int userId = access.caller().userId();
@@ -136,7 +136,7 @@ class ScheduleController {
     ScheduleInfo resumeSchedule(
             HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
             throws IOException {
-        Topic at = resources.topic(http, ScheduleController::manageAndSend);
+        Topic at = resources.unambiguousTopic(http, ScheduleController::manageAndSend);
         var unused = StrictBody.object(http, json, List.of(), List::of);
         return ScheduleInfo.of(schedules.setPaused(
                 at.stream(), at.topic(), name, false, access.caller().userId()));
@@ -157,7 +157,7 @@ class ScheduleController {
     @PostMapping("/{name}/run")
     ScheduleJob runSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
             throws IOException {
-        Topic at = resources.topic(http, ScheduleController::manageAndSend);
+        Topic at = resources.unambiguousTopic(http, ScheduleController::manageAndSend);
         var unused = StrictBody.object(http, json, List.of(), List::of);
         return ScheduleJob.of(schedules.runNow(at.stream(), at.topic(), name));
     }
@@ -168,7 +168,7 @@ class ScheduleController {
     @DeleteMapping("/{name}")
     @ResponseStatus(HttpStatus.NO_CONTENT)
     void deleteSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name) {
-        Topic at = resources.topic(http, ScheduleController::manageAndSend);
+        Topic at = resources.unambiguousTopic(http, ScheduleController::manageAndSend);
         schedules.delete(at.stream(), at.topic(), name);
     }
 
