@@ -194,7 +194,7 @@ public final class DefinitionsService {
     }
 
     private static void warnOfPlaceholders(Entry entry, Draft draft) {
-        if (entry.name().contains("${") || entry.name().contains("{{")) {
+        if (entry.hasPlaceholderInName()) {
             draft.warn(entry.place() + ": This name is taken literally, because variables work only in values.");
         }
         entry.members().values().forEach(member -> warnOfPlaceholders(member, draft));

@@ -62,11 +62,18 @@ record Entry(String name, int line, @Nullable String text, String written, Map<S
         return error(ErrorCode.BAD_REQUEST, reason);
     }
 
-    /** For a new stream, topic, group or user. */
-    void requireNameThatIsNoId() {
+    /** Refuses a name that looks like an ID or a variable. Call it only for a new stream, topic, group or user, because stored names stay valid. */
+    void requireClearName() {
         if (located(() -> Identifier.parse(name, "name")) instanceof Identifier.Numeric) {
             throw invalid("Commands and the API would read this name as an ID. Add a letter to it.");
         }
+        if (hasPlaceholderInName()) {
+            throw invalid("Variables work only in values. Write the name itself, or fill it in before you apply the file.");
+        }
+    }
+
+    boolean hasPlaceholderInName() {
+        return name.contains("${") || name.contains("{{");
     }
 
     void requirePermission(boolean held, String permission) {

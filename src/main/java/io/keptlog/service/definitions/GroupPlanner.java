@@ -395,7 +395,7 @@ public final class GroupPlanner {
         }
         if (draft.report(one.resource, old == null, Draft.differences(present, wanted))) {
             if (old == null && group.options().queue() == null) {
-                one.entry.requireNameThatIsNoId();
+                one.entry.requireClearName();
             }
             GroupView view = GroupView.of(after, draft.latest(one.topic), group);
             draft.warnOfChange(

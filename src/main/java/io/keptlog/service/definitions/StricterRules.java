@@ -45,14 +45,14 @@ public final class StricterRules {
     private static void checkStream(Entry stream, @Nullable StreamEntry stored) {
         var queues = new HashSet<>(stream.get(Shape.QUEUES).members().keySet());
         if (stored == null) {
-            stream.requireNameThatIsNoId();
+            stream.requireClearName();
         } else {
             queues.addAll(stored.queues().keySet());
         }
         for (Entry topic : stream.each(Shape.TOPICS)) {
             TopicEntry old = stored == null ? null : stored.findTopic(new Identifier.Name(topic.name()));
             if (old == null && !stream.get(Shape.QUEUES).has(topic.name())) {
-                topic.requireNameThatIsNoId();
+                topic.requireClearName();
             }
             requireUnits(topic.get(Shape.OPTIONS), TOPIC_DURATIONS);
             requireClearTimes(topic, old);
@@ -62,7 +62,7 @@ public final class StricterRules {
                 if (!Strings.isNullOrEmpty(queue)) {
                     queues.add(queue);
                 } else if (old == null || !hasGroup(old, group.name())) {
-                    group.requireNameThatIsNoId();
+                    group.requireClearName();
                 }
             }
         }
@@ -82,7 +82,7 @@ public final class StricterRules {
 
     private static void checkUser(Entry user, @Nullable UserEntry stored, boolean exposesKeys) {
         if (stored == null) {
-            user.requireNameThatIsNoId();
+            user.requireClearName();
         }
         user.each(Shape.TOKENS).forEach(token -> requireUnits(token, List.of(Shape.EXPIRY)));
         for (Entry identity : user.each(Shape.IDENTITIES)) {

@@ -106,7 +106,7 @@ public final class TopicPlanner {
         if (draft.report(resource, old == null, Draft.differences(present, options))) {
             declared.requirePermission(draft.held.on(id).manageStream(), "manage_stream");
             if (old == null) {
-                declared.requireNameThatIsNoId();
+                declared.requireClearName();
             }
             draft.warnOfChange(
                     resource, () -> quorumWarnings.apply(options).stream().map(QuorumPolicy.Warning::text));
@@ -147,7 +147,7 @@ public final class TopicPlanner {
         boolean forQueue =
                 parent.get(Shape.QUEUES).has(name) && !stream.queues().containsKey(name);
         if (!forQueue) {
-            declared.requireNameThatIsNoId();
+            declared.requireClearName();
         }
         Map<String, String> options = options(declared);
         (forQueue ? QueueLifecycle.TOPIC_DEFAULTS : DEFAULTS).options().forEach(options::putIfAbsent);

@@ -76,7 +76,7 @@ public final class UserPlanner {
                 declared.check(mayChange);
             }
             if (old == null) {
-                declared.requireNameThatIsNoId();
+                declared.requireClearName();
             }
             draft.leaves(resource, keysInUse(user, state), declared.members().keySet());
             user = credentials.plan(declared, user, state, draft);

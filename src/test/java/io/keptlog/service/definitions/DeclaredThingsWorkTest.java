@@ -400,7 +400,19 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
     }
 
     @Test
-    void aVariableInANameGetsAWarning() {
+    void aVariableInANewNameIsRefused() {
+        for (String text : List.of(
+                "streams: {'${STAGE}-shop': }",
+                "streams: {shop: {topics: {'{{ name }}': }}}",
+                "streams: {shop: {topics: {orders: {groups: {'${APP}': }}}}}",
+                "users: {'${APP}': {password: '${PASSWORD}'}}")) {
+            assertThat(send(root, file(text), true).refused(400).text("/reason")).contains("only in values");
+        }
+    }
+
+    @Test
+    void aVariableInAnExistingNameGetsAWarning() {
+        root.post("/streams", "{'name': '${STAGE}-" + shop + "'}").expect(200);
         assertThat(warnings(send(root, file("streams:\n  \"${STAGE}-shop\":"), true)))
                 .singleElement()
                 .asString()

@@ -55,8 +55,7 @@ class ExportPropertyTest {
             "a: b",
             "#c",
             "- d",
-            "${E}",
-            "$${F}",
+            "$E",
             "größe",
             "it's",
             "\"",
@@ -74,7 +73,7 @@ class ExportPropertyTest {
 
     /** These may be in a tag, but a file cannot create a name with them. */
     private static final List<String> CONTROLS =
-            List.of("", "0123", "a\tb", "a:\tb\n", "\n\t\n", "\r\n", "\u0085", "\u007F");
+            List.of("", "0123", "${E}", "$${F}", "a\tb", "a:\tb\n", "\n\t\n", "\r\n", "\u0085", "\u007F");
 
     private static final Map<String, List<String>> OF_TOPICS = new TreeMap<>(Map.ofEntries(
             entry("compression_algorithm", List.of("gzip")),
