@@ -207,6 +207,21 @@ class EventCommandsTest {
     }
 
     @Test
+    void aLateLineBreakInACellStopsPipedCsvButNotALog() {
+        String text = "x".repeat(1_000) + "\n";
+        String broken = "1,\"two\nlines\"\n";
+        String topic = root.newTopic(1);
+        for (String options : List.of("--partition 0", "--content-type text/csv")) {
+            CommandRun csv = produce(topic, options, (("id," + text).repeat(3_000) + broken).getBytes(UTF_8));
+            assertThat(csv.exitCode()).isOne();
+            assertThat(csv.err()).contains("Stopped", "line 3001", "--split csv");
+        }
+
+        CommandRun log = produce(topic, "--partition 0", (text.repeat(3_000) + broken).getBytes(UTF_8));
+        assertThat(log.out()).startsWith("3002 messages stored");
+    }
+
+    @Test
     void csvIsSplitByItsRecordsOnRequestAndIsOtherwiseRefused() {
         byte[] csv = "\uFEFF\"id\";note\r\n1;\"two\r\n\r\nlines\"\r\n\r\n2;5\" disk\r".getBytes(UTF_8);
         CommandRun run = assertLikeTheApi("--split csv --key k", "split=csv&key=k", "text/csv; charset=utf-8", csv);

@@ -10,7 +10,8 @@ import java.util.function.Consumer;
 
 /**
  * Passes on an input that is read in blocks and split into lines, and watches for CSV with a line break in a quoted cell. It refuses such an
- * input as long as nothing of it has been sent. Later it only warns, because an endless log may well have two lines that look like that.
+ * input as long as nothing of it has been sent. Later it stops only an input that looks like a table, and otherwise warns, because
+ * an endless log may well have two lines that look like such a cell.
  */
 final class CsvWatch extends FilterInputStream {
     private static final int BLOCK_BYTES = 1 << 16;
@@ -18,7 +19,8 @@ final class CsvWatch extends FilterInputStream {
     private final CsvScanner csv = new CsvScanner();
     private final String source;
     private final Consumer<String> notes;
-    private boolean refuses;
+    private final boolean refuses;
+    private boolean passedOn;
 
     /** @param refuses false if the user has asked for lines */
     CsvWatch(InputStream in, String source, boolean refuses, Consumer<String> notes) {
@@ -40,7 +42,7 @@ final class CsvWatch extends FilterInputStream {
     @Override
     public int read(byte[] into, int offset, int length) throws IOException {
         int count = watch(into, offset, length);
-        refuses = false;
+        passedOn = true;
         return count;
     }
 
@@ -61,8 +63,8 @@ final class CsvWatch extends FilterInputStream {
     }
 
     private void report(String found) throws Misuse {
-        if (refuses) {
-            throw new Misuse("Nothing was sent: a " + found + ". Use --split csv to keep each record whole, or --raw to"
+        if (refuses && (!passedOn || csv.looksLikeTable())) {
+            throw new Misuse((passedOn ? "Stopped: a " : "Nothing was sent: a ") + found + ". Use --split csv to keep each record whole, or --raw to"
                     + " split the bytes at each line feed.");
         }
         notes.accept("Warning: A " + found + ", so its record becomes several messages. For CSV, use --split csv.");

@@ -164,6 +164,11 @@ public final class CsvScanner {
         return firstLineBreak;
     }
 
+    /** Whether the watched text has had no broken quotes, and on average a delimiter in each line. Most logs fail one of these tests. */
+    public boolean looksLikeTable() {
+        return problem == null && delimiters >= lineOfQuote;
+    }
+
     /** A sentence about the first cell that is not CSV, so that the end of its record is uncertain; null if there was none. */
     @Nullable
     String problem() {
