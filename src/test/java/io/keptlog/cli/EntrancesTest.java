@@ -298,7 +298,8 @@ class EntrancesTest {
                         root.post(topics + "1/read-links", "{}"),
                         root.post(topics + "1/inboxes", "{'name': 'hook'}"),
                         root.put(topics + "1/schedules/a", "{'cron': '@yearly', 'payload': 'x'}")))
-                .allSatisfy(reply -> assertThat(reply.refused(400).text("/reason")).contains("write 03"));
+                .allSatisfy(
+                        reply -> assertThat(reply.refused(400).text("/reason")).contains("write 03"));
         root.send("POST", topics + "03/events", "x").expect(201).has("/confirmations/0/topic_id", 3);
         root.send("POST", topics + "01/events", "x").expect(201).has("/confirmations/0/topic_id", 1);
         root.get(topics + "1").expect(200).has("/id", 1).has("/messages_count", 1);

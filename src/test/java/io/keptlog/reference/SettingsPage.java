@@ -30,7 +30,8 @@ final class SettingsPage {
                 Keptlog runs without any setting. Give one on the command line (`--keptlog.flush-age=500ms`), in the environment
                 (`KEPTLOG_FLUSH_AGE=500ms`), or in `application.yaml` or `application.properties`; the first of these that has it wins. If a
                 `keptlog.` or `KEPTLOG_` setting does not exist or has an invalid value, the server says why in one line and does not start. An
-                empty number, time, size or `data-dir` means the default, and the start warns of it.
+                empty number, time or size means the default, and the start warns of it. An empty `data-dir` stops the start, unless the default
+                directory has data.
 
                 Times and sizes take the [units of options](options.md#units), except that `4M` and `4MB` mean 4 MiB. Every time
                 but 0 needs its unit. No setting overrides the durability of a topic.

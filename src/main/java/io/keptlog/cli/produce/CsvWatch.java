@@ -64,7 +64,8 @@ final class CsvWatch extends FilterInputStream {
 
     private void report(String found) throws Misuse {
         if (refuses && (!passedOn || csv.looksLikeTable())) {
-            throw new Misuse((passedOn ? "Stopped: a " : "Nothing was sent: a ") + found + ". Use --split csv to keep each record whole, or --raw to"
+            throw new Misuse((passedOn ? "Stopped: a " : "Nothing was sent: a ") + found
+                    + ". Use --split csv to keep each record whole, or --raw to"
                     + " split the bytes at each line feed.");
         }
         notes.accept("Warning: A " + found + ", so its record becomes several messages. For CSV, use --split csv.");

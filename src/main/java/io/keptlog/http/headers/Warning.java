@@ -21,7 +21,7 @@ public enum Warning {
                     + " copies the topic has."),
     SHORT_EXPIRY(
             "`message_expiry` or a token's `expiry` is less than a second, or `message_expiry` has no unit and is less than an"
-                    + " hour. A number without a unit means microseconds."),
+                    + " hour. Iggy's routes read a number without a unit as microseconds."),
     NUMERIC_NAME(
             "A stream, topic, group or user got a name of digits through one of Iggy's routes. Paths and commands read it as an ID."),
     SENDERS_STOPPED(

@@ -96,7 +96,10 @@ class InboxRoute implements SecretRoute {
     private static boolean isEvent(HttpServletRequest request, String below) {
         return switch (request.getMethod()) {
             case "POST", "PUT" -> true;
-            case "GET" -> below.length() > 1 || !Strings.isNullOrEmpty(request.getQueryString()) || SendEventsHandler.hasBody(request);
+            case "GET" ->
+                below.length() > 1
+                        || !Strings.isNullOrEmpty(request.getQueryString())
+                        || SendEventsHandler.hasBody(request);
             default -> false;
         };
     }

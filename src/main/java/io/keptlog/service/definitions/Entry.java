@@ -68,7 +68,8 @@ record Entry(String name, int line, @Nullable String text, String written, Map<S
             throw invalid("Commands and the API would read this name as an ID. Add a letter to it.");
         }
         if (hasPlaceholderInName()) {
-            throw invalid("Variables work only in values. Write the name itself, or fill it in before you apply the file.");
+            throw invalid(
+                    "Variables work only in values. Write the name itself, or fill it in before you apply the file.");
         }
     }
 

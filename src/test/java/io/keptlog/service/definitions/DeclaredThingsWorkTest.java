@@ -406,7 +406,8 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
                 "streams: {shop: {topics: {'{{ name }}': }}}",
                 "streams: {shop: {topics: {orders: {groups: {'${APP}': }}}}}",
                 "users: {'${APP}': {password: '${PASSWORD}'}}")) {
-            assertThat(send(root, file(text), true).refused(400).text("/reason")).contains("only in values");
+            assertThat(send(root, file(text), true).refused(400).text("/reason"))
+                    .contains("only in values");
         }
     }
 

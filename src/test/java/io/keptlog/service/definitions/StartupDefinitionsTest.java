@@ -82,7 +82,8 @@ class StartupDefinitionsTest extends DefinitionsFixture {
     @Test
     void warningsAreFindingsAlsoWhenTheFileIsNotAppliedAgain() {
         root.post("/streams", "{'name': '" + shop + "'}").expect(200);
-        root.post("/streams/" + shop + "/topics", "{'name': '{{dead}}', 'partitions_count': 1}").expect(200);
+        root.post("/streams/" + shop + "/topics", "{'name': '{{dead}}', 'partitions_count': 1}")
+                .expect(200);
         String text = FILE.replace("0x1F", "'{{dead}}'");
         for (String node : List.of("a", "a", "b")) {
             assertThat(start(node, text).findings()).anySatisfy(finding -> {
