@@ -9592,8 +9592,8 @@ components:
       - name
     CreateReadLink:
       type: object
-      description: "expiry is the link's lifetime: a duration from 1s to 1d, or microseconds.\
-        \ Default 1h."
+      description: "expiry is the link's lifetime: a duration with its unit, from\
+        \ 1s to 1d. Default 1h."
       example:
         expiry: 15m
       properties:

@@ -126,7 +126,7 @@ public final class ReadLinks {
     public static KeptlogException invalidExpiry() {
         return new KeptlogException(
                 ErrorCode.BAD_REQUEST,
-                "'expiry' must be a duration from 1s to 1d, such as \"15m\". A plain number means microseconds.",
+                "'expiry' must be a duration with its unit, from 1s to 1d, such as \"15m\".",
                 "expiry");
     }
 

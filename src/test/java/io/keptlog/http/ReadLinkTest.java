@@ -201,8 +201,8 @@ class ReadLinkTest extends EventsFixture {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"'25h'", "3600", "0", "-1", "'soon'", "18446744073709551615", "true"})
-    void anExpiryOutsideOfTheLimitsIsRefused(String expiry) {
+    @ValueSource(strings = {"'25h'", "3600", "3600000", "0", "-1", "'soon'", "18446744073709551615", "true"})
+    void anExpiryWithoutAUnitOrOutsideOfTheLimitsIsRefused(String expiry) {
         root.post(topic + "/read-links", "{'expiry': " + expiry + "}")
                 .refused(400)
                 .has("/field", "expiry");
@@ -213,6 +213,5 @@ class ReadLinkTest extends EventsFixture {
         long expiryAt = root.send("POST", topic + "/read-links", "").expect(200).number("/expiry_at");
         assertThat(Duration.between(Instant.now(), Instant.ofEpochMilli(expiryAt / 1_000)))
                 .isBetween(Duration.ofMinutes(55), Duration.ofHours(1));
-        root.post(topic + "/read-links", "{'expiry': 60000000}").expect(200);
     }
 }

@@ -17,6 +17,7 @@ import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.media.Schema;
 import io.swagger.v3.oas.annotations.tags.Tag;
 import jakarta.servlet.http.HttpServletRequest;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestBody;
@@ -50,7 +51,8 @@ public class ReadLinkController {
     ReadLink createReadLink(HttpServletRequest http, @RequestBody(required = false) @Nullable CreateReadLink request) {
         Topic at = resources.unambiguousTopic(http, AccessControl::readMessages);
         OptionText expiry = request == null ? null : request.expiry();
-        long expiryMicros = Quantities.micros(expiry == null ? DEFAULT_EXPIRY : expiry.text())
+        long expiryMicros = Quantities.duration(expiry == null ? DEFAULT_EXPIRY : expiry.text())
+                .map(TimeUnit.MICROSECONDS::convert)
                 .orElseThrow(ReadLinks::invalidExpiry);
         TopicEntry topic = catalog.topic(at.stream(), at.topic()).entry();
         ReadLinks.Issued link = links.issue(access.caller(), topic.streamId(), topic.id(), expiryMicros);
@@ -59,7 +61,7 @@ public class ReadLinkController {
     }
 
     @Schema(
-            description = "expiry is the link's lifetime: a duration from 1s to 1d, or microseconds. Default 1h.",
+            description = "expiry is the link's lifetime: a duration with its unit, from 1s to 1d. Default 1h.",
             example = "{\"expiry\": \"15m\"}")
     public record CreateReadLink(@Nullable OptionText expiry) {}
 
