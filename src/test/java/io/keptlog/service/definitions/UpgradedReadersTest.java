@@ -18,6 +18,18 @@ class UpgradedReadersTest extends DefinitionsFixture {
     }
 
     @Test
+    void aFileThatTakesItAwayAgainSaysSoOnce() {
+        String reader = "users: {web: {permissions: {global: {read_streams: true}}}}";
+        apply(reader);
+        Permissions stored = user().permissions();
+        catalog.change(state -> new CatalogChange.PermissionsChanged(user().id(), stored.withPollForReaders(), stored));
+
+        assertThat(warnings(apply(reader))).filteredOn(text -> text.contains("add poll_messages")).hasSize(1);
+        assertThat(user().permissions()).isEqualTo(stored);
+        assertThat(warnings(apply(reader))).noneMatch(text -> text.contains("add poll_messages"));
+    }
+
+    @Test
     void aFileThatDeclaresWhatTheUpgradeHasGivenEndsTheListing() {
         apply("users: {web: {permissions: {global: {read_streams: true}}}}");
         Permissions stored = user().permissions();
