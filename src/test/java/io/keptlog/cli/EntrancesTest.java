@@ -163,10 +163,14 @@ class EntrancesTest {
             for (String value : values(OF_TOPICS, option.key())) {
                 String name = "t" + names++;
                 Map<String, String> options = Map.of(option.key(), value);
+                // Iggy's route has other defaults than our own entrances.
+                var synced =
+                        new HashMap<>(Map.of("durability", "persisted", "consumer_offset_durability", "persisted"));
+                synced.putAll(options);
                 compare(
                         "/topics/" + name,
                         options,
-                        stream -> api("POST", stream, "/topics", Map.of("name", name, "options", options)),
+                        stream -> api("POST", stream, "/topics", Map.of("name", name, "options", synced)),
                         "topic create %s " + name,
                         "{topics: {" + name + ": {options: %s}}}");
                 if (option.updatable()) {

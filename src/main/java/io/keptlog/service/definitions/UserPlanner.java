@@ -244,9 +244,9 @@ public final class UserPlanner {
             throw declared.invalid("The permissions of root cannot be changed. Leave them out.");
         }
         declared.check(() -> draft.applicant.granting().apply(permissions).accept(draft.before));
-        if (user.permissionsBeforeUpgrade() != null
-                && !permissions.equals(permissions.withPollForReaders())) {
-            draft.warn("The user '" + user.username() + "' loses the poll_messages that the upgrade has added, and can then"
+        if (user.permissionsBeforeUpgrade() != null && !permissions.equals(permissions.withPollForReaders())) {
+            draft.warn("The user '" + user.username()
+                    + "' loses the poll_messages that the upgrade has added, and can then"
                     + " neither take nor cancel jobs. If this is a worker, add poll_messages to the file.");
         }
         Sets.difference(wanted.paths(), present.paths()).forEach(path -> differences.add("+" + path));

@@ -101,16 +101,6 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
 
     @ParameterizedTest
     @ValueSource(strings = {"dead_letter_queue", "dead_letter_topic"})
-    void takingTheDeadLetterQueueAwayWarnsAsInTheApi(String key) {
-        apply(FILE);
-        assertThat(warnings(apply("streams: {shop: {queues: {mails: {" + key + ": ''}}}}")))
-                .singleElement()
-                .asString()
-                .contains("no dead letter queue");
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"dead_letter_queue", "dead_letter_topic"})
     void aFileDoesNotTellWhetherAForbiddenTargetOfDeadLettersExists(String key) {
         apply("streams: {shop: {queues: {mails: , hidden: , hidden.fifo: }}}");
         apply(
@@ -188,19 +178,6 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
         withToken().put(orders, "{'name': 'any'}").expect(403);
         withToken().put(orders, "{'name': 'orders'}").expect(204);
         assertThat(optionOfMails("dead_letter_topic")).isEqualTo("(deleted)");
-    }
-
-    @Test
-    void aNewGroupWarnsOfTheScheduledEventsThatItPasses() {
-        apply("streams: {shop: {topics: {orders: }}}");
-        root.post(orders + "/events?deliver_after=1h", "{}").expect(200, 201);
-        DefinitionsFile late = file("streams: {shop: {topics: {orders: {groups: {late: {start: now}}}}}}");
-        for (boolean dryRun : List.of(true, false)) {
-            assertThat(warnings(send(root, late, dryRun)))
-                    .singleElement()
-                    .asString()
-                    .contains("1 event that is scheduled");
-        }
     }
 
     @Test

@@ -24,7 +24,9 @@ class UpgradedReadersTest extends DefinitionsFixture {
         Permissions stored = user().permissions();
         catalog.change(state -> new CatalogChange.PermissionsChanged(user().id(), stored.withPollForReaders(), stored));
 
-        assertThat(warnings(apply(reader))).filteredOn(text -> text.contains("add poll_messages")).hasSize(1);
+        assertThat(warnings(apply(reader)))
+                .filteredOn(text -> text.contains("add poll_messages"))
+                .hasSize(1);
         assertThat(user().permissions()).isEqualTo(stored);
         assertThat(warnings(apply(reader))).noneMatch(text -> text.contains("add poll_messages"));
     }
