@@ -345,9 +345,10 @@ class StaleBrokerTest {
         WorkGroup revoked = group.as(stale.as(tokenOf(user)));
         Object finder = ReflectionTestUtils.getField(paused.context().getBean(ClaimService.class), "finder");
         Object claims = ReflectionTestUtils.getField(paused.context().getBean(BookKeeperStore.class), "claims");
+        Object coordinator = ReflectionTestUtils.getField(claims, "coordinator");
 
         // In the second case, the token is deleted just before the limiter counts the group's leases.
-        revokedAfterCall(hasPermit ? finder : claims, hasPermit ? "router" : "catalog", user, () -> revoked.claim(""))
+        revokedAfterCall(hasPermit ? finder : coordinator, hasPermit ? "router" : "groups", user, () -> revoked.claim(""))
                 .expect(401);
 
         group.claim("").expect(200);
