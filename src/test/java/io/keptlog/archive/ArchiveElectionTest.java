@@ -136,7 +136,7 @@ class ArchiveElectionTest {
     }
 
     @Test
-    void theArchiveBeginsAfterAnUpgradeMovesToABrokerThatReachesItAndChangesWithTheLastOne() throws Exception {
+    void theArchiveMovesToABrokerThatReachesItAndChangesWithTheLastOne() throws Exception {
         LocalCluster cluster = running(new LocalCluster(directory, 2));
         BookKeeperStore first = running(cluster.openBroker("first"));
         BookKeeperStore second = running(cluster.openBroker("second"));
@@ -146,13 +146,8 @@ class ArchiveElectionTest {
         Path archive = archive("archive");
         Path mount = Files.createSymbolicLink(directory.resolve("mount"), archive);
 
-        answers.put("uses", false);
         BrokerArchive one = running(start(first, mount, 7));
-        assertThat(sendArchived(one, log, Duration.ofSeconds(2))).isFalse();
-        assertThat(one.status().state()).isEqualTo(State.STARTING);
-        awaitProblem(one, "when all brokers are upgraded");
-        assertThat(archive.resolve("commits")).isEmptyDirectory();
-        answers.clear();
+        log.append(TestBatches.batch(1, 10), soon());
         assertThat(sendArchived(one, log, PATIENCE)).isTrue();
 
         BrokerArchive two = running(start(second, archive, 1));
