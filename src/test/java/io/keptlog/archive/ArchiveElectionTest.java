@@ -11,7 +11,6 @@ import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.cluster.LocalCluster;
 import io.keptlog.cluster.metadata.ClusterMetadata;
-import io.keptlog.domain.ArchiveStatus.State;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;

@@ -348,7 +348,11 @@ class StaleBrokerTest {
         Object coordinator = ReflectionTestUtils.getField(claims, "coordinator");
 
         // In the second case, the token is deleted just before the limiter counts the group's leases.
-        revokedAfterCall(hasPermit ? finder : coordinator, hasPermit ? "router" : "groups", user, () -> revoked.claim(""))
+        revokedAfterCall(
+                        hasPermit ? finder : coordinator,
+                        hasPermit ? "router" : "groups",
+                        user,
+                        () -> revoked.claim(""))
                 .expect(401);
 
         group.claim("").expect(200);
