@@ -141,6 +141,7 @@ class PackagedCommandsIT {
         environment.put("KEPTLOG_ISSUERS_COMPANY_URL", issuer.url());
         environment.put("KEPTLOG_ISSUERS_COMPANY_AUDIENCE", TestTokens.AUDIENCE);
         environment.put("KEPTLOG_ISSUERS_COMPANY_CONSOLE_CLIENT_ID", "console");
+        environment.put("KEPTLOG_SQS_MASTER_SECRET", "a-made-up-master-secret-for-this-test");
         environment.put("JAVA_OPTS", "-XX:TieredStopAtLevel=1");
 
         Shell.Outcome outcome = PastedCommands.run(
