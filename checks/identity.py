@@ -171,7 +171,7 @@ def with_keycloak(directory: Path, running: contextlib.ExitStack) -> None:
 
     def start(name: str, data: str, *more: str) -> Program:
         started = running.enter_context(keptlog(directory / f"{name}.log", f"--keptlog.data-dir={data}", "--keptlog.access-log=stdout",
-                                                f"--keptlog.archive.url=file://{directory}/archive", *more))
+                                                f"--keptlog.archive.url=file://{directory}/archive", "--keptlog.sqs.master-secret=none", *more))
         await_ready(started)
         return started
 

@@ -84,6 +84,8 @@ class MoveIT {
         url = script.url();
         client = new Client(url);
         Map<String, String> patient = Map.of(
+                "KEPTLOG_SQS_MASTER_SECRET",
+                "a-made-up-master-secret-for-this-test",
                 "KEPTLOG_WRITE_TIMEOUT",
                 "30s",
                 "KEPTLOG_ARCHIVE_WRITE_TIMEOUT",

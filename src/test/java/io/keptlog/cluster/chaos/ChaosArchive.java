@@ -68,7 +68,10 @@ final class ChaosArchive implements AutoCloseable {
     /** A write must end before its client gives up. */
     List<String> settings() {
         return List.of(
-                "--keptlog.archive.url=" + url, "--keptlog.archive.interval=1s", "--keptlog.archive.write-timeout=5s");
+                "--keptlog.archive.url=" + url,
+                "--keptlog.archive.interval=1s",
+                "--keptlog.archive.write-timeout=5s",
+                "--keptlog.sqs.master-secret=none");
     }
 
     void start(List<Client> brokers, long seed) {
