@@ -68,7 +68,7 @@ class DocumentedCommandsIT {
                         .lines()
                         .count();
         assertThat(seen("docs/reference/command-line.md"))
-                .contains("durability persisted, consumer_offset_durability replicated.")
+                .contains("durability persisted, consumer_offset_durability persisted.")
                 .contains(
                         "3 messages stored in garden/weather partition 0, offsets 0 to 2: persisted, in stable storage")
                 .contains(lines + " messages stored in garden/weather partition 0, offsets 3 to " + (lines + 2))
