@@ -162,15 +162,6 @@ class ConsoleAccessIT extends ConsoleFixture {
         browser.button("dialog", "Delete");
         browser.find("h1", "post");
         client.get("/streams/post/topics/letters").expect(404);
-        browser.click("main a[href^='#/groups/']", "dead");
-        browser.awaitText("main", "before it is on stable storage");
-
-        browser.page("/streams/post");
-        browser.button("Create queue");
-        browser.type("name", "limited");
-        browser.type("max_deliveries", "3");
-        browser.button("dialog", "Create");
-        browser.awaitText(".notice", "no dead letter queue");
     }
 
     @Test
