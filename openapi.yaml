@@ -969,6 +969,8 @@ paths:
           $ref: "#/components/responses/Refused406"
         "408":
           $ref: "#/components/responses/Refused408"
+        "409":
+          $ref: "#/components/responses/Refused409"
         "413":
           $ref: "#/components/responses/Refused413"
         "415":
@@ -6650,6 +6652,8 @@ paths:
           $ref: "#/components/responses/Refused404"
         "408":
           $ref: "#/components/responses/Refused408"
+        "409":
+          $ref: "#/components/responses/Refused409"
         "413":
           $ref: "#/components/responses/Refused413"
         "415":
@@ -6703,6 +6707,8 @@ paths:
           $ref: "#/components/responses/Refused403"
         "404":
           $ref: "#/components/responses/Refused404"
+        "409":
+          $ref: "#/components/responses/Refused409"
         "429":
           $ref: "#/components/responses/Refused429"
         "503":

@@ -84,8 +84,13 @@ class OpenApiConfiguration {
             "logout");
 
     /** Operations that the present state of their resource can forbid. */
-    private static final Set<String> MAY_CONFLICT =
-            Set.of("storeConsumerOffset", "deleteConsumerOffset", "resetConsumerGroup");
+    private static final Set<String> MAY_CONFLICT = Set.of(
+            "createPartitions",
+            "deletePartitions",
+            "applyDefinitions",
+            "storeConsumerOffset",
+            "deleteConsumerOffset",
+            "resetConsumerGroup");
 
     /** Operations that read or wait for storage, which can fail or time out with an unknown outcome. */
     private static final Set<String> MAY_FAIL_IN_STORAGE = Set.of(
