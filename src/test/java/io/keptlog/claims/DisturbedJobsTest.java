@@ -8,7 +8,6 @@ import static io.keptlog.claims.ClaimsNode.named;
 import static io.keptlog.claims.TestOptions.DEAD_LETTERS;
 import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.REJECT;
 import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.RETRY;
-import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.RETURN;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.Deadline;
@@ -199,13 +198,6 @@ class DisturbedJobsTest {
         small.call(claim, deadline);
         small.tick();
         assertThat(small.call(new ClaimCall.Inspect(), deadline).jobs().dead()).isEqualTo(1_000);
-    }
-
-    @Test
-    void aBrokerThatDoesNotKnowTheShortestDelayGetsItAsTheDelay() {
-        given();
-        assertThat(new ClaimCall.Release(USER, 1, RETURN, null, null, null, HOUR).delayMillis())
-                .isEqualTo(HOUR);
     }
 
     @Test

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.WorkGroup;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -33,6 +34,16 @@ class ResetAndSkipTest {
 
     private Reply job(WorkGroup group, long offset) {
         return root.get(group.path() + "/jobs/0/" + offset);
+    }
+
+    /** A job shows its time in milliseconds, so each of these gets a millisecond of its own. */
+    private static WorkGroup fillApart(WorkGroup group, String... keys) {
+        for (String key : keys) {
+            long before = System.currentTimeMillis();
+            await().pollInterval(Duration.ofMillis(1)).until(() -> System.currentTimeMillis() > before);
+            group.fill(key);
+        }
+        return group;
     }
 
     private String timeOf(WorkGroup group, long offset) {
@@ -89,7 +100,7 @@ class ResetAndSkipTest {
                 .expect(200);
         group.rejectNext();
         remind(group.topic());
-        group.fill("repeated", "cancelled", "last");
+        fillApart(group, "repeated", "cancelled", "last");
         group.post("/jobs/0/4/cancel", "").has("/state", "skipped");
         assertThat(work(group)).containsExactly(3L, 5L);
         String time = timeOf(group, 3);
@@ -113,7 +124,7 @@ class ResetAndSkipTest {
         if (hasClaimed) {
             group.claim("").expect(204);
         }
-        group.fill("a", "b");
+        fillApart(group, "a", "b");
 
         for (String to : List.of("now", timeOf(group, 1), Instant.now().toString())) {
             assertThat(group.post("/reset", "{'to': '" + to + "'}")
@@ -146,11 +157,7 @@ class ResetAndSkipTest {
         remind(group.topic());
         root.send("POST", group.topic() + "/events", "1\n".repeat(30_000), "Content-Type", Client.NDJSON)
                 .expect(201);
-        group.fill("a");
-        // A job shows its time in milliseconds.
-        Instant later = Instant.parse(timeOf(group, 30_002)).plusMillis(1);
-        await().until(() -> Instant.now().isAfter(later));
-        group.fill("b");
+        fillApart(group, "a", "b");
 
         group.post("/jobs/skip", "{'before_offset': 4, 'dry_run': true}").has("/count", 2);
         group.post("/jobs/skip", "{'before_offset': 4}").has("/count", 2);
@@ -167,7 +174,7 @@ class ResetAndSkipTest {
 
     @Test
     void aGroupThatStoresOffsetsGoesOnDoingSoAfterASkipAndAReset() {
-        WorkGroup group = group("").fill("a", "b", "c");
+        WorkGroup group = fillApart(group(""), "a", "b", "c");
         storeOffset(group, 0).expect(204);
 
         group.post("/jobs/skip", "{'before': 'now'}").has("/count", 2);
