@@ -30,7 +30,11 @@ export function typedIdentity({issuer, claims, anybody}) {
   if (pairs.includes(undefined) || new Map(pairs).size < pairs.length) {
     throw new Error('Write each claim once, as name=value.');
   }
-  return {issuer: issuer.trim(), claims: Object.fromEntries(pairs), ...(anybody !== undefined && {allow_anybody: true})};
+  return {
+    issuer: issuer.trim(),
+    claims: Object.fromEntries(pairs),
+    ...(anybody !== undefined && {allow_anybody: true}),
+  };
 }
 
 export function identitiesCard(at, user, changeable, again) {

@@ -28,9 +28,7 @@ export function jobActions(current, changed) {
   const isLetter = job.source_queue !== undefined;
   // Cancelling and skipping end a waiting job in the same way, so it gets only one of the two buttons.
   const skips = job.state === 'dead' || isLetter;
-  const verbs = hasEnded(job.state)
-    ? []
-    : verbsFor(job.state, allows).filter((verb) => skips || verb.route !== 'skip');
+  const verbs = hasEnded(job.state) ? [] : verbsFor(job.state, allows).filter((verb) => skips || verb.route !== 'skip');
   const decide = (verb) =>
     button(verb.text, () => decideSelected(at, isLetter ? forLetters(verb) : verb, [job], changed), {
       kind: verb.danger ? 'danger-quiet' : 'primary',

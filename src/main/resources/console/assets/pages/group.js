@@ -77,7 +77,9 @@ export async function groupPage({params, query, signal}) {
       actions,
       frame.allows('send_messages') && !hasLetters() && button('Send a job', () => sendJob(at), {picture: ICONS.send}),
       managesJobs && pauseButton(group, at, refresh),
-      managesJobs && !hasLetters() && button('Skip backlog', () => skipBacklog(group, at, refresh), {kind: 'danger-quiet'}),
+      managesJobs &&
+        !hasLetters() &&
+        button('Skip backlog', () => skipBacklog(group, at, refresh), {kind: 'danger-quiet'}),
       manages && button('Reset', () => reset(group, at, refresh), {kind: 'danger-quiet'}),
     );
     update(

@@ -40,7 +40,10 @@ export async function inboxesPage({params, signal, again}) {
     ['Settings', settings],
     ['Sends as', (inbox) => inbox.created_by ?? pill('deleted user', 'bad')],
     ['Last called (UTC)', (inbox) => (inbox.last_called_at === null ? 'never' : seconds(inbox.last_called_at))],
-    ['Events without key', (inbox) => (inbox.events_without_key > 0 ? pill(String(inbox.events_without_key), 'bad') : '0')],
+    [
+      'Events without key',
+      (inbox) => (inbox.events_without_key > 0 ? pill(String(inbox.events_without_key), 'bad') : '0'),
+    ],
     ['Last refusal (UTC)', refusal],
     [
       '',
