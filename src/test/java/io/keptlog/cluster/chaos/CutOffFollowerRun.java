@@ -51,8 +51,13 @@ final class CutOffFollowerRun {
         cluster.startBroker("broker-2", others);
         Client former = cluster.clients().get(0);
         Client next = cluster.clients().get(1);
-        former.createStream("cut");
-        former.createTopic("cut", "topic", PARTITIONS, "persisted");
+        // On a busy machine, a new broker may not have reached its bookies yet.
+        create(former, "/streams", "{'name': 'cut'}");
+        create(
+                former,
+                "/streams/cut/topics",
+                Client.topicJson(
+                        "topic", PARTITIONS, "durability", "persisted", "consumer_offset_durability", "persisted"));
         // Each broker owns some of them.
         for (int partition = 0; partition < PARTITIONS; partition++) {
             int p = partition;
@@ -84,6 +89,14 @@ final class CutOffFollowerRun {
         int readiness = former.get("/actuator/health/readiness").status();
         System.out.println("readiness of the broker that is cut off: " + readiness);
         return readiness == 503 && stale.get() == 0 && fresh.get() + refused.get() > 0;
+    }
+
+    private static void create(Client broker, String path, String json) {
+        Await.until("POST " + path, Duration.ofSeconds(60), () -> {
+            Reply reply = broker.post(path, json);
+            return reply.status() == 200
+                    || (reply.status() == 400 && reply.code().endsWith("_already_exists"));
+        });
     }
 
     private static Reply write(Client broker, int partition) {
