@@ -288,10 +288,10 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
     }
 
     @Test
-    void behindAProxyThatRefusesResultsAndProgressJobsAreStillExtendedAndFinished() {
+    void aProxyThatRefusesProgressCostsNoLeaseAndOneThatRefusesResultsMakesDeadLetters() {
         refuseAsTooLarge("/extend", "progress");
         refuseAsTooLarge("/claims", "results");
-        storeJobs(20);
+        store("a", "b", "c");
         worker().start(event -> {
             event.job().setProgress(1);
             if (event.offset() == 0) {
@@ -300,9 +300,13 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
             event.job().setResult(1);
         });
 
-        for (int offset = 0; offset < 20; offset++) {
-            assertThat(ended(offset).ending()).isEqualTo(JobEnding.DONE);
+        for (int offset = 0; offset < 3; offset++) {
+            JobReport dead = ended(offset);
+            assertThat(dead.state()).isEqualTo(Job.State.DEAD);
+            assertThat(dead.deliveries()).hasValue(1);
+            assertThat(dead.reason()).contains("The result was refused", "413");
         }
-        assertThat(heard).containsExactly("not kept");
+        until(() -> heard.size() >= 3);
+        assertThat(heard).containsExactly("failed 0", "failed 1", "failed 2");
     }
 }

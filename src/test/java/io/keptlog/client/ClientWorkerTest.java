@@ -174,6 +174,19 @@ class ClientWorkerTest extends ClientFixture {
     }
 
     @Test
+    void aTimeoutCountsWhateverTheHandlerThenThrows() {
+        client.admin().createGroup(stream, TOPIC, GROUP, Map.of("max_deliveries", "1"));
+        store("a");
+        worker().handlerTimeout(Duration.ofMillis(50)).start(event -> {
+            seeAndWaitQuietly(event);
+            throw new ReturnException("interrupted");
+        });
+        JobReport dead = direct.admin().awaitJob(stream, TOPIC, GROUP, 0, 0, PATIENCE);
+        assertThat(dead.state()).isEqualTo(Job.State.DEAD);
+        assertThat(dead.reason()).contains("time limit of 50 ms");
+    }
+
+    @Test
     void aShutdownFinishesTheRunningEventAndReturnsTheOthersUncounted() {
         store("a", "b");
         Worker first = worker().maxMessages(2).lease(Duration.ofHours(1)).start(this::seeAndWait);
@@ -391,6 +404,7 @@ class ClientWorkerTest extends ClientFixture {
         worker().concurrency(3)
                 .lease(Duration.ofSeconds(3))
                 .handlerTimeout(Duration.ofMillis(200))
+                .shutdownTimeout(Duration.ofMillis(200))
                 .start(event -> {
                     see(event);
                     if (event.text().equals("hangs")) {

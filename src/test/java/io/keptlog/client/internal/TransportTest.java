@@ -150,8 +150,12 @@ class TransportTest {
     }
 
     private Transport to(URI server, SSLContext tls) {
+        return to(List.of(server), tls);
+    }
+
+    private Transport to(List<URI> servers, SSLContext tls) {
         var transport = new Transport(
-                List.of(server),
+                servers,
                 tls == null ? null : () -> tls,
                 NOBODY,
                 warnings -> {},
@@ -452,6 +456,17 @@ class TransportTest {
                         to(URI.create("https://" + plain.getAuthority()), trust).send(post()))
                 .hasMessageContaining("the server uses http, not https");
         assertThat(heads).isEmpty();
+    }
+
+    @Test
+    void oneBadCertificateDoesNotEndTheRetriesForAServerThatIsAway() throws Exception {
+        URI away = serve("https", Socket::close);
+        URI untrusted = serve("https", always(OK));
+        for (List<URI> servers : List.of(List.of(away, untrusted), List.of(untrusted, away))) {
+            assertThatThrownBy(() -> to(servers, null).send(post()))
+                    .hasMessageContaining("not signed by a trusted CA")
+                    .matches(failure -> Retry.isTransient((IOException) failure));
+        }
     }
 
     @Test

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
@@ -123,15 +124,9 @@ final class Claim {
     /** Tells the listener if the reply to an acknowledgement warns that a result was not kept. */
     void reportWarnings(Answer acknowledged) {
         for (String warning : acknowledged.header("Keptlog-Warning")) {
-            if (warning.contains("result_not_kept")) {
-                resultNotKept(warning);
+            if (warning.contains("result_not_kept") && requests.mayWarnOfResult()) {
+                listener.onResultNotKept(warning);
             }
-        }
-    }
-
-    private void resultNotKept(String why) {
-        if (requests.mayWarnOfResult()) {
-            listener.onResultNotKept(why);
         }
     }
 
@@ -232,10 +227,16 @@ final class Claim {
         Map<String, Object> body = new HashMap<>(members);
         body.put("offsets", settled.stream().map(Event::offset).toList());
         Request request = Request.json("POST", path + call, body, requests.client.requestTimeout());
+        // A firewall may refuse a stack trace, which must not delay the release.
+        Predicate<IOException> mayPass =
+                e -> !(refusesBody(e) && body.containsKey(DETAIL)) && requests.outage.retriesResult(e);
         try {
-            reportWarnings(Retry.runWhile(
-                    Retry.within(SETTLE_MAX, requests.outage::retriesResult),
-                    isRetry -> requests.settle(request, partition)));
+            reportWarnings(Retry.runWhile(Retry.within(SETTLE_MAX, mayPass), isRetry -> {
+                Answer answer = requests.settle(request, partition);
+                // This fails for a proxy's page with the status 200, which confirms nothing.
+                var unused = answer.json();
+                return answer;
+            }));
         } catch (IOException e) {
             if (refusesBody(e) && body.containsKey(RESULTS)) {
                 acknowledgeAfterRefusal(settled, e);
@@ -247,11 +248,12 @@ final class Claim {
         }
     }
 
-    /** The jobs have run, so they are acknowledged in any case. Only the results that the server refuses are left out. */
+    /** Finds the jobs whose results are refused, and makes them dead letters. The others are acknowledged. */
     private void acknowledgeAfterRefusal(List<Event> done, IOException refusal) throws InterruptedException {
         if (done.size() == 1) {
-            settle("/ack", done, Map.of(), true);
-            resultNotKept("The server or a proxy refuses them. " + refusal.getMessage());
+            var rejection = new RejectException("The result was refused. " + refusal.getMessage());
+            fail(done, rejection);
+            listener.onFailure(done.get(0), rejection);
         } else {
             acknowledgeInHalves(done);
         }

@@ -42,7 +42,7 @@ final class Delivery {
                 done += part.size();
             } else if (thrown == null) {
                 return;
-            } else if (result.state() == Lease.State.LOST) {
+            } else if (result.state() != Lease.State.HELD) {
                 fail(done, part.size(), thrown);
             } else {
                 recordFailure(part, thrown);
@@ -88,7 +88,7 @@ final class Delivery {
             List<Event> failedEvents = events.subList(done, done + failed);
             boolean isReturned = failure instanceof ReturnException;
             // A batch that was interrupted names no event. When its lease has run out, its events come one to a claim.
-            if (failed == 1 || !lease.isLost()) {
+            if (failed == 1 || !lease.hasFailed()) {
                 claim.fail(failedEvents, failure);
             }
             if (!isReturned) {

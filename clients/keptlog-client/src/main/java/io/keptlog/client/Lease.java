@@ -2,8 +2,8 @@
 package io.keptlog.client;
 
 import io.keptlog.client.internal.Backoff;
-import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
+import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -13,6 +13,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -34,6 +35,7 @@ final class Lease implements AutoCloseable {
     private final Consumer<Thread> onInterrupt;
 
     private final boolean inBatches;
+    private final Duration stopTimeout;
 
     private final long intervalMillis;
     private final Backoff backoff = new Backoff();
@@ -42,6 +44,7 @@ final class Lease implements AutoCloseable {
     /** One timer for all calls, due by the oldest call's deadline. A timer for each call would cost more than a short job. */
     private @Nullable Future<?> timeout;
 
+    private @Nullable Future<?> givingUp;
     private @Nullable Future<?> extension;
     private Runnable onClose = () -> {};
     private State state = State.HELD;
@@ -50,7 +53,9 @@ final class Lease implements AutoCloseable {
         HELD,
         /** The worker shuts down and cannot wait for the handler. The lease is still extended. */
         STOPPING,
-        /** A handler's time is up, or the server has ended the claim. */
+        /** A handler's time is up. The lease is extended until it has ended, so that the next job of its key does not run beside it. */
+        TIMED_OUT,
+        /** The server has ended the claim, or the worker has given up on a handler that does not stop. */
         LOST,
         CLOSED
     }
@@ -84,6 +89,7 @@ final class Lease implements AutoCloseable {
     /**
      * @param extensions runs each at once, on a thread of its own, so that a stalled partition delays no other lease and no timeout
      * @param inBatches whether the handler takes batches. It is then not interrupted for a cancelled job
+     * @param stopTimeout how long a handler keeps the lease after its time limit
      * @param onInterrupt gets the thread whose handler should stop
      */
     Lease(
@@ -92,6 +98,7 @@ final class Lease implements AutoCloseable {
             Executor extensions,
             OutageNotifier outage,
             boolean inBatches,
+            Duration stopTimeout,
             Consumer<Thread> onInterrupt) {
         this.claim = claim;
         this.timer = timer;
@@ -99,6 +106,7 @@ final class Lease implements AutoCloseable {
         this.outage = outage;
         this.onInterrupt = onInterrupt;
         this.inBatches = inBatches;
+        this.stopTimeout = stopTimeout;
         this.intervalMillis = Math.min(claim.leaseMillis / EXTENSIONS_PER_LEASE, INTERVAL_MAX_MILLIS);
     }
 
@@ -110,7 +118,7 @@ final class Lease implements AutoCloseable {
     }
 
     private synchronized boolean isNeeded() {
-        return state == State.HELD || state == State.STOPPING;
+        return state != State.LOST && state != State.CLOSED;
     }
 
     private synchronized void extendAfter(long millis) {
@@ -134,8 +142,7 @@ final class Lease implements AutoCloseable {
             } else if (isNeeded()) {
                 outage.failed(e);
                 // After a restart a stored claim runs its whole lease again, so an outage alone does not end it.
-                long askedMillis = e instanceof ServerRefused refused ? refused.retryAfterMillis() : 0;
-                extendAfter(Math.max(askedMillis, Math.min(intervalMillis, backoff.nextMillis(null))));
+                extendAfter(Math.min(intervalMillis, backoff.nextMillis(e)));
             }
         } catch (InterruptedException shutDown) {
             Thread.currentThread().interrupt();
@@ -182,9 +189,18 @@ final class Lease implements AutoCloseable {
             claim.reportCancelled(events.get(0));
             return new Result(State.STOPPING, null);
         }
+        if (ended == State.TIMED_OUT) {
+            var timedOut =
+                    new TimeoutException("The handler has passed its time limit of " + limit.toMillis() + " ms.");
+            if (thrown != null) {
+                // Its stack shows where the handler was waiting.
+                timedOut.addSuppressed(thrown);
+            }
+            return new Result(ended, timedOut);
+        }
         if (ended == State.LOST && thrown == null) {
             // A handler that catches its interrupt and returns has not done the work.
-            thrown = new InterruptedException("The handler's time was up, or its claim was lost.");
+            thrown = new InterruptedException("The handler's claim was lost.");
         }
         // A shutdown is not the event's fault.
         return new Result(ended, ended == State.STOPPING ? null : thrown);
@@ -209,7 +225,7 @@ final class Lease implements AutoCloseable {
         return call.state;
     }
 
-    /** Interrupts only the calls that are overdue. The others began a moment later, so they finish or time out within the current lease. */
+    /** Interrupts only the calls that are overdue. The others began a moment later, and get the rest of their time. */
     private synchronized void timeOut() {
         timeout = null;
         for (Call call : calls) {
@@ -219,14 +235,27 @@ final class Lease implements AutoCloseable {
                 return;
             }
             if (call.state == State.HELD) {
-                state = State.LOST;
-                interrupt(call, State.LOST);
+                state = state == State.HELD ? State.TIMED_OUT : state;
+                interrupt(call, State.TIMED_OUT);
+                cancel(givingUp);
+                givingUp = timer.schedule(this::giveUp, stopTimeout.toNanos(), TimeUnit.NANOSECONDS);
             }
         }
     }
 
-    synchronized boolean isLost() {
-        return state == State.LOST;
+    private synchronized void giveUp() {
+        if (!calls.isEmpty()) {
+            state = State.LOST;
+            ClientContext.LOG.log(
+                    Level.ERROR,
+                    "A handler has not stopped after its time limit, so its job is given up and comes again when the lease ends: "
+                            + calls.getFirst().events.get(0));
+        }
+    }
+
+    /** Whether the handlers were interrupted for a time limit or a lost claim. */
+    synchronized boolean hasFailed() {
+        return state == State.TIMED_OUT || state == State.LOST;
     }
 
     synchronized void end(State why) {
@@ -247,6 +276,7 @@ final class Lease implements AutoCloseable {
         state = State.CLOSED;
         cancel(extension);
         cancel(timeout);
+        cancel(givingUp);
         onClose.run();
     }
 

@@ -44,7 +44,7 @@ final class OutageNotifier {
             failed(why);
             return true;
         }
-        return Retry.isTransient(why);
+        return Retry.isTransient(why) || (why instanceof ServerRefused refused && refused.isProxyWithoutServer());
     }
 
     synchronized void failed(IOException why) {

@@ -219,7 +219,7 @@ public final class Worker implements AutoCloseable {
 
     /** Returns null if this thread has nothing left to acknowledge. */
     private @Nullable Done handle(Claim claim) throws InterruptedException {
-        var lease = new Lease(claim, timer, extensions, outage, inBatches, gate::abandon);
+        var lease = new Lease(claim, timer, extensions, outage, inBatches, shutdownTimeout, gate::abandon);
         lease.start(leases);
         if (prefetches && claim.events.size() > 1) {
             var shared = new SharedClaim(claim, lease, prefetchSizer, listener);
@@ -455,13 +455,16 @@ public final class Worker implements AutoCloseable {
             return this;
         }
 
-        /** How long the handler may take for one call. Then it is interrupted, and its lease is no longer extended. The default is 1 h. */
+        /**
+         * How long the handler may take for one call. Then it is interrupted, and the delivery has failed. Its lease is extended until it
+         * ends, but for at most the {@link #shutdownTimeout}. The default is 1 h.
+         */
         public Builder handlerTimeout(Duration timeout) {
             handlerTimeout = Require.positive(timeout, "handlerTimeout");
             return this;
         }
 
-        /** How long {@link Worker#close} waits for running handlers. The default is 30 s. */
+        /** How long {@link Worker#close} waits for running handlers, and how long one keeps its lease after its time limit. The default is 30 s. */
         public Builder shutdownTimeout(Duration timeout) {
             shutdownTimeout = Require.notNegative(timeout, "shutdownTimeout");
             return this;

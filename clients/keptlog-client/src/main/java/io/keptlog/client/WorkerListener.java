@@ -12,8 +12,8 @@ public interface WorkerListener {
     }
 
     /**
-     * The handler has thrown, or was interrupted other than by a shutdown or a cancellation. The event comes again or becomes a dead letter. If a
-     * whole batch has failed, this is its first event.
+     * The handler has thrown, it was interrupted other than by a shutdown or a cancellation, or its result was refused. The event comes again or
+     * becomes a dead letter. If a whole batch has failed, this is its first event.
      */
     default void onFailure(Event event, Throwable failure) {
         ClientContext.LOG.log(

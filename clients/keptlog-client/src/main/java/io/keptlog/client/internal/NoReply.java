@@ -13,7 +13,7 @@ import java.util.function.Predicate;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
-/** No server has answered a request. The cause is the failure at the last one. */
+/** No server has answered a request. The cause is the last failure, if possible one that a retry can mend. */
 public final class NoReply extends IOException {
     NoReply(String message, IOException cause) {
         super(message, cause);

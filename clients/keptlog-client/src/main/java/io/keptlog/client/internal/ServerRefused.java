@@ -22,6 +22,9 @@ public final class ServerRefused extends IOException {
     /** A slow request, too many requests, a proxy without its server, unavailable, timeout, no space. */
     private static final Set<Integer> TRANSIENT = Set.of(408, 429, 502, 503, 504, 507);
 
+    /** A proxy's maintenance page may ask for an hour, but work should go on soon after the server is back. */
+    private static final long RETRY_AFTER_MAX_MILLIS = 30_000;
+
     private final Answer answer;
     private final JsonNode body;
     private final String credentialsOrigin;
@@ -99,6 +102,11 @@ public final class ServerRefused extends IOException {
         return TRANSIENT.contains(status()) && !isCode("partition_fenced");
     }
 
+    /** Whether a proxy has answered in the server's place. It may then use any status, and only its 413 is certainly about the request. */
+    public boolean isProxyWithoutServer() {
+        return code().isEmpty() && status() != HttpURLConnection.HTTP_ENTITY_TOO_LARGE;
+    }
+
     /** Whether Keptlog refuses the credentials, or their user lacks a permission. Another user's claim does not count, because it stays theirs. */
     public boolean isAccessDenied() {
         return isAccessDenied(status(), code())
@@ -132,8 +140,12 @@ public final class ServerRefused extends IOException {
         return status() < 500 || (turnedAway && !code().isEmpty());
     }
 
-    /** The server's Retry-After; 0 when there is none. */
+    /** The reply's Retry-After, but at most 30 s; 0 when there is none. */
     public long retryAfterMillis() {
+        return Math.min(askedMillis(), RETRY_AFTER_MAX_MILLIS);
+    }
+
+    private long askedMillis() {
         String value =
                 answer.header("Retry-After").stream().findFirst().orElse("0").strip();
         if (value.matches("\\d{1,6}")) {
@@ -164,6 +176,10 @@ public final class ServerRefused extends IOException {
         if (!code().isEmpty()) {
             return code() + " (" + status() + "): " + body.path("reason").asString("")
                     + (status() == HttpURLConnection.HTTP_UNAUTHORIZED ? " " + credentialsOrigin : "");
+        }
+        if (status() / 100 == 3 && !answer.header("Location").isEmpty()) {
+            return super.getMessage() + ", a redirect to "
+                    + answer.header("Location").get(0) + ". The client follows no redirects, so correct its URL.";
         }
         // Tomcat rejects plain http on a TLS port itself, with this text.
         boolean needsTls = new String(answer.body(), StandardCharsets.ISO_8859_1).contains("requires TLS");

@@ -72,6 +72,7 @@ public final class Transport implements AutoCloseable {
      */
     public Answer send(Request request) throws IOException, InterruptedException {
         List<String> failures = new ArrayList<>();
+        IOException cause = null;
         for (int index = current.get(); ; index = (index + 1) % bases.size()) {
             String base = bases.get(index);
 
@@ -81,10 +82,12 @@ public final class Transport implements AutoCloseable {
             } catch (IOException e) {
                 passOver(index);
                 failures.add(NoReply.describe(base, e, advice.untrusted()));
+                // One server's bad certificate must not end the retries for another that may come back.
+                cause = cause == null || !NoReply.isTlsMismatch(e) ? e : cause;
                 if (failures.size() == bases.size() || !(request.isSafe() || NoReply.wasNotSent(e))) {
-                    boolean wrongAddress = NoReply.isRefused(e) && !hasAnswered;
+                    boolean wrongAddress = NoReply.isRefused(cause) && !hasAnswered;
                     throw new NoReply(
-                            String.join(" ", failures) + (wrongAddress ? " " + advice.neverReached() : ""), e);
+                            String.join(" ", failures) + (wrongAddress ? " " + advice.neverReached() : ""), cause);
                 }
                 continue;
             }
