@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { type Duration, millis, TIMER_MAX } from "./duration.js";
-import { JobFailed, JobNotFound, RequestFailed, ResultGone, TimeoutError } from "./errors.js";
+import { JobFailed, JobNotFound, KeptlogError, RequestFailed, ResultGone, TimeoutError } from "./errors.js";
 import { isOutage, isRefusal } from "./http/replies.js";
 import { pause, retrying } from "./http/retry.js";
 import { REQUEST_TIMEOUT } from "./http/server.js";
@@ -8,6 +8,7 @@ import { checkOptions } from "./options.js";
 import type { Place, RemoteQueue } from "./remote-queue.js";
 import { Semaphore } from "./semaphore.js";
 import { payloadOf, textOf, type WireJob, type WireSearch } from "./wire.js";
+import { JobContext } from "./worker/context.js";
 
 const OPEN_STATES = ["scheduled", "ready", "held", "running", "retrying"] as const;
 
@@ -102,6 +103,7 @@ export class Job<Result = unknown> {
    * @throws TimeoutError if the job has not ended in time
    * @throws ResultGone if the result has expired
    * @throws JobNotFound
+   * @throws KeptlogError if a handler would wait for a job in one of its own worker's queues
    */
   async result(options: ResultOptions = {}): Promise<Result> {
     checkOptions(options, ["timeout", "signal"], "result");
@@ -159,8 +161,9 @@ export class Job<Result = unknown> {
     given?.addEventListener("abort", abort);
     const giveUp = (): void => end.abort(timedOut("is in an unknown state, because the server has not answered"));
     const timer = timeout + GRACE < TIMER_MAX ? setTimeout(giveUp, timeout + GRACE) : undefined;
+    const mayWait = !JobContext.worksOn(this.#queue);
     const ask = (): Promise<WireJob> => {
-      const wait = Math.min(connections.isCrowded ? CROWDED_WAIT : WAIT, deadline - performance.now());
+      const wait = mayWait ? Math.min(connections.isCrowded ? CROWDED_WAIT : WAIT, deadline - performance.now()) : 0;
       return this.#ask("GET", "", Math.max(0, Math.ceil(wait)), signal);
     };
     try {
@@ -168,6 +171,12 @@ export class Job<Result = unknown> {
         const began = performance.now();
         const job = await retrying(this.#queue.transport.log, policy, () => connections.run(ask, signal));
         if (hasEnded(job)) return job;
+        if (timeout > 0 && !mayWait) {
+          throw new KeptlogError(
+            `A handler must not wait for a job in "${this.#queue.name}", because its own worker would stop once all slots ` +
+              "wait. Use a batch, let that job send the next step, or give it a queue with other workers.",
+          );
+        }
         if (performance.now() >= deadline) throw timedOut(`is still ${job.state}`);
         // A server that is stopping answers at once.
         await pause(Math.min(deadline, began + ROUND_TIME) - performance.now(), signal);

@@ -11,7 +11,10 @@ export interface WorkOptions {
   concurrency?: number | undefined;
   /** Shuts the worker down, as SIGTERM and SIGINT do. */
   signal?: AbortSignal | undefined;
-  /** How long a shutdown waits for running handlers, before it aborts them and gives their jobs back. Default: 30 s. */
+  /**
+   * How long a shutdown waits for running handlers, before it aborts them and gives their jobs back. A handler that has
+   * passed its time limit gets as long to end. Default: 30 s.
+   */
   shutdownTimeout?: Duration | undefined;
   /** Hears of each failed try, for example to report it to an error tracker. The try is also logged. */
   onFailure?: ((error: unknown, job: RunningJob) => unknown) | undefined;

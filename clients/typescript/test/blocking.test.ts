@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // A handler that blocks the event loop would block the test too, so these workers run in other processes.
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import tls from "node:tls";
 import { buildSync } from "esbuild";
 import { api, eventually, Fixture, inState, PATIENCE, temporaryDirectory } from "./support/fixture.js";
 import { inPackage, Program } from "./support/program.js";
@@ -64,14 +66,52 @@ test("a job that arrives for a free slot of a blocked worker goes back uncounted
   unblock();
 });
 
-test("the try of a handler that blocks fails at its time limit, and its late result is ignored", async (t) => {
+test("a handler that blocks beyond its time limit and the shutdown timeout loses its job", async (t) => {
   const f = new Fixture(t);
   const queue = f.queue({ maxDeliveries: 1 });
   const { input, unblock } = blocker(f);
   const job = await queue.send("block briefly", input);
-  Program.start(f, "worker");
+  const worker = Program.start(f, "worker", '{"shutdownTimeout": 100}');
   assert.match((await inState(job, "dead")).reason ?? "", /time limit of 300 ms/);
   unblock();
   await (await queue.send("quick", { n: 1 })).result(PATIENCE);
   assert.equal((await api("GET", f.groupPath())).dead, 1);
+  await worker.printed(/A job has failed.*time limit/);
 });
+
+test("a worker keeps its leases while Node's thread pool is full, although each request needs a name lookup", async (t) => {
+  const f = new Fixture(t);
+  const proxy = await startProxy(t);
+  const pipe = join(temporaryDirectory(t), "pipe");
+  execFileSync("mkfifo", [pipe]);
+  // The keeper's first request needs a new connection, and so does each one after a lost reply.
+  proxy.fault = ({ url }) => (url.endsWith("/extend") && proxy.seen.length % 2 === 0 ? "lose reply" : undefined);
+  const job = await f.queue({ lease: "4s" }).send("fill the thread pool", { pipe });
+  const variables = { KEPTLOG_CLIENT_URL: proxy.url.replace("127.0.0.1", "localhost"), UV_THREADPOOL_SIZE: "4" };
+  await new Program(f, [process.execPath, inPackage("build/programs/worker.js")], variables).printed(/filled/);
+
+  await eventually(() => proxy.seen.filter(({ url }) => url.endsWith("/extend")).length >= 4);
+  const writer = openSync(pipe, "w");
+  t.after(() => closeSync(writer));
+  await job.result(PATIENCE);
+  assert.equal((await job.status()).deliveryCount, 1);
+});
+
+const skip = !("setDefaultCACertificates" in tls) && "this Node cannot change its default authorities";
+for (const how of ["setDefaultCACertificates", "--use-system-ca"]) {
+  test(`the thread that keeps the leases trusts the authorities from ${how}`, { skip }, async (t) => {
+    const f = new Fixture(t);
+    const [key, cert] = [join(temporaryDirectory(t), "key"), join(temporaryDirectory(t), "cert")];
+    const subject = ["-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1"];
+    const ecKey = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", key];
+    execFileSync("openssl", ["req", "-x509", ...ecKey, ...subject, "-out", cert], { stdio: "ignore" });
+    const pem = readFileSync(cert, "utf8");
+    const proxy = await startProxy(t, { key: readFileSync(key), cert: pem });
+    const code = `import tls from "node:tls"; tls.setDefaultCACertificates([${JSON.stringify(pem)}]);`;
+    const flag = how.startsWith("--") ? how : `--import=data:text/javascript,${encodeURIComponent(code)}`;
+    const variables = { KEPTLOG_CLIENT_URL: proxy.url, ...(flag === how && { SSL_CERT_FILE: cert }) };
+    const job = await f.queue().send("slow", { n: 1 });
+    new Program(f, [process.execPath, flag, inPackage("build/programs/worker.js")], variables);
+    assert.equal(await job.result({ timeout: "20s" }), 1);
+  });
+}

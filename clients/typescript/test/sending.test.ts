@@ -205,7 +205,7 @@ test("a schema stops bad input at the sender and at the worker, and the handler 
 
   assert.deepEqual((await stored(f))[0]?.data, { day: "2027-01-04" });
   assert.equal(await good.result(), "2027 200");
-  await assert.rejects(bad.result(), { name: "JobFailed", state: "dead", reason: /schema of report: day: / });
+  assert.match((await bad.status()).reason ?? "", /schema of report: day: /);
 });
 
 test("a program that only sends exits by itself, and so do the children that it forks", async (t) => {

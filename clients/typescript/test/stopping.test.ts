@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { spawnSync } from "node:child_process";
+import { describe, test, type TestContext } from "node:test";
 import { drain } from "keptlog/testing";
 import { eventually, Fixture, PATIENCE } from "./support/fixture.js";
-import { Program } from "./support/program.js";
+import { inPackage, Program } from "./support/program.js";
 import { startProxy } from "./support/proxy.js";
 
 test("at SIGTERM a worker takes no more jobs, finishes its own for a while, and returns the rest uncounted", async (t) => {
@@ -22,13 +23,32 @@ test("at SIGTERM a worker takes no more jobs, finishes its own for a while, and 
   assert.deepEqual([await endless.result(), await waiting.result()], ["here, try 1", "here, try 1"]);
 });
 
-test("SIGTERM still ends a process that something else keeps alive", async (t) => {
-  const f = new Fixture(t);
-  const worker = Program.start(f, "worker");
-  await (await f.queue().send("leak a timer")).result(PATIENCE);
-  worker.child.kill("SIGTERM");
-  assert.equal(await worker.exited, "SIGTERM");
-  assert.match(worker.output, /stopped/);
+void describe("SIGTERM ends a process that something else keeps alive", { concurrency: true }, () => {
+  /** Runs these tasks in a worker that has leaked a timer, and then sends it SIGTERM. */
+  async function terminated(t: TestContext, launcher: string[], ...tasks: string[]) {
+    const f = new Fixture(t);
+    const worker = new Program(f, [...launcher, process.execPath, inPackage("build/programs/worker.js")]);
+    for (const task of ["leak a timer", ...tasks, "terminate"]) await (await f.queue().send(task)).result(PATIENCE);
+    await worker.printed(/stopped/);
+    await eventually(() => worker.child.stdout.closed);
+    return worker;
+  }
+
+  test("by default", async (t) => {
+    assert.equal(await (await terminated(t, [])).exited, "SIGTERM");
+  });
+
+  test("beside signal-exit, whose hooks run", async (t) => {
+    const worker = await terminated(t, [], "use signal-exit");
+    assert.equal(await worker.exited, "SIGTERM");
+    assert.match(worker.output, /stopped\nexit hook/);
+  });
+
+  const asProcessOne = ["--user", "--map-root-user", "--pid", "--kill-child"];
+  const skip = spawnSync("unshare", [...asProcessOne, "true"]).status !== 0 && "unshare cannot make a namespace here";
+  test("as process 1", { skip }, async (t) => {
+    assert.equal(await (await terminated(t, ["unshare", ...asProcessOne])).exited, 143);
+  });
 });
 
 test("a job that kills its workers becomes a dead letter, and its neighbours do not", async (t) => {

@@ -120,8 +120,9 @@ test("at its time limit a handler is aborted and its try fails, even if it never
     signals.push(job.signal);
     return gate().opened;
   });
-  f.work(queue, { concurrency: 1 });
+  f.work(queue, { concurrency: 1, shutdownTimeout: 100 });
   await assert.rejects((await task.send()).result(PATIENCE), { state: "dead", reason: /time limit of 50 ms/ });
+  await eventually(() => f.warningsWith("has not stopped").length === 2);
   assert.deepEqual(
     signals.map((signal) => (signal.reason as Error).name),
     ["TimeoutError", "TimeoutError"],

@@ -7,6 +7,13 @@ export interface Logger {
 
 const REPEAT_AFTER = 60_000;
 const SUBJECTS_MAX = 100;
+/** Only the indented lines of a stack keep their line feeds. */
+const CONTROLS = /(?!\n {4}(?:at|Caused by:) )[\p{Cc}\u2028\u2029]/gu;
+const SHORT_ESCAPES: Record<string, string> = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
+
+function escaped(character: string): string {
+  return SHORT_ESCAPES[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+}
 
 /** Passes warnings to the application's logger, and keeps a lasting problem from flooding it. */
 export class Log {
@@ -18,7 +25,9 @@ export class Log {
     this.#write = write;
   }
 
-  warn(message: string): void {
+  /** Escapes control characters, so that an error's message cannot forge a line of the log or steer a terminal. */
+  warn(text: string): void {
+    const message = text.replace(CONTROLS, escaped);
     try {
       this.#write(message);
     } catch (error) {

@@ -4,6 +4,7 @@ import https from "node:https";
 import tls from "node:tls";
 import { urlToHttpOptions } from "node:url";
 import { KeptlogError, RequestFailed } from "../errors.js";
+import { lookup } from "./addresses.js";
 import { exchange } from "./exchange.js";
 import type { Reply } from "./replies.js";
 
@@ -49,7 +50,7 @@ export class Server {
     const { protocol, hostname, port } = urlToHttpOptions(this.#url);
     const options = { keepAlive: true, timeout: IDLE_TIME };
     this.#agent = protocol === "https:" ? secureAgent(options, certificates) : new http.Agent(options);
-    this.#address = { protocol, hostname, port, agent: this.#agent };
+    this.#address = { protocol, hostname, port, lookup, agent: this.#agent };
   }
 
   /**

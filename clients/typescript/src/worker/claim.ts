@@ -18,6 +18,8 @@ export class Claim {
   readonly since = performance.now();
   /** The running jobs, by their index. */
   readonly executions = new Map<number, Execution>();
+  /** The jobs that have started, by their index. A handler that blocks can end before it hears of its time limit. */
+  readonly started = new Map<number, Execution>();
 
   /** The indexes of the jobs that may start, oldest first. */
   readonly #ready: number[] = [];
@@ -25,7 +27,8 @@ export class Claim {
   readonly #successors = new Map<number, number>();
   readonly #done: Done[] = [];
   readonly #hasGaps: boolean;
-  #started = 0;
+  /** The delivery count from which a try is its job's last. */
+  readonly #lastDelivery: number;
   #resultCharacters = 0;
 
   constructor(
@@ -37,6 +40,9 @@ export class Claim {
     this.cells = new Cells(held.memory);
     this.risk = crashRiskOf(claim);
     this.#hasGaps = claim.gaps.length > 0;
+    // The server knows the present limit, but only says whether any job of the claim has reached it.
+    const counts = claim.last_delivery ? claim.events.map((event) => event.delivery_count ?? 1) : [Infinity];
+    this.#lastDelivery = Math.max(...counts);
     const lastOfKey = new Map<string | undefined, number>();
     this.events.forEach((event, job) => {
       const key = order === "none" ? undefined : order === "key" ? textOf(event.key) : order;
@@ -51,14 +57,15 @@ export class Claim {
     return this.#ready.length > 0;
   }
 
+  isLastDelivery(job: number): boolean {
+    return (this.events[job]?.delivery_count ?? 1) >= this.#lastDelivery;
+  }
+
   /** Returns the index of the next job that may start, or undefined if there is none or the keeper has taken it back. */
   startNext(): number | undefined {
     const job = this.#ready.shift();
     if (job === undefined) return undefined;
-    if (this.cells.start(job, this.source.timeLimitOf(this.events[job] as WireEvent))) {
-      this.#started++;
-      return job;
-    }
+    if (this.cells.start(job, this.source.timeLimitOf(this.events[job] as WireEvent))) return job;
     this.#ready.length = 0;
     this.#recordIfOver();
     return undefined;
@@ -88,7 +95,7 @@ export class Claim {
     if (this.executions.size > 0 || this.hasReadyJobs) return;
     this.source.prefetch.record(
       this.#done.length,
-      this.#started === this.events.length,
+      this.started.size === this.events.length,
       performance.now() - this.since,
     );
   }

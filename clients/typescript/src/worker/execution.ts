@@ -5,16 +5,17 @@ import { validate } from "../schema.js";
 import type { RunningJob, TaskDefinition } from "../task.js";
 import { traced } from "../tracing.js";
 import { payloadOf, TASK_HEADER, textOf, uuidOf, type WireEvent } from "../wire.js";
+import { JobContext } from "./context.js";
 import type { Interruption } from "./messages.js";
-import { failed, type Outcome, putOff, rejected, releaseFor, RETURNED } from "./outcome.js";
+import { failed, type Outcome, putOff, rejected, releaseFor, RETURNED, unwrapped } from "./outcome.js";
 import type { Source } from "./source.js";
 
 const RESULT_MAX_BYTES = 64 << 10;
 const PROGRESS_MAX_BYTES = 1 << 10;
-/** How long a job goes back if the worker does not know its task. Another worker may have newer code. */
-const UNKNOWN_TASK_DELAY = 10_000;
-/** When a job has been due for this long, no deployment explains its unknown task, and its tries begin to count. */
-const UNKNOWN_TASK_PATIENCE = 3_600_000;
+/** How long a job goes back if its task is unknown or its input does not fit. Another worker may have newer code. */
+const UNFIT_DELAY = 10_000;
+/** When such a job has been due for this long, no deployment explains it, and its tries begin to count. */
+const UNFIT_PATIENCE = 3_600_000;
 
 /** The reason of a handler's signal. The names are those that `fetch` and Node's own functions use. */
 const INTERRUPTIONS: Record<Interruption | "shutdown", [message: string, name: string]> = {
@@ -35,22 +36,24 @@ export class Execution {
   readonly #source: Source;
   readonly #listener: ExecutionListener;
   readonly #job: RunningJob;
+  readonly #context: JobContext;
+  #hasFailed = false;
   /** Made when it is first needed, because it costs more than a short job. */
   #controller: AbortController | undefined;
 
-  constructor(event: WireEvent, source: Source, listener: ExecutionListener) {
+  constructor(event: WireEvent, lastDelivery: boolean, source: Source, listener: ExecutionListener) {
     this.#event = event;
     this.#source = source;
     this.#listener = listener;
-    const deliveryCount = event.delivery_count ?? 1;
+    this.#context = new JobContext(source.workerQueues);
     const scheduledFor = textOf(event.headers?.["keptlog-scheduled-for"]);
     const signal = (): AbortSignal => (this.#controller ??= new AbortController()).signal;
     this.#job = {
       id: uuidOf(event),
       task: textOf(event.headers?.[TASK_HEADER]) ?? "",
       key: textOf(event.key),
-      deliveryCount,
-      lastDelivery: source.maxDeliveries > 0 && deliveryCount >= source.maxDeliveries,
+      deliveryCount: event.delivery_count ?? 1,
+      lastDelivery,
       scheduledFor: scheduledFor === undefined ? undefined : new Date(scheduledFor),
       progress: (value) => this.#progress(value),
       get signal() {
@@ -60,7 +63,11 @@ export class Execution {
   }
 
   /** Never throws. */
-  async run(): Promise<Outcome> {
+  run(): Promise<Outcome> {
+    return this.#context.run(() => this.#try());
+  }
+
+  async #try(): Promise<Outcome> {
     const task = this.#source.queue.tasks.get(this.#job.task);
     if (task === undefined) return this.#withoutTask();
     const input = payloadOf(this.#event);
@@ -68,10 +75,13 @@ export class Execution {
     try {
       const outcome = await this.#call(task, input);
       return this.#isInterrupted ? RETURNED : outcome;
-    } catch (thrown) {
+    } catch (error) {
       if (this.#isInterrupted) return RETURNED;
-      if (!(thrown instanceof Snooze)) this.#listener.failure(thrown, this.#job);
+      const thrown = unwrapped(error);
+      if (!(thrown instanceof Snooze)) this.#fail(thrown);
       return releaseFor(thrown, this.#source.minDelay);
+    } finally {
+      this.#context.end();
     }
   }
 
@@ -79,8 +89,26 @@ export class Execution {
   interrupt(why: keyof typeof INTERRUPTIONS): void {
     if (this.#isInterrupted) return;
     const reason = new DOMException(...INTERRUPTIONS[why]);
-    (this.#controller ??= new AbortController()).abort(reason);
-    if (why === "timeLimit" || why === "leaseLost") this.#listener.failure(reason, this.#job);
+    this.#context.run(() => {
+      (this.#controller ??= new AbortController()).abort(reason);
+      if (why === "timeLimit" || why === "leaseLost") this.#fail(reason);
+    });
+  }
+
+  /** Logs that the worker no longer waits for a handler that has passed its time limit. */
+  giveUp(): void {
+    const { task, id } = this.#job;
+    this.#source.log.warn(
+      "A handler has not stopped after its time limit, so its job is given up and may run again beside it: " +
+        `queue=${this.#source.queue.name} task=${JSON.stringify(task)} id=${id}`,
+    );
+  }
+
+  /** Reports the try's first failure. */
+  #fail(error: unknown): void {
+    if (this.#hasFailed) return;
+    this.#hasFailed = true;
+    this.#listener.failure(error, this.#job);
   }
 
   get #isInterrupted(): boolean {
@@ -94,7 +122,7 @@ export class Execution {
     } catch (error) {
       // A schema that throws is a failure like any other, because its check may need a database.
       if (!(error instanceof InvalidInput)) throw error;
-      return this.#reject(error.message);
+      return this.#leaveToNewerCode(`input of ${name}`, error.message);
     }
     const span = { id: this.#job.id, task: name, queue: this.#source.queue.name };
     const result = await traced(this.#event, span, () => handler(input as never, this.#job));
@@ -107,19 +135,23 @@ export class Execution {
 
   #reject(reason: string): Outcome {
     // The reason replaces the error's stack, which would show only the library's code and none of the application's.
-    this.#listener.failure(Object.assign(new Reject(reason), { stack: reason }), this.#job);
+    this.#fail(Object.assign(new Reject(reason), { stack: reason }));
     return rejected(reason);
   }
 
   #withoutTask(): Outcome {
     if (this.#job.task === "") return this.#reject(`The job names no task, because it has no header ${TASK_HEADER}.`);
     const reason = `The worker does not know the task ${JSON.stringify(this.#job.task)}.`;
-    this.#source.log.atTimes("unknown task", `${reason} Its jobs go back to the queue "${this.#source.queue.name}".`);
+    return this.#leaveToNewerCode("unknown task", reason);
+  }
+
+  /** @param subject the log gets one line a minute about it */
+  #leaveToNewerCode(subject: string, reason: string): Outcome {
+    const { log, queue } = this.#source;
+    log.atTimes(subject, `A job goes back to the queue "${queue.name}", in case newer code can run it. ${reason}`);
     const { time, deliver_at = time } = this.#event;
     const dueFor = Date.now() - Math.max(Date.parse(time), Date.parse(deliver_at));
-    return dueFor < UNKNOWN_TASK_PATIENCE
-      ? putOff(reason, UNKNOWN_TASK_DELAY)
-      : failed(reason, `${UNKNOWN_TASK_DELAY}ms`);
+    return dueFor < UNFIT_PATIENCE ? putOff(reason, UNFIT_DELAY) : failed(reason, `${UNFIT_DELAY}ms`);
   }
 
   /** Progress is only for display, so a value that cannot be sent does not fail the job. */

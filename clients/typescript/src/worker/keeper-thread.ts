@@ -2,8 +2,10 @@
 // The program of the keeper's thread. The build bundles it into a text, which keeper.ts runs.
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { RequestFailed } from "../errors.js";
+import { adoptAddresses } from "../http/addresses.js";
 import { Log } from "../http/log.js";
 import { Transport } from "../http/transport.js";
+import { trustAuthorities } from "./authorities.js";
 import { type ClaimRequest, Claims } from "./claims.js";
 import { Lease } from "./lease.js";
 import type { FromKeeper, Held, KeeperSettings, ToKeeper } from "./messages.js";
@@ -16,7 +18,11 @@ const secrets = new Map<number, string>();
 const leases = new Map<string, Lease>();
 let isStopping = false;
 
-const clients = (workerData as KeeperSettings).map((settings, client) => {
+const { clients: clientSettings, addresses, authorities, stopTimeout } = workerData as KeeperSettings;
+adoptAddresses(addresses);
+trustAuthorities(authorities);
+
+const clients = clientSettings.map((settings, client) => {
   const { secret: first } = settings.login;
   const secret = typeof first === "string" ? () => secrets.get(client) ?? first : undefined;
   const log = new Log((message) => post({ type: "warning", client, message }));
@@ -29,8 +35,9 @@ const clients = (workerData as KeeperSettings).map((settings, client) => {
 
 function hold(client: number, held: Held): void {
   const { id } = held;
-  const lease = new Lease(held, clients[client] as Claims, {
+  const lease = new Lease(held, clients[client] as Claims, stopTimeout, {
     interrupt: (job, why) => post({ type: "interrupt", id, job, why }),
+    givenUp: (job) => post({ type: "givenUp", id, job }),
     closed: (byKeeper) => {
       leases.delete(id);
       if (byKeeper) post({ type: "closed", id });
@@ -66,6 +73,8 @@ port.on("message", (message: ToKeeper) => {
       return leases.get(message.id)?.ended(message.job, message.outcome);
     case "secret":
       return void secrets.set(message.client, message.secret);
+    case "authorities":
+      return trustAuthorities(message.authorities);
     case "stop":
       isStopping = true;
       for (const lease of leases.values()) lease.takeOver();

@@ -1,18 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Worker as Thread } from "node:worker_threads";
 import { KeptlogError, messageOf, RequestFailed } from "../errors.js";
+import { rememberHosts } from "../http/addresses.js";
 import { reveal } from "../http/credentials.js";
 import type { Transport, TransportSettings } from "../http/transport.js";
+import { defaultAuthorities } from "./authorities.js";
 import type { ClaimRequest, Claimed } from "./claims.js";
-import type { FromKeeper, Held, Interruption, ToKeeper } from "./messages.js";
+import type { FromKeeper, Held, Interruption, KeeperSettings, ToKeeper } from "./messages.js";
 
 /** The build sets this to the bundled keeper-thread.ts. A file of its own would get lost in an application's bundle. */
 declare const KEEPER_PROGRAM: string;
 
-const SECRET_INTERVAL = 1_000;
+/** How often the thread hears of new secrets and authorities. */
+const UPDATE_INTERVAL = 1_000;
 
 export interface KeeperListener {
   interrupt(id: string, job: number, why: Interruption): void;
+  /** The handler has not ended after its time limit, so the keeper has reported the failure without waiting longer. */
+  givenUp(id: string, job: number): void;
   /** The server has been told the outcome of all jobs of this claim. */
   closed(id: string): void;
   /** The keeper's thread has ended, so no lease is extended any more. */
@@ -34,21 +39,26 @@ export class Keeper {
   readonly #transports: readonly Transport[];
   readonly #listener: KeeperListener;
   readonly #thread: Thread;
-  readonly #secretTimer: NodeJS.Timeout;
+  readonly #updateTimer: NodeJS.Timeout;
+  #authorities: KeeperSettings["authorities"];
   #claiming: { resolve(claimed: Claimed | undefined): void; reject(error: Error): void } | undefined;
 
   /** @param transports the transports of the worker's queues. The thread makes its own from their settings */
-  static async start(transports: readonly Transport[], listener: KeeperListener): Promise<Keeper> {
+  static async start(transports: readonly Transport[], stopTimeout: number, listener: KeeperListener): Promise<Keeper> {
     const copies = transports.map(async ({ settings }): Promise<TransportSettings> => {
       const { secret } = settings.login;
       return { ...settings, login: { ...settings.login, secret: secret && (await reveal(secret)) } };
     });
-    return new Keeper(transports, await Promise.all(copies), listener);
+    const clients = await Promise.all(copies);
+    const addresses = await rememberHosts(clients.flatMap(({ urls }) => urls));
+    const authorities = defaultAuthorities(clients);
+    return new Keeper(transports, { clients, addresses, authorities, stopTimeout }, listener);
   }
 
-  private constructor(transports: readonly Transport[], settings: TransportSettings[], listener: KeeperListener) {
+  private constructor(transports: readonly Transport[], settings: KeeperSettings, listener: KeeperListener) {
     this.#transports = transports;
     this.#listener = listener;
+    this.#authorities = settings.authorities;
     // Without execArgv and NODE_OPTIONS, the application's loaders and instrumentation stay out of this thread.
     const env = { ...process.env, NODE_OPTIONS: "" };
     this.#thread = new Thread(KEEPER_PROGRAM, { eval: true, workerData: settings, execArgv: [], env });
@@ -56,7 +66,10 @@ export class Keeper {
     this.#thread.on("error", (cause) => {
       listener.died(new KeptlogError(`The thread that extends leases has failed: ${messageOf(cause)}`, { cause }));
     });
-    this.#secretTimer = setInterval(() => this.#passSecretsOn(), SECRET_INTERVAL);
+    this.#updateTimer = setInterval(() => {
+      this.#passSecretsOn();
+      this.#passAuthoritiesOn();
+    }, UPDATE_INTERVAL);
   }
 
   /** Tells the keeper of a claim that the main thread has made. */
@@ -75,7 +88,7 @@ export class Keeper {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#secretTimer);
+    clearInterval(this.#updateTimer);
     await this.#thread.terminate();
   }
 
@@ -87,11 +100,19 @@ export class Keeper {
         return this.#claiming?.reject(new RequestFailed(message.message, message.refusal));
       case "interrupt":
         return this.#listener.interrupt(message.id, message.job, message.why);
+      case "givenUp":
+        return this.#listener.givenUp(message.id, message.job);
       case "closed":
         return this.#listener.closed(message.id);
       case "warning":
         return this.#transports[message.client]?.log.warn(message.message);
     }
+  }
+
+  #passAuthoritiesOn(): void {
+    const authorities = defaultAuthorities(this.#transports.map(({ settings }) => settings));
+    if (authorities !== this.#authorities) this.post({ type: "authorities", authorities });
+    this.#authorities = authorities;
   }
 
   /** Another thread cannot call the application's functions, so it gets their values. */

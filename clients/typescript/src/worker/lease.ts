@@ -15,6 +15,7 @@ const EXTENSIONS_PER_LEASE = 3;
 
 export interface LeaseListener {
   interrupt(job: number, why: Interruption): void;
+  givenUp(job: number): void;
   /** @param byKeeper false if the main thread has acknowledged the claim itself */
   closed(byKeeper: boolean): void;
 }
@@ -23,7 +24,10 @@ export interface LeaseListener {
 interface OpenJob {
   readonly offset: number;
   progress?: string;
-  timeLimit?: NodeJS.Timeout;
+  /** Ends at the time limit, and then again when the job must be given up. */
+  timer?: NodeJS.Timeout;
+  /** Set at the time limit. It replaces whatever outcome comes later. */
+  failure?: Outcome;
 }
 
 /**
@@ -35,6 +39,7 @@ export class Lease {
   readonly #held: Held;
   readonly #cells: Cells;
   readonly #claims: Claims;
+  readonly #stopTimeout: number;
   readonly #listener: LeaseListener;
   /** The jobs without an outcome, by their index in the claim. */
   readonly #open: Map<number, OpenJob>;
@@ -46,10 +51,12 @@ export class Lease {
   /** Calls `takeOver` at first, and after that each extension of the lease. */
   #timer: NodeJS.Timeout;
 
-  constructor(held: Held, claims: Claims, listener: LeaseListener) {
+  /** @param stopTimeout how many milliseconds a handler has to end after its time limit */
+  constructor(held: Held, claims: Claims, stopTimeout: number, listener: LeaseListener) {
     this.#held = held;
     this.#cells = new Cells(held.memory);
     this.#claims = claims;
+    this.#stopTimeout = stopTimeout;
     this.#listener = listener;
     this.#open = new Map(held.offsets.map((offset, job) => [job, { offset }]));
     this.#backoff = new Backoff(claims.transport.log);
@@ -76,11 +83,19 @@ export class Lease {
     for (const [job, open] of this.#open) {
       const limit = this.#cells.timeLimit(job);
       if (limit === undefined) continue;
-      open.timeLimit ??= setTimeout(() => {
-        this.#listener.interrupt(job, "timeLimit");
-        this.ended(job, failed(`The handler has passed its time limit of ${limit} ms.`, this.#held.minDelay));
-      }, limit);
+      open.timer ??= setTimeout(() => this.#timeIsUp(job, open, limit), limit);
     }
+  }
+
+  /** The try has failed, but the job keeps its lease while the handler runs, so that limits and order still hold. */
+  #timeIsUp(job: number, open: OpenJob, limit: number): void {
+    const failure = failed(`The handler has passed its time limit of ${limit} ms.`, this.#held.minDelay);
+    open.failure = failure;
+    this.#listener.interrupt(job, "timeLimit");
+    open.timer = setTimeout(() => {
+      this.#listener.givenUp(job);
+      this.ended(job, failure);
+    }, this.#stopTimeout);
   }
 
   progress(job: number, json: string): void {
@@ -98,9 +113,9 @@ export class Lease {
   #record(job: number, outcome: Outcome): void {
     const open = this.#open.get(job);
     if (open === undefined) return;
-    clearTimeout(open.timeLimit);
+    clearTimeout(open.timer);
     this.#open.delete(job);
-    this.#unsettled.push({ offset: open.offset, outcome });
+    this.#unsettled.push({ offset: open.offset, outcome: open.failure ?? outcome });
   }
 
   /** Makes one request at a time, because the server takes the acknowledgements of a key only in their order. */

@@ -38,6 +38,14 @@ export function failed(reason: string, minDelay: string | undefined): Release {
   return { outcome: "retry", reason: beginning(reason, REASON_MAX_BYTES), min_delay: minDelay };
 }
 
+/** `Promise.any` wraps what its promises have thrown. A `Snooze`, `Retry` or `Reject` counts if all of them agree. */
+export function unwrapped(thrown: unknown, depth = 0): unknown {
+  if (!(thrown instanceof AggregateError && Array.isArray(thrown.errors)) || depth === CAUSES_MAX) return thrown;
+  const errors = thrown.errors.map((error) => unwrapped(error, depth + 1));
+  const agree = [Snooze, Retry, Reject].some((kind) => errors.every((error) => error instanceof kind));
+  return agree && errors.length > 0 ? errors[0] : thrown;
+}
+
 /** The release for whatever a handler has thrown. */
 export function releaseFor(thrown: unknown, minDelay: string | undefined): Release {
   if (thrown instanceof Snooze) return putOff(thrown.message, thrown.delay);
@@ -60,7 +68,7 @@ export function releaseFor(thrown: unknown, minDelay: string | undefined): Relea
 export function traceOf(thrown: unknown): string {
   return causesOf(thrown)
     .map((error) => (isError(error) && typeof error.stack === "string" ? error.stack : summaryOf(error)))
-    .join("\nCaused by: ");
+    .join("\n    Caused by: ");
 }
 
 function causesOf(thrown: unknown): unknown[] {

@@ -81,9 +81,15 @@ export class Slots {
 
   interrupt(id: string, job: number, why: Interruption): void {
     const claim = this.#open.get(id);
-    claim?.executions.get(job)?.interrupt(why);
-    // The keeper has already failed this try. The handler may never return, so its slot is free from now on.
-    if (claim !== undefined && why === "timeLimit") this.#end(claim, job, RETURNED);
+    // The keeper fails a try at its time limit even if the handler has ended meanwhile, and that must be reported.
+    (why === "timeLimit" ? claim?.started : claim?.executions)?.get(job)?.interrupt(why);
+  }
+
+  /** Frees the slot of a handler that may never end. The keeper has already reported the failure of its try. */
+  giveUp(id: string, job: number): void {
+    const claim = this.#open.get(id);
+    claim?.started.get(job)?.giveUp();
+    if (claim !== undefined) this.#end(claim, job, RETURNED);
   }
 
   /** Starts no more jobs. The keeper gives back those that are waiting. */
@@ -146,11 +152,12 @@ export class Slots {
 
   #run(claim: Claim, job: number): void {
     const { id } = claim.held;
-    const execution = new Execution(claim.events[job] as WireEvent, claim.source, {
+    const execution = new Execution(claim.events[job] as WireEvent, claim.isLastDelivery(job), claim.source, {
       progress: (json) => this.#listener.post({ type: "progress", id, job, json }),
       failure: (error, running) => this.#listener.failure(error, running, claim),
     });
     claim.executions.set(job, execution);
+    claim.started.set(job, execution);
     this.#running++;
     if (this.#alone?.claim === claim) this.#listener.post({ type: "started", id });
     void execution.run().then((outcome) => this.#end(claim, job, outcome));

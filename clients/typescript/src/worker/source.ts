@@ -4,7 +4,7 @@ import { RequestFailed } from "../errors.js";
 import type { Log } from "../http/log.js";
 import { Backoff, pause } from "../http/retry.js";
 import type { Queue } from "../queue.js";
-import type { Place } from "../remote-queue.js";
+import type { Place, RemoteQueue } from "../remote-queue.js";
 import { TASK_HEADER, textOf, type WireEvent } from "../wire.js";
 import type { ClaimRequest, Claims } from "./claims.js";
 import { Prefetch } from "./prefetch.js";
@@ -15,22 +15,21 @@ export class Source {
   readonly prefetch = new Prefetch();
   /** The least pause before a retry, if the queue has no back-off. A job that always fails would otherwise spin. */
   readonly minDelay: string | undefined;
-  /** The queue's limit of deliveries, or 0 if it has none. */
-  readonly maxDeliveries: number;
   readonly #groupPath: string;
   readonly #backoff: Backoff;
   /** After a failed claim, the next one waits until this time, by `performance.now()`. */
   #retryAt = 0;
   #waiting: Promise<void> | undefined;
 
+  /** @param workerQueues all queues of the worker, including this one */
   constructor(
     readonly queue: Queue,
     readonly claims: Claims,
     place: Place,
+    readonly workerQueues: readonly RemoteQueue[],
   ) {
     this.log = claims.transport.log;
     this.minDelay = parseDuration(place.options.backoff ?? "") > 0 ? undefined : "1s";
-    this.maxDeliveries = Number(place.options.max_deliveries);
     this.#groupPath = place.groupPath;
     this.#backoff = new Backoff(this.log);
   }

@@ -6,6 +6,7 @@ import type { Queue } from "../queue.js";
 import type { RunningJob } from "../task.js";
 import { Claim } from "./claim.js";
 import { type Claimed, Claims, type Finished } from "./claims.js";
+import { refuseDuplicates } from "./duplicates.js";
 import { Keeper, type KeeperListener } from "./keeper.js";
 import { traceOf } from "./outcome.js";
 import { setUp } from "./set-up.js";
@@ -28,8 +29,8 @@ const EMPTY_ROUND_TIME = 100;
 /** How long the requests that give jobs back may take after the shutdown timeout. */
 const GRACE = 5_000;
 
-/** The number of workers in this process. */
-let workers = 0;
+/** The workers of this process. */
+const workers = new Set<Worker>();
 
 /** Claims jobs from its queues whenever its slots want some, from its start until its shutdown is complete. */
 export class Worker {
@@ -56,7 +57,8 @@ export class Worker {
     this.#slots = new Slots(settings.concurrency, {
       post: (message) => this.#keeper?.post(message),
       failure: (error, job, claim) => void this.#report(error, job, claim.source),
-      canAcknowledge: () => queues.length === 1 && workers === 1 && this.#wakeUp !== undefined && !this.#isStopping,
+      canAcknowledge: () =>
+        queues.length === 1 && workers.size === 1 && this.#wakeUp !== undefined && !this.#isStopping,
       finished: (claim) => (this.#finished = claim),
       settled: () => this.#wakeUp?.(),
     });
@@ -64,7 +66,9 @@ export class Worker {
 
   /** Returns after the shutdown. If the server refuses the worker for good, it shuts down and throws that refusal. */
   async run(): Promise<void> {
-    workers++;
+    const others = [...workers].flatMap((other) => (other.#isStopping ? [] : other.#queues));
+    refuseDuplicates(this.#queues, others);
+    workers.add(this);
     try {
       await this.#claimJobs(await this.#start());
     } catch (error) {
@@ -73,7 +77,7 @@ export class Worker {
       this.stop();
       await this.#until(() => this.#slots.openClaims === 0);
       clearTimeout(this.#shutdownTimer);
-      workers--;
+      workers.delete(this);
       await this.#keeper?.close();
     }
     if (this.#keeperFailure !== undefined) throw this.#keeperFailure;
@@ -102,18 +106,20 @@ export class Worker {
 
   async #start(): Promise<Source[]> {
     const { signal } = this.#stopping;
-    const { drains } = this.#settings;
+    const { drains, shutdownTimeout } = this.#settings;
     // A test should fail soon if its server is away. A real worker waits for it.
     const policy = { deadline: drains ? performance.now() + GRACE : Infinity, mayPass: isOutage, signal };
     const sources: Source[] = [];
+    const remotes = this.#queues.map((queue) => queue.remote);
     for (const queue of this.#queues) {
       const { transport } = queue.remote;
       const place = await retrying(transport.log, policy, () => setUp(queue, !drains, signal));
-      sources.push(new Source(queue, new Claims(transport, this.#ended.signal), place));
+      sources.push(new Source(queue, new Claims(transport, this.#ended.signal), place, remotes));
     }
     const transports = [...new Set(sources.map((source) => source.claims.transport))];
     const listener: KeeperListener = {
       interrupt: (id, job, why) => this.#slots.interrupt(id, job, why),
+      givenUp: (id, job) => this.#slots.giveUp(id, job),
       closed: (id) => this.#slots.close(id),
       died: (error) => {
         this.#keeperFailure = error;
@@ -122,7 +128,8 @@ export class Worker {
         this.#ended.abort();
       },
     };
-    this.#keeper = await retrying((sources[0] as Source).log, policy, () => Keeper.start(transports, listener));
+    const start = (): Promise<Keeper> => Keeper.start(transports, shutdownTimeout, listener);
+    this.#keeper = await retrying((sources[0] as Source).log, policy, start);
     return sources;
   }
 
@@ -172,7 +179,7 @@ export class Worker {
     const finished = this.#finished;
     this.#finished = undefined;
     // A handler may block this thread before it has read the reply, and so may a handler of another worker.
-    if (finished === undefined && (this.#slots.openClaims > 0 || workers > 1)) {
+    if (finished === undefined && (this.#slots.openClaims > 0 || workers.size > 1)) {
       return abortable(keeper.claim(source.claims.transport, request), this.#ended.signal);
     }
     const claimed = await source.claims.claim(request, finished);
@@ -189,13 +196,12 @@ export class Worker {
 
   async #report(error: unknown, job: RunningJob, { log, queue }: Source): Promise<void> {
     const task = JSON.stringify(job.task);
-    log.warn(
-      `A job has failed: queue=${queue.name} task=${task} id=${job.id} try=${job.deliveryCount}\n${traceOf(error)}`,
-    );
+    const fields = `queue=${queue.name} task=${task} id=${job.id} try=${job.deliveryCount}`;
+    log.warn(`A job has failed: ${fields} error=${traceOf(error)}`);
     try {
       await this.#settings.onFailure?.(error, job);
     } catch (thrown) {
-      log.warn(`onFailure has thrown an error.\n${traceOf(thrown)}`);
+      log.warn(`onFailure has thrown an error: ${traceOf(thrown)}`);
     }
   }
 }

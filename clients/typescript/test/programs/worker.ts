@@ -2,8 +2,10 @@
 // A worker for the tests that block it, signal it or kill it. Its argument is the JSON of its options.
 import { once } from "node:events";
 import { existsSync, writeSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Queue, type WorkOptions } from "keptlog";
+import { onExit } from "signal-exit";
 
 const queue = new Queue("jobs");
 
@@ -51,5 +53,16 @@ queue.task("kill", async () => {
 });
 
 queue.task("leak a timer", () => void setInterval(() => undefined, 1_000));
+
+queue.task("terminate", () => void process.kill(process.pid, "SIGTERM"));
+
+queue.task("use signal-exit", () => void onExit(() => void print("exit hook")));
+
+// Opening a named pipe occupies a thread of Node's pool until somebody opens its other end.
+queue.task("fill the thread pool", async ({ pipe }: { pipe: string }) => {
+  const reads = Array.from({ length: 4 }, () => open(pipe, "r"));
+  print("filled");
+  for (const file of await Promise.all(reads)) await file.close();
+});
 
 void queue.work(JSON.parse(process.argv[2] ?? "{}") as WorkOptions).then(() => print("stopped"));

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
+import type { RemoteQueue } from "../remote-queue.js";
+
+/** The context in which the library was loaded. Neither a handler nor the caller of `work` can change it. */
+const clean = new AsyncResource("Keptlog");
+const current = new AsyncLocalStorage<JobContext>();
+
+/** The asynchronous context of one try. It begins without the values that others have put into an `AsyncLocalStorage`. */
+export class JobContext {
+  // Each try needs a resource of its own, because `enterWith` changes the resource in which it is called.
+  readonly #resource = clean.runInAsyncScope(() => new AsyncResource("KeptlogJob"));
+  #queues: readonly RemoteQueue[];
+
+  /** @param queues all queues of the job's worker */
+  constructor(queues: readonly RemoteQueue[]) {
+    this.#queues = queues;
+  }
+
+  /** Whether the caller is a running handler whose worker takes jobs from this queue. */
+  static worksOn(queue: RemoteQueue): boolean {
+    const context = current.getStore();
+    return context !== undefined && context.#queues.some((own) => isSameQueue(own, queue));
+  }
+
+  run<Value>(action: () => Value): Value {
+    return this.#resource.runInAsyncScope(() => {
+      current.enterWith(this);
+      return action();
+    });
+  }
+
+  /** Timers and promises that the handler has left behind keep this context, but they occupy no slot. */
+  end(): void {
+    this.#queues = [];
+  }
+}
+
+/** Whether two objects stand for one queue, as far as their clients' URLs tell. */
+export function isSameQueue(one: RemoteQueue, other: RemoteQueue): boolean {
+  if (one.name !== other.name || one.stream !== other.stream) return false;
+  return urlsOf(one).some((url) => urlsOf(other).includes(url));
+}
+
+function urlsOf({ transport }: RemoteQueue): string[] {
+  return transport.settings.urls.map((url) => new URL(url).href);
+}
