@@ -73,8 +73,8 @@ def test_annotated_values_come_back_as_they_were_sent(keptlog_server, queue):
         (("a",), {"width": "wide"}, "width: Input should be a valid integer"),
         (("a",), {"mode": "slow"}, "mode: Input should be 'fast'"),
         (("a",), {"extra": {1}}, "extra: the set would arrive as list"),
-        (("a",), {"extra": math.nan}, "extra: a value of the type float would arrive changed"),
-        (("\ud800",), {}, "url: Invalid JSON"),
+        (("a",), {"extra": math.nan}, "extra: JSON has no NaN"),
+        (("\ud800",), {}, "surrogates not allowed"),
         (("a",), {"width": 1.0}, "width: Input should be a valid integer"),
         ((uuid.UUID(int=0),), {}, "url: the UUID would arrive as str"),
         (("a",), {"extra": {7: "pear"}}, "extra: the int would arrive as str"),
@@ -93,7 +93,9 @@ def test_unfit_arguments_fail_before_any_request(proxy, args, kwargs, problem):
 
 
 @pytest.mark.parametrize(
-    ("result", "reason"), [(object(), "cannot be JSON"), ("x" * 2**16, "the limit is 65,536")], ids=["object", "large"]
+    ("result", "reason"),
+    [(object(), "cannot be JSON"), ("x" * 2**16, "the limit is 65,536"), ({7: 1, "7": 2}, "one would be lost")],
+    ids=["object", "large", "loss"],
 )
 def test_a_result_that_cannot_be_stored_is_a_dead_letter_at_once(keptlog_server, queue, result, reason):
     job = queue.task(name="t")(lambda: result).send()
@@ -293,8 +295,8 @@ def test_a_time_is_sent_also_in_the_hour_in_which_the_clocks_change(at):
 
     signature = Signature("remind", remind)
 
-    assert json.loads(signature.encode_arguments([at], {})) == {"at": at.isoformat()}
-    assert json.loads(signature.encode_result(at)) == at.isoformat()
+    assert json.loads(signature.encode_arguments([at], {})) == {"at": f"{at.isoformat()}[Europe/Vienna]"}
+    assert signature.decode_result(json.loads(signature.encode_result(at))).isoformat() == at.isoformat()
 
 
 def test_an_infinite_decimal_arrives():

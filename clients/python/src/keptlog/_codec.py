@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Turns arguments and results into JSON and back, as their annotations say. No name from a message is ever imported."""
+"""Turns arguments and results into JSON and back, as their annotations say. No name from a message is ever imported.
+
+A value is written, read back, and compared with what was read. So the sender knows how it will arrive.
+"""
 
 import contextlib
 import dataclasses
@@ -7,68 +10,84 @@ import datetime
 import decimal
 import enum
 import functools
-import inspect
 import json
-import sys
+import marshal
+import math
 import types
 import typing
 import uuid
 from collections import abc
-from collections.abc import Callable, Mapping
-from typing import Annotated, Any, TypeAlias
+from collections.abc import Callable, Iterator, Mapping
+from typing import Annotated, Any, NamedTuple, TypeAlias
 
 import pydantic
 import pydantic_core
 
+from . import _models, _times
+from ._hints import CONTAINERS, Hints, field_hints, fields, has_fields, is_named_tuple, origin
+
 Converter: TypeAlias = Callable[[Any], Any]
 """Converts a value in one direction, and raises TypeError or ValueError if it does not fit."""
 
-# Each container's annotation, and the class in which its values arrive.
-_CONTAINERS: dict[Any, Any] = {
-    **dict.fromkeys((list, abc.Sequence, abc.Collection, abc.Iterable), list),
-    **dict.fromkeys((set, abc.Set), set),
-    **dict.fromkeys((dict, abc.Mapping, abc.MutableMapping), dict),
-    frozenset: frozenset,
-    tuple: tuple,
-}
-_ARRAYS = [kind for kind, arrives_as in _CONTAINERS.items() if arrives_as is not dict]
+_JSON_SCALARS = frozenset((str, int, float, bool, types.NoneType))
 _SCALARS: dict[Any, Any] = {
     **{kind: kind for kind in (str, bool, types.NoneType, uuid.UUID)},
     # As for a type checker, a bool is an int, and an int will do for a float. Each arrives as what it was.
     int: int | bool,
     float: Annotated[float | int | bool, pydantic.Field(union_mode="smart")],
 }
-# Pydantic writes this in the place of a SecretStr or SecretBytes.
-_MASKED_SECRET = "*" * 10
+_NO_HINTS = Hints()
 
 
-class WouldChange(TypeError):
-    """A value fits its annotation, but would arrive as another value."""
+class Change(NamedTuple):
+    """A way in which a value would arrive otherwise than it was sent."""
 
-    def __init__(self, message: str, dumped: Any) -> None:
-        super().__init__(message)
-        self.dumped = dumped
+    text: str
+    is_loss: bool
+    """False if only a type changes, as from a set to a list."""
+
+    def within(self, name: str) -> "Change":
+        return Change(f"{name}: {self.text}", self.is_loss)
 
 
 class Codec:
-    """Converts the values of one annotation. Pydantic writes and reads them, in its strict mode."""
+    """Converts the values of one annotation. Pydantic reads them, in its strict mode."""
 
     def __init__(self, hint: Any) -> None:
-        self.hint = hint
+        self._hint = hint
+
+    @functools.cached_property
+    def hints(self) -> Hints:
+        return Hints(self._hint)
 
     @functools.cached_property
     def _adapter(self) -> pydantic.TypeAdapter[Any] | None:
         """It is built at the first use, because a dataclass or an alias may refer to itself."""
-        checked = _checked_part(self.hint)
+        checked = _checked_part(self._hint)
         return None if checked is Any else pydantic.TypeAdapter(checked)
 
     def dump(self, value: Any) -> Any:
-        """Returns the value in JSON's types, after reading it back to see that it will arrive unchanged."""
-        dumped = _in_json_types(value)
-        arrived = self.load(dumped)
-        if change := _change(value, arrived, [self.hint]):
-            raise TypeError(change) if self._adapter is None else WouldChange(change, dumped)
-        return dumped
+        """Returns the value in JSON's types, or raises TypeError if it would not arrive unchanged."""
+        if type(value) in _JSON_SCALARS and (self._hint is type(value) or self._hint is Any):
+            return value
+        written, change = self.try_out(value)
+        if change:
+            raise TypeError(change.text)
+        return written
+
+    def try_out(self, value: Any) -> tuple[Any, Change | None]:
+        """Returns the value in JSON's types with its worst change. It raises TypeError if the value cannot be JSON."""
+        try:
+            written = _write(value, self.hints, omits_defaults=False)
+            change = self._worst_change(value, written)
+            if change:
+                # A model does not validate its defaults, so it may refuse or change one that is sent.
+                shorter = _write(value, self.hints, omits_defaults=True)
+                if shorter != written and not self._worst_change(value, shorter):
+                    return shorter, None
+            return written, change
+        except RecursionError:
+            raise TypeError("the value contains itself, or is nested too deeply") from None
 
     def load(self, value: Any) -> Any:
         if self._adapter is None:
@@ -79,12 +98,23 @@ class Codec:
         except pydantic.ValidationError as error:
             raise TypeError(_problem(error)) from None
 
+    def _worst_change(self, value: Any, written: Any) -> Change | None:
+        try:
+            changes = list(_changes(value, self.load(written), self.hints))
+        except TypeError as error:
+            # A result that does not fit its annotation arrives as plain JSON.
+            plain = _changes(value, _write(value, _NO_HINTS), _NO_HINTS)
+            losses = [Change(f"{error}, and {change.text}", True) for change in plain if change.is_loss]
+            return losses[0] if losses else Change(str(error), False)
+        return max(changes, key=lambda change: change.is_loss, default=None)
+
+
+PLAIN = Codec(Any)
+
 
 def _plain(value: Any) -> Any:
-    """Lets dataclasses and Pydantic models be sent even where no annotation names them."""
-    if _has_fields(type(value)):
-        return _in_json_types(value)
-    raise TypeError(f"a value of the type {type(value).__name__} cannot be JSON")
+    """Lets dataclasses and Pydantic models be progress too."""
+    return _write(value, _NO_HINTS) if has_fields(type(value)) else _no_json(value)
 
 
 _ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain)
@@ -98,16 +128,6 @@ def to_json(value: object, what: str, max_bytes: int) -> bytes:
     if len(encoded) > max_bytes:
         raise ValueError(f"{what} would take {len(encoded):,} bytes of JSON, but the limit is {max_bytes:,}.")
     return encoded
-
-
-def resolve(hint: Any, namespace: dict[str, Any]) -> Any:
-    """Evaluates an annotation that is written as text. It is Any if only a type checker can evaluate it."""
-    if hint is inspect.Parameter.empty:
-        return Any
-    try:
-        return typing.get_type_hints(types.SimpleNamespace(__annotations__={"hint": hint}), namespace)["hint"]
-    except (NameError, AttributeError, TypeError):
-        return Any
 
 
 def convert_members(members: Mapping[str, Any], converters: Mapping[str, Converter], rest: Converter) -> dict[str, Any]:
@@ -124,27 +144,117 @@ def unexpected(value: Any) -> Any:
     raise TypeError("this name is not expected")
 
 
+_field_codecs: Callable[[Any], dict[str, Codec]] = functools.lru_cache(1_024)(
+    lambda kind: {name: Codec(hint) for name, hint in field_hints(kind).items()}
+)
+
+
+# Writing
+
+
+def _write(value: Any, hints: Hints, omits_defaults: bool = False) -> Any:
+    """Returns the value in JSON's types. Zones and unset fields are written only where an annotation will read them."""
+    kind: Any = type(value)
+    if kind in _JSON_SCALARS:
+        return value
+    if isinstance(value, enum.Enum):
+        return _write(value.value, _NO_HINTS)
+    if kind is not dict and kind is not list and has_fields(kind):
+        return _write_fields(value, hints, omits_defaults)
+    if isinstance(value, Mapping):
+        written = {
+            key if type(key) is str else _write_key(key, hints.keys): (
+                member if type(member) in _JSON_SCALARS else _write(member, hints.values, omits_defaults)
+            )
+            for key, member in value.items()
+        }
+        if len(written) < len(value):
+            raise TypeError("two keys of a dict have the same text in JSON, so one would be lost. Use keys of one type")
+        return written
+    if _is_array(value):
+        return [
+            item if type(item) in _JSON_SCALARS else _write(item, hints.item(index), omits_defaults)
+            for index, item in enumerate(_in_order(value))
+        ]
+    if isinstance(value, datetime.datetime) and any(issubclass(one, datetime.datetime) for one in hints.classes):
+        return _times.to_text(value) + _times.zone_suffix(value)
+    if isinstance(value, datetime.date | datetime.time):
+        return _times.to_text(value)
+    _models.refuse_secrets(value)
+    if isinstance(value, Iterator):
+        raise TypeError(f"a value of the type {kind.__name__} cannot be JSON. Make a list of it")
+    return pydantic_core.to_jsonable_python(value, fallback=_no_json)
+
+
+def _write_fields(value: Any, hints: Hints, omits_defaults: bool) -> Any:
+    kind: Any = type(value)
+    is_annotated = _models.generic_origin(kind) in map(_models.generic_origin, hints.classes)
+    if not is_annotated and (bases := [one for one in hints.classes if has_fields(one) and isinstance(value, one)]):
+        declared = bases[0].model_fields if issubclass(bases[0], pydantic.BaseModel) else _field_codecs(bases[0])
+        if fields(value).keys() - declared.keys():
+            advice = "Name the subclass in the annotation"
+            raise TypeError(f"the {kind.__name__} would arrive as {bases[0].__name__}, and lose fields. {advice}")
+        is_annotated = True
+    if isinstance(value, pydantic.BaseModel):
+        written = _models.write(value)
+        return _models.mark(value, written, omits_defaults) if is_annotated else written
+    codecs = _field_codecs(kind)
+    return {
+        name: _write(member, codecs[name].hints if is_annotated else _NO_HINTS, omits_defaults)
+        for name, member in fields(value).items()
+    }
+
+
+def _write_key(key: Any, hints: Hints) -> str:
+    written = _write(key, hints)
+    return written if isinstance(written, str) else _ENCODER.encode(written)
+
+
+def _no_json(value: Any) -> Any:
+    raise TypeError(f"a value of the type {type(value).__name__} cannot be JSON")
+
+
+def _is_array(value: Any) -> bool:
+    return isinstance(value, list | abc.Sequence | abc.Set) and not isinstance(value, str | bytes | bytearray)
+
+
+def _in_order(items: Any) -> Any:
+    """Each process orders a set in its own way, but the repeat of a send must have the same JSON."""
+    return sorted(items, key=repr) if isinstance(items, set | frozenset) else items
+
+
+# Reading
+
+
 def _checked_part(hint: Any) -> Any:
     """Returns the annotation that Pydantic checks. It has Any for every type that the manual leaves open."""
-    kind, parameters = typing.get_origin(hint) or hint, typing.get_args(hint)
+    kind, parameters = origin(hint), typing.get_args(hint)
     if hasattr(hint, "__supertype__"):  # A NewType.
         return _checked_part(hint.__supertype__)
     if type(hint).__name__ == "TypeAliasType":
         return _read_by(Codec(hint.__value__).load)
     if kind in (typing.Union, types.UnionType):
         return _union(parameters)
-    if kind is typing.Literal or hint is ...:
+    if kind is typing.Literal:
+        has_enum = any(isinstance(choice, enum.Enum) for choice in parameters)
+        return _read_by(functools.partial(_read_choice, parameters)) if has_enum else hint
+    if hint is ...:
         return hint
     if not isinstance(kind, type):
         return Any
-    if kind in _CONTAINERS:
-        return _CONTAINERS[kind][tuple(map(_checked_part, parameters))] if parameters else _CONTAINERS[kind]
+    if kind in CONTAINERS:
+        checked = tuple(map(_checked_part, parameters))
+        if CONTAINERS[kind] is dict and checked and checked[0] not in (str, Any):
+            checked = (_read_by(functools.partial(_read_key, Codec(parameters[0]))), *checked[1:])
+        return CONTAINERS[kind][checked] if checked else CONTAINERS[kind]
     if issubclass(kind, pydantic.BaseModel):
-        # A model's own configuration says how strict it is.
-        return _read_by(lambda value: kind.model_validate_json(json.dumps(value)))
+        return _read_by(functools.partial(_models.read, kind))
     if dataclasses.is_dataclass(kind):
         return _read_by(_dataclass_reader(kind))
-    if kind in (datetime.datetime, datetime.date, datetime.time, decimal.Decimal):
+    if is_named_tuple(kind):
+        return _read_by(functools.partial(_read_named_tuple, kind))
+    # freezegun replaces the classes of times, so an annotation need not be the very class that this module sees.
+    if kind is decimal.Decimal or issubclass(kind, datetime.date | datetime.time):
         return Annotated[str, pydantic.AfterValidator(functools.partial(_parsed, kind))]
     return kind if issubclass(kind, enum.Enum) else _SCALARS.get(kind, Any)
 
@@ -152,9 +262,36 @@ def _checked_part(hint: Any) -> Any:
 def _parsed(kind: Any, text: str) -> Any:
     """Pydantic would take a text of digits for a Unix time and a number for a Decimal, and refuse an infinite one."""
     try:
-        return kind(text) if kind is decimal.Decimal else kind.fromisoformat(text)
-    except (ValueError, decimal.InvalidOperation):
-        raise ValueError(f"the text is not a valid {kind.__name__}") from None
+        return kind(text) if kind is decimal.Decimal else _times.parse(kind, text)
+    except (ValueError, OverflowError, decimal.InvalidOperation):
+        zoned = _times.ZONED.fullmatch(text)
+        unknown = f", or this machine does not know the zone {zoned[2]}" if zoned else ""
+        raise ValueError(f"the text is not a valid {kind.__name__}{unknown}") from None
+
+
+def _read_key(codec: Codec, text: str) -> Any:
+    """The names in JSON are texts, so any other key is written as the text of its JSON."""
+    try:
+        return codec.load(text)
+    except TypeError:
+        with contextlib.suppress(ValueError):
+            return codec.load(json.loads(text))
+        raise
+
+
+def _read_choice(choices: tuple[Any, ...], value: Any) -> Any:
+    for choice in choices:
+        if _write(choice, _NO_HINTS) == value:
+            return choice
+    raise TypeError(f"Input should be one of {choices}")
+
+
+def _read_named_tuple(kind: Any, value: Any) -> Any:
+    codecs = _field_codecs(kind)
+    if not isinstance(value, list) or len(value) > len(codecs):
+        raise TypeError(f"Input should be an array with the fields of {kind.__name__}")
+    readers = {name: codec.load for name, codec in codecs.items()}
+    return kind(*convert_members(dict(zip(codecs, value, strict=False)), readers, unexpected).values())
 
 
 def _read_by(load: Converter) -> Any:
@@ -170,17 +307,29 @@ def _read_by(load: Converter) -> Any:
 
 def _union(members: tuple[Any, ...]) -> Any:
     """JSON names no class. The first member that fits counts, unless a class has exactly the fields of the value."""
+    # The text of a date would fit a datetime too, as midnight, so the date comes first.
+    days = [kind for kind in members if _is_class(kind, datetime.date) and not _is_class(kind, datetime.datetime)]
+    members = tuple(
+        one for kind in members for one in ((*days, kind) if _is_class(kind, datetime.datetime) else [kind])
+    )
     checked: Any = tuple(map(_checked_part, members))
-    if set(checked) <= {Any, types.NoneType}:
+    if all(one in (Any, types.NoneType) for one in checked):
         return Any
-    classes = [Codec(member) for member in members if _has_fields(typing.get_origin(member) or member)]
+    classes = [Codec(member) for member in members if has_fields(origin(member))]
 
     def exact_class(value: Any) -> Any:
+        with_same_names = []
         for codec in classes:
             with contextlib.suppress(TypeError):
-                if _in_json_types(loaded := codec.load(value)) == value:
+                written = _write(loaded := codec.load(value), codec.hints)
+                if written == value:
                     return loaded
-        raise TypeError("no class of the union has these fields")
+                # Another sender may spell a time differently, or order a set in another way.
+                if isinstance(written, dict) and isinstance(value, dict) and written.keys() == value.keys():
+                    with_same_names.append(loaded)
+        if not with_same_names:
+            raise TypeError("no class of the union has these fields")
+        return with_same_names[0]
 
     if len(classes) > 1:
         checked = (_read_by(exact_class), *checked)
@@ -189,13 +338,8 @@ def _union(members: tuple[Any, ...]) -> Any:
     return Annotated[union, pydantic.Field(union_mode="left_to_right")] if has_choice else union
 
 
-@functools.lru_cache(1_024)
-def _field_codecs(kind: Any) -> dict[str, Codec]:
-    """Returns the codec of each field of a dataclass."""
-    namespace = {kind.__name__: kind}
-    for base in reversed(kind.__mro__):
-        namespace |= getattr(sys.modules.get(base.__module__), "__dict__", {})
-    return {field.name: Codec(resolve(field.type, namespace)) for field in dataclasses.fields(kind)}
+def _is_class(hint: Any, base: type) -> bool:
+    return isinstance(hint, type) and issubclass(hint, base)
 
 
 def _dataclass_reader(kind: Any) -> Converter:
@@ -226,96 +370,130 @@ def _problem(error: Exception) -> str:
     return place + first["msg"].removeprefix("Value error, ")
 
 
-def _in_json_types(value: Any) -> Any:
-    def other(unknown: Any) -> Any:
-        if isinstance(unknown, range | Mapping):
-            return dict(unknown) if isinstance(unknown, Mapping) else list(unknown)
-        raise TypeError(f"a value of the type {type(unknown).__name__} cannot be JSON")
-
-    try:
-        dumped = pydantic_core.to_jsonable_python(value, by_alias=True, round_trip=True, fallback=other)
-    except AttributeError as error:  # A field with init=False may have no value.
-        raise TypeError(str(error)) from None
-    if _MASKED_SECRET in repr(dumped) and _has_secret(value):
-        raise TypeError("a secret would arrive as asterisks. Send its name instead")
-    return dumped
+# Comparing
 
 
-def _has_secret(value: Any) -> bool:
-    if _has_fields(type(value)):
-        value = _fields(value)
-    if isinstance(value, dict | list | tuple | set | frozenset):
-        return any(map(_has_secret, value.values() if isinstance(value, dict) else value))
-    return hasattr(value, "get_secret_value")
+def _changes(sent: Any, arrived: Any, hints: Hints) -> Iterator[Change]:
+    """Yields how a value would change on its way, apart from the changes that the manual allows.
 
-
-def _change(sent: Any, arrived: Any, hints: list[Any]) -> str | None:
-    """Says how a value would change on its way, apart from the changes that the manual allows.
-
-    The hints are the annotations that may apply to the value.
+    Equality does not decide that. It ignores zones and unset fields, and a class may define it in any way.
     """
-    if sent == arrived:
-        return None
-    if isinstance(sent, datetime.datetime) and isinstance(arrived, datetime.datetime):
-        # In the hour in which its zone changes the clocks, a time equals no time of another zone.
-        return None if sent.isoformat() == arrived.isoformat() else "the datetime would arrive changed"
+    if _is_same_builtin(sent, arrived):
+        return
+    if has_fields(type(sent)):
+        yield from _changes_of_fields(sent, arrived)
+    elif isinstance(sent, Mapping) and isinstance(arrived, Mapping) and len(sent) == len(arrived):
+        for (key, member), (new_key, new_member) in zip(sent.items(), arrived.items(), strict=True):
+            if not _is_same_builtin(key, new_key):
+                for change in _changes(key, new_key, hints.keys):
+                    is_respelled = isinstance(new_key, str) and type(key) in _JSON_SCALARS
+                    yield Change(change.text, change.is_loss and not is_respelled)
+            yield from _changes(member, new_member, hints.values)
+    elif _is_array(sent) and _is_array(arrived):
+        yield from _changes_of_items(sent, arrived, hints)
+    elif isinstance(sent, datetime.datetime | datetime.time) and _loses_zone(sent, arrived):
+        advice = "Use UTC, or a datetime with a ZoneInfo and an annotation"
+        yield Change(f"the {type(sent).__name__} would arrive without its time zone. {advice}", True)
+    elif not _is_same_scalar(sent, arrived, hints):
+        yield _replacement(sent, arrived)
+
+
+def _is_same_builtin(sent: Any, arrived: Any) -> bool:
+    """Compares plain values at the speed of C. Unlike ==, marshal tells 1 from 1.0, and takes no subclass."""
+    kind = type(sent)
+    if kind is not type(arrived):
+        return False
+    if kind is not dict and kind is not list:
+        return kind in _JSON_SCALARS and sent == arrived
+    try:
+        # Later versions of the format depend on which objects are shared.
+        return marshal.dumps(sent, 2) == marshal.dumps(arrived, 2)
+    except ValueError:
+        return False
+
+
+def _loses_zone(sent: datetime.datetime | datetime.time, arrived: Any) -> bool:
+    zone = _times.changing_zone(arrived) if isinstance(arrived, datetime.datetime | datetime.time) else None
+    return _times.changing_zone(sent) != zone
+
+
+def _is_same_scalar(sent: Any, arrived: Any, hints: Hints) -> bool:
+    if isinstance(sent, datetime.date | datetime.time) and isinstance(arrived, datetime.date | datetime.time):
+        return sent.isoformat() == arrived.isoformat()
+    if isinstance(sent, decimal.Decimal) and isinstance(arrived, decimal.Decimal):
+        return str(sent) == str(arrived) or (sent.is_finite() and arrived.is_finite() and sent == arrived)
+    if isinstance(sent, enum.Enum) and type(sent) in hints.classes:
+        return sent is arrived
+    # An int will do for a float, and a member of a StrEnum for a str.
+    is_related = isinstance(sent, type(arrived)) or isinstance(arrived, type(sent))
+    return (is_related or (type(sent), type(arrived)) == (int, float)) and bool(sent == arrived)
+
+
+def _changes_of_items(sent: Any, arrived: Any, hints: Hints) -> Iterator[Change]:
+    are_named = is_named_tuple(type(sent)) and (is_named_tuple(type(arrived)) or type(sent) in hints.classes)
+    is_allowed = not are_named and (hints.has_array or isinstance(sent, list | tuple))
+    if type(sent) is not type(arrived) and not is_allowed:
+        yield Change(_replacement(sent, arrived).text, False)
+    items = _in_order(sent)
+    if isinstance(arrived, abc.Set):
+        by_value = {item: item for item in arrived}
+        arrived = [by_value.get(item) if isinstance(item, abc.Hashable) else None for item in items]
+    if len(items) != len(arrived):
+        yield Change(f"the {type(sent).__name__} would arrive with another number of items", True)
+        return
+    for index, (item, new_item) in enumerate(zip(items, arrived, strict=True)):
+        yield from _changes(item, new_item, hints.item(index))
+
+
+def _changes_of_fields(sent: Any, arrived: Any) -> Iterator[Change]:
     kind: Any = type(sent)
-    if _has_fields(kind) and kind is type(arrived):
-        return _change_of_fields(sent, arrived)
-    if isinstance(sent, pydantic.BaseModel) and arrived == _in_json_types(sent):
-        return None
-    if dataclasses.is_dataclass(sent) and isinstance(arrived, dict):
+    is_model = isinstance(sent, pydantic.BaseModel)
+    if _models.generic_origin(kind) is _models.generic_origin(type(arrived)):
+        theirs = fields(arrived)
+        for name, member in fields(sent).items():
+            if not _is_same_builtin(member, theirs.get(name)):
+                hints = _NO_HINTS if is_model else _field_codecs(kind)[name].hints
+                yield from (change.within(name) for change in _changes(member, theirs.get(name), hints))
+        if is_model:
+            yield from _changes_of_state(sent, arrived)
+    elif is_model and not has_fields(type(arrived)) and arrived == _models.write(sent):
+        for name in _models.dropped_fields(sent, arrived):
+            yield Change(f"{name}: the model's JSON leaves this field out. Send it as an argument of its own", True)
+    elif not is_model and isinstance(arrived, dict):
         # The dataclass arrives as plain JSON, in which each field must still fit its own annotation.
-        dumpers = {name: codec.dump for name, codec in _field_codecs(kind).items()}
-        convert_members(_fields(sent), dumpers, unexpected)
-        return None
-    hints = [one for hint in hints for one in _alternatives(hint)]
-    is_annotated_array = any((typing.get_origin(hint) or hint) in _ARRAYS for hint in hints)
-    is_array = isinstance(sent, list | tuple) or (is_annotated_array and isinstance(sent, range | abc.Set))
-    pairs: abc.Iterable[tuple[Any, Any]]
-    if isinstance(sent, Mapping) and isinstance(arrived, dict) and len(sent) == len(arrived):
-        pairs = zip((*sent, *sent.values()), (*arrived, *arrived.values()), strict=True)
-    elif is_array and isinstance(arrived, abc.Set) and set(sent) == arrived:
-        return None
-    elif is_array and isinstance(arrived, list | tuple) and len(sent) == len(arrived):
-        pairs = zip(sent, arrived, strict=True)
-    elif type(sent) is type(arrived):
-        return f"a value of the type {type(sent).__name__} would arrive changed"
+        for name, member in fields(sent).items():
+            if change := _field_codecs(kind)[name].try_out(member)[1]:
+                yield change.within(name)
     else:
-        is_mistaken = _has_fields(type(sent)) and _has_fields(type(arrived))
-        advice = "Tell the classes apart with a Literal field" if is_mistaken else "Convert it, or annotate its type"
-        return f"the {type(sent).__name__} would arrive as {type(arrived).__name__}. {advice}"
-    of_members = [parameter for hint in hints for parameter in typing.get_args(hint)]
-    return next(filter(None, (_change(one, other, of_members) for one, other in pairs)), None)
+        yield _replacement(sent, arrived)
 
 
-def _change_of_fields(sent: Any, arrived: Any) -> str | None:
-    """A class need not define equality, so its fields decide."""
-    ours, theirs = _fields(sent), _fields(arrived)
-    kind: Any = type(sent)
-    codecs = _field_codecs(kind) if dataclasses.is_dataclass(sent) else {}
-    for name in ours:
-        if change := _change(ours[name], theirs.get(name), [codecs[name].hint] if codecs else []):
-            return f"{name}: {change}"
-    return None
+def _changes_of_state(sent: pydantic.BaseModel, arrived: pydantic.BaseModel) -> Iterator[Change]:
+    """Compares what a model has besides the values of its fields."""
+    if not isinstance(sent, pydantic.RootModel):
+        for name in sorted(sent.model_fields_set ^ arrived.model_fields_set):
+            yield Change(f"{name}: the model's JSON does not keep whether this field is set. Send a dataclass", True)
+    for name, member in (sent.__pydantic_private__ or {}).items():
+        # What a factory has made, and objects such as locks and clients, belong to one process.
+        has_factory = getattr(sent.__private_attributes__.get(name), "default_factory", None)
+        is_data = not has_factory and typing.cast(Any, type(member)).__eq__ is not object.__eq__
+        if is_data and member != (arrived.__pydantic_private__ or {}).get(name):
+            yield Change(f"{name}: a private attribute is not sent. Make it a field", True)
 
 
-def _alternatives(hint: Any) -> list[Any]:
-    """Returns the types for which a union, an alias or a NewType stands."""
-    if hasattr(hint, "__supertype__"):
-        return _alternatives(hint.__supertype__)
-    if type(hint).__name__ == "TypeAliasType":
-        return _alternatives(hint.__value__)
-    if typing.get_origin(hint) in (typing.Union, types.UnionType):
-        return [one for member in typing.get_args(hint) for one in _alternatives(member)]
-    return [hint]
-
-
-def _has_fields(kind: Any) -> bool:
-    return isinstance(kind, type) and (dataclasses.is_dataclass(kind) or issubclass(kind, pydantic.BaseModel))
-
-
-def _fields(value: Any) -> dict[str, Any]:
-    if isinstance(value, pydantic.BaseModel):
-        return dict(value)
-    return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+def _replacement(sent: Any, arrived: Any) -> Change:
+    """The values themselves stay out of the text, which goes into logs and onto the job board."""
+    name = type(sent).__name__
+    if isinstance(sent, float) and not math.isfinite(sent):
+        return Change("JSON has no NaN and no infinity. Send None or a Decimal instead", True)
+    if type(sent) is type(arrived):
+        advice = "Check that no alias, exclusion, validator or __post_init__ changes it when it is read again"
+        return Change(f"a value of the type {name} would arrive changed. {advice}", True)
+    if not has_fields(type(sent)) or not has_fields(type(arrived)):
+        advice = "Convert it, or annotate exactly its type"
+    elif isinstance(sent, type(arrived)):
+        advice = "Name the subclass in the annotation, and tell the classes apart with a Literal field"
+    else:
+        advice = "Tell the classes apart with a Literal field"
+    is_loss = _write(sent, _NO_HINTS) != _write(arrived, _NO_HINTS)
+    return Change(f"the {name} would arrive as {type(arrived).__name__}. {advice}", is_loss)

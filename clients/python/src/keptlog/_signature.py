@@ -6,7 +6,8 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 
-from ._codec import Codec, Converter, WouldChange, convert_members, resolve, to_json, unexpected
+from ._codec import PLAIN, Codec, Converter, convert_members, to_json, unexpected
+from ._hints import resolve
 from ._transport import log
 
 ARGUMENTS_MAX_BYTES = 1 << 20
@@ -48,16 +49,29 @@ class Signature:
         if twice := members.keys() & kwargs.keys():
             raise self._misfit(f"{', '.join(sorted(twice))} is given twice")
         members = self._convert({**members, **kwargs}, self._dump, self._dump_rest)
-        return to_json(members, f"The arguments of {self._name}", ARGUMENTS_MAX_BYTES)
+        return _payload(self._name, members)
 
     def decode_arguments(self, members: Mapping[str, Any]) -> dict[str, Any]:
         return self._convert(members, self._load, self._load_rest)
 
     def encode_result(self, result: Any) -> bytes:
-        return to_json(self._lenient(self._result.dump, result), "The result", RESULT_MAX_BYTES)
+        """The work is done by now, so a result whose type changes is kept. Only one that loses data is refused."""
+        try:
+            written, change = self._result.try_out(result)
+        except (TypeError, ValueError) as error:
+            raise TypeError(f"The result cannot be encoded: {error}") from None
+        if change and change.is_loss:
+            raise TypeError(f"The result would not arrive as it was returned: {change.text}")
+        if change:
+            log.warning("The result of %s does not fit its annotation, but is kept: %s", self._name, change.text)
+        return to_json(written, "The result", RESULT_MAX_BYTES)
 
     def decode_result(self, result: Any) -> Any:
-        return self._lenient(self._result.load, result)
+        try:
+            return self._result.load(result)
+        except (TypeError, ValueError) as error:
+            log.warning("The result of %s does not fit its annotation, and is left as it is: %s", self._name, error)
+            return result
 
     def _convert(
         self, members: Mapping[str, Any], converters: Mapping[str, Converter], rest: Converter
@@ -73,16 +87,17 @@ class Signature:
     def _misfit(self, problem: str) -> TypeError:
         return TypeError(f"The arguments do not fit the task {self._name}: {problem}")
 
-    def _lenient(self, convert: Converter, result: Any) -> Any:
-        """The work is done by now, so a wrong annotation must not cost its result."""
-        try:
-            return convert(result)
-        except WouldChange as error:
-            log.warning("The result of %s is kept, but not exactly: %s", self._name, error)
-            return error.dumped
-        except (TypeError, ValueError) as error:
-            log.warning("The result of %s does not fit its annotation, and is left as it is: %s", self._name, error)
-            return result
+
+def encode_plain_arguments(task: str, arguments: Mapping[str, Any]) -> bytes:
+    """Encodes the arguments of a task whose function this program does not have."""
+    if not all(isinstance(name, str) for name in arguments):
+        raise TypeError(f"The names of the arguments of {task} must be texts.")
+    return _payload(task, convert_members(arguments, {}, PLAIN.dump))
+
+
+def _payload(task: str, members: dict[str, Any]) -> bytes:
+    # The server recognises a repeat by its bytes, which must not depend on the order of keyword arguments.
+    return to_json(dict(sorted(members.items())), f"The arguments of {task}", ARGUMENTS_MAX_BYTES)
 
 
 def _signature_of(function: Callable[..., Any]) -> inspect.Signature:

@@ -1,0 +1,116 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What annotations say about a value and its members."""
+
+import dataclasses
+import functools
+import inspect
+import sys
+import types
+import typing
+from collections import abc
+from typing import Any
+
+import pydantic
+
+# Each container's annotation, and the class in which its values arrive.
+CONTAINERS: dict[Any, Any] = {
+    **dict.fromkeys((list, abc.Sequence, abc.MutableSequence, abc.Collection, abc.Iterable), list),
+    **dict.fromkeys((set, abc.Set, abc.MutableSet), set),
+    **dict.fromkeys((dict, abc.Mapping, abc.MutableMapping), dict),
+    frozenset: frozenset,
+    tuple: tuple,
+}
+
+
+class Hints:
+    """The annotations that may apply at one place in a value. A union gives it several."""
+
+    def __init__(self, *hints: Any) -> None:
+        self._hints = [one for hint in hints for one in _alternatives(hint)]
+        self.classes = tuple(kind for hint in self._hints if isinstance(kind := origin(hint), type) and kind is not Any)
+        self.has_array = any(CONTAINERS.get(kind, dict) is not dict or is_named_tuple(kind) for kind in self.classes)
+
+    @functools.cached_property
+    def keys(self) -> "Hints":
+        return Hints(*(parameters[0] for parameters in self._of_mappings()))
+
+    @functools.cached_property
+    def values(self) -> "Hints":
+        return Hints(*(parameters[-1] for parameters in self._of_mappings()))
+
+    def item(self, index: int) -> "Hints":
+        return self._items[min(index, len(self._items) - 1)]
+
+    @functools.cached_property
+    def _items(self) -> list["Hints"]:
+        """Has an entry for each position of a tuple, and a last one for all further items."""
+        rows: list[tuple[Any, ...]] = []
+        anywhere: list[Any] = []
+        for hint in self._hints:
+            kind, parameters = origin(hint), typing.get_args(hint)
+            if is_named_tuple(kind):
+                rows.append(tuple(field_hints(kind).values()))
+            elif kind is tuple and ... not in parameters:
+                rows.append(parameters)
+            elif isinstance(kind, type) and CONTAINERS.get(kind, dict) is not dict:
+                anywhere += parameters[:1]
+        positions = range(max(map(len, rows), default=0) + 1)
+        return [Hints(*anywhere, *(row[index] for row in rows if index < len(row))) for index in positions]
+
+    def _of_mappings(self) -> list[tuple[Any, ...]]:
+        mappings = (hint for hint in self._hints if isinstance(origin(hint), type) and typing.get_args(hint))
+        return [typing.get_args(hint) for hint in mappings if CONTAINERS.get(origin(hint)) is dict]
+
+
+def resolve(hint: Any, namespace: dict[str, Any]) -> Any:
+    """Evaluates an annotation that is written as text. It is Any if only a type checker can evaluate it."""
+    if hint is inspect.Parameter.empty:
+        return Any
+    try:
+        return typing.get_type_hints(types.SimpleNamespace(__annotations__={"hint": hint}), namespace)["hint"]
+    except (NameError, AttributeError, TypeError):
+        return Any
+
+
+def field_hints(kind: Any) -> dict[str, Any]:
+    """Returns the annotation of each field of a dataclass or a named tuple."""
+    namespace = {kind.__name__: kind}
+    for base in reversed(kind.__mro__):
+        namespace |= getattr(sys.modules.get(base.__module__), "__dict__", {})
+    if dataclasses.is_dataclass(kind):
+        return {field.name: resolve(field.type, namespace) for field in dataclasses.fields(kind)}
+    declaring = next(base for base in kind.__mro__ if "_fields" in vars(base))
+    return {name: resolve(declaring.__annotations__.get(name, Any), namespace) for name in kind._fields}
+
+
+def origin(hint: Any) -> Any:
+    return typing.get_origin(hint) or hint
+
+
+def is_named_tuple(kind: Any) -> bool:
+    return isinstance(kind, type) and issubclass(kind, tuple) and hasattr(kind, "_fields")
+
+
+def has_fields(kind: Any) -> bool:
+    return isinstance(kind, type) and (dataclasses.is_dataclass(kind) or issubclass(kind, pydantic.BaseModel))
+
+
+def fields(value: Any) -> dict[str, Any]:
+    """Returns the fields of a dataclass or a model. It raises TypeError for a field that has no value."""
+    try:
+        if isinstance(value, pydantic.BaseModel):
+            return {name: getattr(value, name) for name in type(value).model_fields} | (value.model_extra or {})
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    except AttributeError as error:
+        raise TypeError(str(error)) from None
+
+
+def _alternatives(hint: Any) -> list[Any]:
+    """Returns the types for which a union, an alias or a NewType stands."""
+    if hasattr(hint, "__supertype__"):
+        return _alternatives(hint.__supertype__)
+    if type(hint).__name__ == "TypeAliasType":
+        return _alternatives(hint.__value__)
+    if typing.get_origin(hint) in (typing.Union, types.UnionType):
+        return [one for member in typing.get_args(hint) for one in _alternatives(member)]
+    return [hint]
