@@ -28,14 +28,14 @@ def test_a_handler_that_holds_the_interpreters_lock_keeps_its_job_and_holds_no_o
         assert {in_state(job, "done").delivery_count for job in after} == {1}
 
 
-def test_a_handler_that_does_not_stop_gets_its_process_replaced(keptlog_server, tmp_path):
+def test_a_handler_that_does_not_stop_gets_its_process_replaced_and_its_neighbour_finishes(keptlog_server, tmp_path):
     with worker():
         first = hazards.quick.send().result(PATIENCE)
         other, hanging = hazards.wait_for.send(str(tmp_path / "go")), hazards.hang.send()
         eventually(lambda: hazards.quick.send().result(PATIENCE) != first)
         (tmp_path / "go").touch()
 
-        assert other.result(PATIENCE) != first
+        assert other.result(PATIENCE) == first
         assert (other.status().delivery_count, other.status().failures) == (1, ())
         assert "time limit" in in_state(hanging, "done").failures[0].reason
         with pytest.raises(ProcessLookupError):

@@ -3,13 +3,14 @@
 
 import asyncio
 import importlib
+import threading
 import uuid
 from datetime import UTC, datetime, timedelta
 
 import django
 import pytest
 from django.db import connection, transaction
-from django.tasks import default_task_backend, signals
+from django.tasks import default_task_backend, signals, task
 from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist, TaskResultMismatch
 from support import APPS, PATIENCE, eventually, program
 
@@ -94,6 +95,41 @@ def test_a_result_that_is_not_json_fails_at_once(tasks, drain, signalled):
 
     result.refresh()
     assert (result.status, result.attempts, signalled[-1]) == ("FAILED", 1, ("finished", "FAILED"))
+    assert result.errors[0].exception_class is TypeError
+
+
+def stray():
+    """No worker imports this module."""
+
+
+def test_enqueue_refuses_a_task_that_no_worker_finds_and_has_the_servers_time(keptlog_server, tasks):
+    with pytest.raises(InvalidTask, match="imports"):
+        task(stray).enqueue()
+
+    result = tasks.add.enqueue(1)
+    assert result.enqueued_at == tasks.add.get_result(result.id).enqueued_at
+
+
+def test_arguments_that_do_not_fit_are_put_off(tasks, drain, signalled):
+    result = tasks.add.enqueue(1, newer=2)
+    drain()
+
+    status = keptlog.Queue("default").job(result.id).status()
+    assert (status.ended, status.delivery_count, len(signalled)) == (False, 0, 1)
+    assert "newer" in status.reason
+
+
+def test_the_jobs_of_a_thread_share_its_cache_backends(tasks, drain):
+    mails = importlib.import_module("post.tasks.mails")
+    for _ in range(2):
+        mails.send.enqueue()
+    # A new thread has no backends that its jobs could inherit.
+    thread = threading.Thread(target=drain)
+    thread.start()
+    thread.join(PATIENCE)
+
+    first, second = mails.backends
+    assert first is second
 
 
 def test_run_after_is_supported_and_priorities_are_not(tasks, drain):
@@ -135,9 +171,12 @@ def test_connections_are_closed_around_a_task_but_not_in_a_tests_transaction(tas
 
 def test_manage_py_starts_a_worker_for_all_queues_and_imports(keptlog_server, tasks):
     results = [tasks.describe.enqueue(), importlib.import_module("shop.reports").report.enqueue()]
+    results.append(importlib.import_module("post.tasks.mails").send.enqueue())
 
     with program("manage.py", "keptlog_worker", "--concurrency", "2") as worker:
         for result in results:
             eventually(lambda result=result: result.refresh() or result.status == "SUCCESSFUL")
         worker.terminate()
         assert worker.wait(PATIENCE) == 0
+
+    assert results[-1].return_value == "set up by manage.py"

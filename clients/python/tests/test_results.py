@@ -4,7 +4,7 @@
 import asyncio
 import threading
 import uuid
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import pytest
 from support import PATIENCE, eventually, in_state, working
@@ -70,7 +70,7 @@ def test_an_unknown_id_does_not_scan_the_stream(proxy):
 def test_a_job_that_ended_before_the_time_of_a_reset_keeps_its_result(keptlog_server, api, queue):
     job = queue.task(name="t")(lambda: 1).send()
     keptlog_server.drain(queue)
-    api.call("POST", "topics/jobs/consumer-groups/jobs/reset", {"to": datetime.now(timezone.utc).isoformat()})
+    api.call("POST", "topics/jobs/consumer-groups/jobs/reset", {"to": datetime.now(UTC).isoformat()})
 
     assert job.result() == 1
 

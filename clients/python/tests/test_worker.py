@@ -93,8 +93,8 @@ def test_the_hour_of_an_unknown_task_begins_when_the_job_is_due():
     now = datetime.now(UTC)
     old = {"time": (now - timedelta(minutes=61)).isoformat()}
 
-    assert _outcomes.of_unknown_task("t", old)["outcome"] == "retry"
-    assert _outcomes.of_unknown_task("t", old | {"deliver_at": now.isoformat()})["outcome"] == "return"
+    assert _outcomes.for_newer_code("t", old)["outcome"] == "retry"
+    assert _outcomes.for_newer_code("t", old | {"deliver_at": now.isoformat()})["outcome"] == "return"
 
 
 def test_a_handler_that_computes_for_three_leases_keeps_its_job(keptlog_server):
@@ -175,7 +175,7 @@ def test_the_time_limit_fails_the_try_and_tells_the_handler(keptlog_server):
         finally:
             told.append(keptlog.current_job().cancelled)
 
-    with working(queue):
+    with working(queue, shutdown_timeout=0):
         jobs = deaf.send(), awaiting.send()
         for job in jobs:
             assert in_state(job, "dead").reason == "The job has passed its time limit of 0.2 s."

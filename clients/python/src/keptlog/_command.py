@@ -2,14 +2,24 @@
 """The command line of `python -m keptlog`."""
 
 import argparse
-import functools
 import importlib
 import sys
-from collections.abc import Sequence
 
-from ._errors import KeptlogError
 from ._queue import Queue
-from ._worker import add_arguments, work_in_processes
+from ._worker import add_arguments, is_child, python_command, supervise, work_as_child
+
+# The child imports the user's modules before the library, as a script would, so that gevent can patch in time. For a
+# module that is missing, `main` has advice.
+_CHILD = """\
+for name in {modules!a}:
+    try:
+        __import__(name)
+    except ModuleNotFoundError as error:
+        if not (name + ".").startswith(str(error.name) + "."):
+            raise
+from keptlog._command import main
+main()
+"""
 
 
 def main() -> None:
@@ -25,20 +35,27 @@ def main() -> None:
     )
     add_arguments(parser)
     options = parser.parse_args()
-    try:
-        work_in_processes(functools.partial(load_queues, options.queues), options)
-    except KeptlogError as error:
-        sys.exit(f"The worker cannot go on. {error}")
+    if is_child():
+        work_on(list(dict.fromkeys(map(_load_queue, options.queues))), options.log_level)
+    else:
+        modules = [_module_in(name) for name in options.queues]
+        supervise(python_command(_CHILD.format(modules=modules)), options)
 
 
-def load_queues(names: Sequence[str]) -> list[Queue]:
-    return list(dict.fromkeys(map(_load_queue, names)))
+def work_on(queues: list[Queue], log_level: str) -> None:
+    """Runs the handlers of these queues in a child of the supervisor."""
+    work_as_child([queue._for_worker() for queue in queues], [queue._client for queue in queues], log_level)
+
+
+def _module_in(name: str) -> str:
+    module_name = name.partition(":")[0]
+    if not all(part.isidentifier() for part in module_name.split(".")):
+        sys.exit(f"{name!r} does not name a queue. Write MODULE:QUEUE, as in app.tasks:photos.")
+    return module_name
 
 
 def _load_queue(name: str) -> Queue:
     module_name, _, attribute = name.partition(":")
-    if not all(part.isidentifier() for part in module_name.split(".")):
-        sys.exit(f"{name!r} does not name a queue. Write MODULE:QUEUE, as in app.tasks:photos.")
     try:
         module = importlib.import_module(module_name)
     except ModuleNotFoundError as error:

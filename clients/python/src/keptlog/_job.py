@@ -18,6 +18,7 @@ from ._durations import Duration, seconds, to_wire
 from ._errors import JobFailed, JobNotFound, RequestFailed, ResultGone
 from ._http import Request
 from ._remote import RemoteQueue
+from ._running import CURRENT
 from ._transport import Backoff
 
 R = TypeVar("R", covariant=True)  # noqa: PLC0105
@@ -111,7 +112,10 @@ class Job(Generic[R]):
         """Waits until the job has ended, and returns its result.
 
         Raises JobFailed, ResultGone or JobNotFound, and TimeoutError if the job is still open after `timeout`.
+        A handler gets RuntimeError instead of waiting for a job in one of its own worker's queues.
         """
+        if self._would_wait_for_own_worker(timeout):
+            self._refuse_unless_ended(self.status())
         wait = _Wait(self.id, timeout)
         while True:
             try:
@@ -131,6 +135,8 @@ class Job(Generic[R]):
 
     async def result_async(self, timeout: Duration | None = None) -> R:
         """Like `result`. It needs no thread while it waits, so thousands of coroutines can wait at once."""
+        if self._would_wait_for_own_worker(timeout):
+            self._refuse_unless_ended(await self.status_async())
         wait = _Wait(self.id, timeout)
         while True:
             try:
@@ -143,6 +149,23 @@ class Job(Generic[R]):
             if job["state"] not in _OPEN:
                 return self._result_of(job)
             wait.check()
+
+    def _sent_at(self) -> datetime | None:
+        """Asks the server only once, and briefly."""
+        return _status_of(self.id, self._call("GET", "", 0, _LATE_SECONDS)).sent_at
+
+    def _would_wait_for_own_worker(self, timeout: Duration | None) -> bool:
+        running = CURRENT.get(None)
+        waits = timeout is None or seconds(timeout) > 0
+        return running is not None and waits and self._remote().address in running._worker_queues
+
+    def _refuse_unless_ended(self, status: JobStatus) -> None:
+        if not status.ended:
+            raise RuntimeError(
+                f"A handler must not wait for the job {self.id}, because its own worker serves the queue "
+                f"{self._remote().name}, and would stop once all its handlers wait. "
+                "For batches and chains of jobs, let the job that ends last send the next step."
+            )
 
     async def _look_async(self, wait: "_Wait") -> Any:
         def prepare() -> tuple[Any, Request]:

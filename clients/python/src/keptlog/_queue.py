@@ -17,8 +17,8 @@ from ._latest import Latest
 from ._options import QueueOptions, SendOptions, check_names, option_text
 from ._remote import RemoteQueue
 from ._signature import ARGUMENTS_MAX_BYTES
-from ._task import Schedule, Task
-from ._worker import CONCURRENCY, SHUTDOWN_TIMEOUT, work_in_threads
+from ._task import Task
+from ._worker import CONCURRENCY, SHUTDOWN_TIMEOUT, Schedule, WorkerQueue, work_in_threads
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -121,6 +121,9 @@ class Queue:
     def _decode_result(self, task: str | None, result: Any) -> Any:
         return self._tasks[task]._signature().decode_result(result) if task in self._tasks else result
 
+    def _for_worker(self) -> WorkerQueue:
+        return WorkerQueue(self._remote(), self._options, self._schedules, self._tasks)
+
     def _remote(self) -> RemoteQueue:
         return self._remotes.get((os.getpid(), Queue._redirect), self._connect)
 
@@ -141,4 +144,4 @@ def work(
     It returns after `stop` is set. Without `stop`, a worker in the main thread returns after SIGTERM or Ctrl-C. Running
     jobs get `shutdown_timeout` to finish, and the rest go back to their queue without counting.
     """
-    work_in_threads(queues, concurrency, stop, shutdown_timeout)
+    work_in_threads([queue._for_worker() for queue in queues], concurrency, stop, shutdown_timeout)

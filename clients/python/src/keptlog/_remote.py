@@ -46,7 +46,9 @@ class RemoteQueue:
         self.transport = transport
         self.name = name
         self.stream_path = f"/streams/{quote(stream, safe='')}"
-        self._stream = stream
+        self.stream = stream
+        self.address = (transport.urls, stream, name)
+        """What two objects for the same queue have in common."""
         self._options = options
         self._batcher = Batcher(transport)
         self._layout: Layout | None = None
@@ -118,7 +120,7 @@ class RemoteQueue:
         taken = None
         try:
             if missing.code == "stream_id_not_found":
-                self._create("/streams", {"name": self._stream}, timeout)
+                self._create("/streams", {"name": self.stream}, timeout)
             queue = {"name": self.name, "options": {**_NEW_QUEUE, **self._options}, "tags": _NEW_QUEUE_TAGS}
             taken = self._create(f"{self.stream_path}/queues", queue, timeout)
             return self.transport.request(find, timeout).json()
@@ -127,7 +129,7 @@ class RemoteQueue:
                 raise taken from None
             if error.status != 403:
                 raise
-            message = f"The stream {self._stream} has no queue {self.name}, and this user may not create it. {error}"
+            message = f"The stream {self.stream} has no queue {self.name}, and this user may not create it. {error}"
             raise RequestFailed(message, error.status, error.code) from None
 
     def _create(self, path: str, thing: Mapping[str, object], timeout: float) -> RequestFailed | None:

@@ -4,7 +4,7 @@
 import base64
 import contextvars
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from datetime import datetime
 from typing import Any
 
@@ -19,7 +19,10 @@ CURRENT: contextvars.ContextVar["RunningJob"] = contextvars.ContextVar("keptlog.
 class RunningJob:
     """The job that a handler is running. `current_job` returns it."""
 
-    def __init__(self, event: Any, last_delivery: bool, report: Callable[["RunningJob", bytes], None]) -> None:
+    def __init__(
+        self, event: Any, last_delivery: bool, report: Callable[["RunningJob", bytes], None], queues: Container[object]
+    ) -> None:
+        self._worker_queues = queues
         self._event = event
         self._report = report
         self._cancelled = False
@@ -62,7 +65,7 @@ class RunningJob:
         """Reports up to 1 KiB of JSON. This makes no request: the next extension of the lease has the newest value."""
         try:
             self._report(self, to_json(value, "The progress", _PROGRESS_MAX_BYTES))
-        except ValueError as error:
+        except (TypeError, ValueError) as error:
             log.warning("The progress of the job %s is dropped. %s", self.id, error)
 
 

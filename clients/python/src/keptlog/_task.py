@@ -5,13 +5,14 @@ import copy
 import functools
 import uuid
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, Generic, NamedTuple, ParamSpec, Self, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Self, TypeVar, Unpack
 
 from ._async import in_thread
 from ._durations import Duration, seconds, to_wire
 from ._job import Job
 from ._options import SendOptions, check_names
 from ._signature import Signature
+from ._worker import Schedule
 
 if TYPE_CHECKING:
     from ._queue import Queue
@@ -19,17 +20,6 @@ if TYPE_CHECKING:
 P = ParamSpec("P")
 R = TypeVar("R")
 C = TypeVar("C")
-
-
-class Schedule(NamedTuple):
-    """The members have the names that they have on the server."""
-
-    task: str
-    cron: str | None
-    every: str | None
-    zone: str
-    key: str | None
-    payload: str
 
 
 class Task(Generic[P, R, C]):

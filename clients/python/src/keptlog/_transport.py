@@ -52,6 +52,7 @@ class Transport:
         self, endpoints: Sequence[Endpoint], credentials: Credentials, act_as: str | None, retry_seconds: float
     ) -> None:
         self._retry_seconds = retry_seconds
+        self.urls = frozenset(endpoint.url.rstrip("/") for endpoint in endpoints)
         self._endpoints = endpoints
         self._current = endpoints[0]
         self._credentials = credentials

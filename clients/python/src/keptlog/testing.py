@@ -43,7 +43,7 @@ class Server:
         if not queues:
             raise TypeError("Name the queues to drain, as in drain(photos).")
         for _ in range(_RETRY_ROUNDS):
-            _worker.drain(queues)
+            _worker.drain([queue._for_worker() for queue in queues])
             if not retries or not (waiting := [job for queue in queues for job in _make_retries_due(queue)]):
                 return
         raise KeptlogError(f"A job is still retrying after {_RETRY_ROUNDS} tries: {waiting[0].get('reason')}")

@@ -1,17 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The messages between a coordinator and its runner. Each is a line whose first byte says its kind.
+"""The messages between a consumer and its runner. Each is a line whose first byte says its kind.
 
 Each slot has a channel of its own. The runner runs the jobs of a claim one after the other, and reports each outcome
-before it checks whether it may still start the next. A coordinator that reads after that deadline therefore knows which
+before it checks whether it may still start the next. A consumer that reads after that deadline therefore knows which
 jobs will never start, even if the runner cannot answer.
 """
 
+import base64
 import contextlib
+import pickle
 import select
 import socket
+import threading
+from typing import Any
 
 CLAIM = b"c"
-"""To the runner: the queue's index, the deadline for starting jobs, and the server's reply, separated by spaces."""
+"""To the runner: the queue's number, the deadline for starting jobs, `Claim.limit` and the reply, with spaces."""
 DONE = b"d"
 """From the runner: the current job is done. Its result follows, if it has one."""
 RELEASE = b"r"
@@ -21,16 +25,25 @@ PROGRESS = b"p"
 END = b"e"
 """From the runner: it starts no more jobs of this claim."""
 
-READY = b"y"
-"""From the runner, on the control channel: it has loaded the tasks."""
+ALIVE = b"l"
+"""From the runner, on the control channel: no handler holds the interpreter's lock."""
 STOP = b"s"
 """To the runner, on the control channel: the id of a claim whose handler should stop, or nothing for all handlers."""
+
+READY = b"y"
+"""From a child, on the control channel: the description of its queues."""
+LOG = b"g"
+"""To a child, on the control channel: a level and a message for its log."""
+ASK = b"q"
+"""To a child, on the control channel: call a function for a secret, or make a request."""
+ANSWER = b"a"
+"""From a child, on the control channel: the id of a question, and its value or its error."""
 
 _READ_BYTES = 1 << 18
 
 
 class Channel:
-    """One end of a pair of sockets. One thread may read while another writes."""
+    """One end of a pair of sockets. One thread may read while any others write."""
 
     def __init__(self, end: socket.socket) -> None:
         # The application may have set a default timeout for new sockets.
@@ -38,11 +51,16 @@ class Channel:
         self._socket = end
         self._buffer = memoryview(bytearray(_READ_BYTES))
         self._partial = b""
+        self._writing = threading.Lock()
 
-    def write(self, *messages: bytes) -> None:
-        """Does nothing if the other end has gone. The next read reports that."""
-        with contextlib.suppress(OSError):
-            self._socket.sendall(b"\n".join(messages) + b"\n")
+    def write(self, *messages: bytes) -> bool:
+        """Returns False if the other end has gone. The next read reports that too."""
+        try:
+            with self._writing:
+                self._socket.sendall(b"\n".join(messages) + b"\n")
+        except OSError:
+            return False
+        return True
 
     def read(self, timeout: float | None = None) -> list[bytes]:
         """Returns the messages that have arrived, if any do in time. Raises EOFError if the other end has gone."""
@@ -73,3 +91,12 @@ class Channel:
         poll = select.poll()
         poll.register(self._socket, select.POLLIN)
         return bool(poll.poll(timeout * 1000))
+
+
+def pack(value: object) -> bytes:
+    """Only the two processes of one worker exchange these pickles, which hold no class of the user."""
+    return base64.b64encode(pickle.dumps(value))
+
+
+def unpack(packed: bytes) -> Any:
+    return pickle.loads(base64.b64decode(packed))

@@ -3,16 +3,16 @@
 
 import json
 import time
-from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Sequence
+from typing import Any
 
 from .._durations import seconds
 from .._errors import RequestFailed
-from .._http import Reply, Request
-from .._remote import RemoteQueue
+from .._http import Reply
 from .._transport import REQUEST_SECONDS, Backoff, log
 from . import _outcomes
 from ._outcomes import Release
+from ._queues import WorkerQueue
 
 # The server remembers a claim for this long.
 _SETTLE_SECONDS = 300
@@ -20,24 +20,11 @@ _SETTLE_SECONDS = 300
 _EXTEND_SECONDS = 2
 
 
-class Feed(NamedTuple):
-    """A queue as one worker uses it."""
-
-    number: int
-    """The queue's place among those of the worker."""
-    remote: RemoteQueue
-    headers: Mapping[str, str]
-
-    def post(self, path: str, body: bytes = b"", timeout: float = REQUEST_SECONDS) -> Reply:
-        request = Request("POST", self.remote.layout(timeout).group_path + path, body, self.headers)
-        return self.remote.transport.request(request, timeout)
-
-
 class Claim:
     """Collects the outcomes of a claim's jobs until they are sent. Only its slot's thread uses it."""
 
-    def __init__(self, feed: Feed, reply: Reply) -> None:
-        self.feed = feed
+    def __init__(self, queue: WorkerQueue, reply: Reply) -> None:
+        self.queue = queue
         self.body = reply.body
         self._reply = reply.json()
         self.id: str = self._reply["claim_id"]
@@ -46,13 +33,15 @@ class Claim:
         self.last_delivery: bool = self._reply.get("last_delivery", False)
         self.lease_seconds: float = self._reply["lease_ms"] / 1000
         self.extend_seconds = min(self.lease_seconds / 3, _EXTEND_SECONDS)
+        self.limit = self._find_limit() if self.last_delivery else 0
+        """The delivery count from which a failure makes a dead letter, or 0 if no job has reached it."""
         self._done: list[tuple[int, bytes]] = []
         self._releases: list[Release] = []
         for gap in self._reply["gaps"]:
-            log.warning("The queue %s has lost jobs: %s", feed.remote.name, gap)
+            log.warning("The queue %s has lost jobs: %s", queue.remote.name, gap)
 
     def is_last_delivery(self, event: Any) -> bool:
-        return is_last_delivery(self._reply, event)
+        return bool(0 < self.limit <= event["delivery_count"])
 
     def done(self, event: Any, result: bytes) -> None:
         self._done.append((event["offset"], result))
@@ -76,11 +65,11 @@ class Claim:
         """Extends the lease without retrying, and reports a job's progress. Returns the offsets of cancelled jobs."""
         body = b'{"progress":[{"offset":%d,"progress":%s}]}' % (offset, progress) if progress else b""
         try:
-            reply = self.feed.post(f"/claims/{self.id}/extend", body, self.attempt_seconds())
+            reply = self.queue.post(f"/claims/{self.id}/extend", body, self.attempt_seconds())
         except RequestFailed as error:
             if not body or error.status != 400:
                 raise
-            self.feed.remote.transport.warn(f"The progress of a job is dropped. {error}")
+            self.queue.remote.transport.warn(f"The progress of a job is dropped. {error}")
             return self.extend()
         cancelled: list[int] = reply.json().get("cancelled", [])
         return cancelled
@@ -101,7 +90,7 @@ class Claim:
                     log.error("The outcomes of some jobs were not stored, so they will run again. %s", error)
                     self._done, self._releases = [], []
                     return
-                self.feed.remote.transport.warn(f"Trying again. {error}")
+                self.queue.remote.transport.warn(f"Trying again. {error}")
                 time.sleep(backoff.after(error))
 
     def try_to_settle(self, timeout: float) -> None:
@@ -114,11 +103,22 @@ class Claim:
             self._release(self._releases[0], timeout)
             del self._releases[0]
 
+    def _find_limit(self) -> int:
+        """The server says only that some job has reached the limit, which somebody may have lowered meanwhile."""
+        counts: set[int] = {event["delivery_count"] for event in self.events}
+        if len(counts) > 1:
+            try:
+                self.queue.remote.forget()
+                return int(self.queue.remote.layout(self.attempt_seconds()).options["max_deliveries"])
+            except RequestFailed as error:
+                log.debug("The queue's max_deliveries could not be read. %s", error)
+        return max(counts, default=0)
+
     def _acknowledge(self, done: list[tuple[int, bytes]], timeout: float) -> None:
         offsets, results = json.dumps([offset for offset, _ in done]).encode(), _results(done)
         try:
             body = b'{"offsets":%s%s}' % (offsets, b"," + results if results else b"")
-            self.feed.post(f"/claims/{self.id}/ack", body, timeout)
+            self.queue.post(f"/claims/{self.id}/ack", body, timeout)
         except RequestFailed as error:
             if not is_final(error):
                 raise
@@ -136,11 +136,11 @@ class Claim:
         if (
             release["outcome"] == "retry"
             and not has_pause
-            and not seconds(self.feed.remote.layout().options["backoff"])
+            and not seconds(self.queue.remote.layout().options["backoff"])
         ):
             release = release | {"min_delay": "1s"}
         try:
-            self.feed.post(f"/claims/{self.id}/release", json.dumps(release).encode(), timeout)
+            self.queue.post(f"/claims/{self.id}/release", json.dumps(release).encode(), timeout)
         except RequestFailed as error:
             if not is_final(error):
                 raise
@@ -158,16 +158,6 @@ def is_final(error: RequestFailed) -> bool:
 def task_of(event: Any) -> str | None:
     name = event["headers"].get("keptlog-task")
     return name if isinstance(name, str) else None
-
-
-def is_last_delivery(claim: Any, event: Any) -> bool:
-    """Says whether a failure would make this job a dead letter.
-
-    The server flags only the claim as a whole. The flag applies to the jobs with the claim's highest delivery count.
-    """
-    return bool(claim.get("last_delivery")) and all(
-        event["delivery_count"] >= other["delivery_count"] for other in claim["events"]
-    )
 
 
 def _results(done: list[tuple[int, bytes]]) -> bytes:

@@ -29,19 +29,6 @@ class _Risk(enum.Enum):
         return _Risk.ISOLATED not in (self, other) and (self is other or _Risk.NONE in (self, other))
 
 
-class Suspects:
-    """The jobs that must run alone, because they were running when a process of this worker died. Thread-safe."""
-
-    def __init__(self) -> None:
-        self._ids: collections.deque[str] = collections.deque(maxlen=100)
-
-    def add(self, event: Any) -> None:
-        self._ids.append(event["id"])
-
-    def include_any(self, claim: Claim) -> bool:
-        return bool(self._ids) and not set(self._ids.copy()).isdisjoint(event["id"] for event in claim.events)
-
-
 def cannot_afford_crash(claim: Claim, event: Any) -> bool:
     return claim.is_last_delivery(event) or event["delivery_count"] > _SHARED_DELIVERIES_MAX
 
@@ -54,8 +41,9 @@ class Gate:
     does not wait for a handler that is older than that, so a long job does not keep the other slots idle.
     """
 
-    def __init__(self, suspects: Suspects) -> None:
-        self.suspects = suspects
+    def __init__(self, suspects: collections.deque[str] | None) -> None:
+        self.suspects = collections.deque[str](maxlen=0) if suspects is None else suspects
+        """The ids of jobs that must run alone, because they were running when a process of this worker died."""
         self._changed = threading.Condition()
         self._running: dict[Claim, tuple[_Risk, float]] = {}
         self._first_seen: dict[str, float] = {}
@@ -116,7 +104,7 @@ class Gate:
         return True
 
     def _risk_of(self, claim: Claim) -> _Risk:
-        if self.suspects.include_any(claim):
+        if self.suspects and not set(self.suspects.copy()).isdisjoint(event["id"] for event in claim.events):
             return _Risk.ISOLATED
         if claim.lease_expired:
             return _Risk.ISOLATED if cannot_afford_crash(claim, claim.events[0]) else _Risk.SUSPECT

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The members of the release with which a job goes back to the server."""
+"""The members of the release with which a job goes back to the server, and its traceback for the log."""
 
+import re
 import traceback
 from datetime import UTC, datetime, timedelta
 from typing import Any, TypeAlias
@@ -14,6 +15,12 @@ _REASON_MAX_BYTES = 255
 _DETAIL_MAX_BYTES = 8_000
 _UNKNOWN_TASK_DELAY = "10s"
 _UNKNOWN_TASK_PATIENCE = timedelta(hours=1)
+_CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f\u2028\u2029]")
+_FRAME = re.compile(r'[ |]+File "')
+
+
+class Misfit(Exception):
+    """A job's arguments do not fit its task."""
 
 
 def returned() -> Release:
@@ -35,9 +42,8 @@ def rejected(reason: str) -> Release:
     return failed(reason) | {"outcome": "reject"}
 
 
-def of_unknown_task(name: str, event: Any) -> Release:
-    """During a deployment, a newer worker may know the task, so tries count only once the job is overdue."""
-    reason = f"The worker does not know the task {name!r}."
+def for_newer_code(reason: str, event: Any) -> Release:
+    """During a deployment, a newer worker may be able to run the job, so tries count only once it is overdue."""
     due = max(datetime.fromisoformat(event[member]) for member in ("time", "deliver_at") if member in event)
     if datetime.now(UTC) - due < _UNKNOWN_TASK_PATIENCE:
         return put_off(reason, _UNKNOWN_TASK_DELAY)
@@ -45,12 +51,46 @@ def of_unknown_task(name: str, event: Any) -> Release:
 
 
 def of_exception(error: BaseException) -> Release:
-    if isinstance(error, Snooze):
-        return put_off("The task has snoozed.", error.delay)
-    release = (rejected if isinstance(error, Reject) else failed)(_reason(error))
-    if isinstance(error, Retry) and error.delay is not None:
-        release["delay"] = to_wire(error.delay)
+    cause = _decisive(error)
+    if isinstance(cause, Snooze):
+        return put_off("The task has snoozed.", cause.delay)
+    release = (rejected if isinstance(cause, Reject) else failed)(_reason(cause))
+    if isinstance(cause, Retry) and cause.delay is not None:
+        release["delay"] = to_wire(cause.delay)
     return release | {"detail": _shortened("".join(traceback.format_exception(error)))}
+
+
+def traceback_for_log(error: BaseException) -> str:
+    """Escapes the control characters in an error's messages, which may quote a job's arguments."""
+    summary = traceback.TracebackException.from_exception(error)
+    pending = [summary]
+    while pending:
+        one = pending.pop()
+        if isinstance(notes := one.__notes__, list):
+            one.__notes__ = [_escaped(str(note)) for note in notes]
+        pending += filter(None, (one.__cause__, one.__context__, *(one.exceptions or ())))
+    parts = []
+    for part in summary.format():
+        # A part is a frame, a message, or one of Python's own sentences between empty lines.
+        lines = part.split("\n") if _FRAME.match(part) or part.startswith("\n") else [part.removesuffix("\n"), ""]
+        parts.append("\n".join(map(_escaped, lines)))
+    return "".join(parts).removesuffix("\n")
+
+
+def _escaped(text: str) -> str:
+    return _CONTROL.sub(lambda found: ascii(found[0])[1:-1], text)
+
+
+def _decisive(error: BaseException) -> BaseException:
+    """Looks into a TaskGroup's errors. A Reject among them wins, and a Snooze counts only if nothing has failed."""
+    if not isinstance(error, BaseExceptionGroup):
+        return error
+    members = [_decisive(member) for member in error.exceptions]
+    if rejection := next((member for member in members if isinstance(member, Reject)), None):
+        return rejection
+    if all(isinstance(member, Retry | Snooze) for member in members):
+        return next((member for member in members if isinstance(member, Retry)), members[0])
+    return error
 
 
 def _reason(error: BaseException) -> str:

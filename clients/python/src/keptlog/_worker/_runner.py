@@ -8,23 +8,19 @@ import contextvars
 import inspect
 import json
 import logging
-import socket
 import threading
 import time
-from collections.abc import Awaitable, Sequence
-from typing import TYPE_CHECKING, Any
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Any
 
 from .. import _tracing
 from .._running import CURRENT, RunningJob
 from .._transport import log
 from . import _outcomes
-from ._channel import DONE, END, PROGRESS, READY, RELEASE, Channel
-from ._claim import is_last_delivery, task_of
-from ._outcomes import Release
-
-if TYPE_CHECKING:
-    from .._queue import Queue
-    from .._task import Task
+from ._channel import ALIVE, DONE, END, PROGRESS, RELEASE, STOP, Channel
+from ._claim import task_of
+from ._outcomes import Misfit, Release
+from ._queues import WorkerQueue
 
 _PROGRESS_SECONDS = 0.2
 # An acknowledgement can have 2 MB of results, and a proxy often allows 1 MiB.
@@ -32,36 +28,46 @@ _RESULTS_MAX_BYTES = 512 << 10
 
 
 class Runner:
-    def __init__(self, queues: Sequence["Queue"], control: socket.socket, slots: Sequence[socket.socket]) -> None:
-        self._control = Channel(control)
+    def __init__(self, queues: Sequence[WorkerQueue], control: Channel, channels: Sequence[Channel]) -> None:
+        self._control = control
         self._loop = _EventLoop()
-        self.lanes = [Lane(queues, Channel(slot), self._loop) for slot in slots]
+        self.threads = [HandlerThread(queues, channel, self._loop) for channel in channels]
 
-    def start_lanes(self) -> None:
-        for number, lane in enumerate(self.lanes):
-            threading.Thread(target=lane.run, name=f"keptlog-handler-{number}", daemon=True).start()
+    def start_threads(self) -> None:
+        for number, thread in enumerate(self.threads):
+            threading.Thread(target=thread.run, name=f"keptlog-handler-{number}", daemon=True).start()
 
-    def run(self) -> None:
-        """Tells handlers to stop and passes their progress on, until the coordinator has gone."""
-        self._control.write(READY)
+    def run(self, serve: Callable[[bytes], None] | None = None) -> None:
+        """Tells handlers to stop and passes their progress on, until the consumer has gone.
+
+        A supervisor's child passes `serve`, which gets the supervisor's own messages.
+        """
         with contextlib.suppress(EOFError):
             while True:
-                claims = [message[1:].decode() for message in self._control.read(_PROGRESS_SECONDS)]
-                for lane in self.lanes:
-                    lane.flush_progress()
-                    for claim in claims:
-                        lane.stop(claim)
-        for lane in self.lanes:
-            lane.stop("")
+                for message in self._control.read(_PROGRESS_SECONDS):
+                    if message[:1] == STOP:
+                        self._stop(message[1:].decode())
+                    elif serve:
+                        serve(message)
+                for thread in self.threads:
+                    thread.flush_progress()
+                if serve:
+                    self._control.write(ALIVE)
+        self._stop("")
         self._loop.close()
         self._control.close()
 
+    def _stop(self, claim_id: str) -> None:
+        for thread in self.threads:
+            thread.stop(claim_id)
 
-class Lane:
+
+class HandlerThread:
     """Runs the jobs of one slot."""
 
-    def __init__(self, queues: Sequence["Queue"], channel: Channel, loop: "_EventLoop") -> None:
+    def __init__(self, queues: Sequence[WorkerQueue], channel: Channel, loop: "_EventLoop") -> None:
         self._queues = queues
+        self._addresses = {queue.remote.address for queue in queues}
         self._channel = channel
         self._loop = loop
         # The lock guards the channel's writes and the following fields.
@@ -76,8 +82,8 @@ class Lane:
         with contextlib.closing(self._channel), contextlib.suppress(EOFError):
             while True:
                 for message in self._channel.read():
-                    queue, start_until, claim = message[1:].split(b" ", 2)
-                    self._run_claim(self._queues[int(queue)], float(start_until), json.loads(claim))
+                    queue, start_until, limit, claim = message[1:].split(b" ", 3)
+                    self._run_claim(self._queues[int(queue)], float(start_until), int(limit), json.loads(claim))
 
     def stop(self, claim_id: str) -> None:
         """Tells the handler to stop if it runs a job of this claim. An empty id stands for any claim."""
@@ -92,12 +98,12 @@ class Lane:
             with self._lock:
                 self._write_progress()
 
-    def _run_claim(self, queue: "Queue", start_until: float, claim: Any) -> None:
+    def _run_claim(self, queue: WorkerQueue, start_until: float, limit: int, claim: Any) -> None:
         events = claim["events"]
         is_traced = _tracing.is_configured()
         result_bytes = 0
         for event in events:
-            job = RunningJob(event, is_last_delivery(claim, event), self._report)
+            job = RunningJob(event, 0 < limit <= event["delivery_count"], self._report, self._addresses)
             with self._lock:
                 self._claim_id, self._job = claim["claim_id"], job
             # Each job has its own context, so that it sees no context variable that an earlier handler has set.
@@ -119,22 +125,26 @@ class Lane:
                     self._channel.write(END)
                     return
 
-    def _run_job(self, queue: "Queue", job: RunningJob, event: Any, is_traced: bool) -> bytes | Release:
+    def _run_job(self, queue: WorkerQueue, job: RunningJob, event: Any, is_traced: bool) -> bytes | Release:
         """Returns the job's result, which is empty if it has none, or else its release."""
         name = task_of(event)
         if name is None:
             return _logged(job, name, _outcomes.rejected("The job names no task in its header keptlog-task."))
-        if (task := queue._tasks.get(name)) is None:
-            return _logged(job, name, _outcomes.of_unknown_task(name, event))
+        if (task := queue.tasks.get(name)) is None:
+            return _logged(job, name, _outcomes.for_newer_code(f"The worker does not know the task {name!r}.", event))
+        try:
+            members = _object_in(event)
+        except TypeError as error:
+            return _logged(job, name, _outcomes.rejected(str(error)))
         CURRENT.set(job)
         try:
             signature = task._signature()
             try:
-                arguments = signature.decode_arguments(_object_in(event))
+                arguments = signature.decode_arguments(members)
             except TypeError as error:
                 return _logged(job, name, _outcomes.rejected(str(error)))
             if is_traced:
-                with _tracing.job_span(queue.name, name, job.id, event["headers"]):
+                with _tracing.job_span(queue.remote.name, name, job.id, event["headers"]):
                     result = self._call(task, job, arguments)
             else:
                 result = self._call(task, job, arguments)
@@ -142,6 +152,8 @@ class Lane:
                 encoded = b"" if result is None or job.cancelled else signature.encode_result(result)
             except (TypeError, ValueError) as error:
                 return _logged(job, name, _outcomes.rejected(str(error)))
+        except Misfit as error:
+            return _logged(job, name, _outcomes.for_newer_code(str(error), event))
         except BaseException as error:
             if isinstance(error, KeyboardInterrupt) and threading.current_thread() is threading.main_thread():
                 raise
@@ -154,7 +166,7 @@ class Lane:
             log.debug("The handler has returned: task=%r id=%s", name, job.id)
         return encoded
 
-    def _call(self, task: "Task[..., Any, Any]", job: RunningJob, arguments: dict[str, Any]) -> Any:
+    def _call(self, task: Any, job: RunningJob, arguments: dict[str, Any]) -> Any:
         result = task.function(**arguments)
         if not inspect.isawaitable(result):
             return result
@@ -230,6 +242,13 @@ def _logged(job: RunningJob, task: str | None, release: Release, error: BaseExce
         level, event = logging.ERROR, "The job has failed for good"
     else:
         level, event = logging.WARNING, "The job has failed, and will be tried again"
+    if not log.isEnabledFor(level):
+        return release
     message = "%s: task=%r id=%s delivery=%d reason=%r"
-    log.log(level, message, event, task, job.id, job.delivery_count, release["reason"], exc_info=error)
+    values = (event, task, job.id, job.delivery_count, release["reason"])
+    exc_info = None if error is None else (type(error), error, error.__traceback__)
+    record = log.makeRecord(log.name, level, __file__, 0, message, values, exc_info)
+    # A formatter prints this text if it is set, and an error tracker still gets the exception itself.
+    record.exc_text = None if error is None else _outcomes.traceback_for_log(error)
+    log.handle(record)
     return release

@@ -4,29 +4,23 @@
 import json
 import threading
 import time
-from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from collections.abc import Mapping, Sequence
+from typing import Any
 from urllib.parse import quote
 
 from .._errors import RequestFailed
 from .._http import Request
 from .._options import same_value
 from .._remote import RemoteQueue
-from .._task import Schedule
 from .._transport import Backoff, log
-
-if TYPE_CHECKING:
-    from .._queue import Queue
+from ._queues import Schedule, WorkerQueue
 
 _LIMITS = {"max_deliveries", "rate_limit", "max_in_flight", "rate_limit_per_key", "max_in_flight_per_key"}
 _NO_LIMIT = {"", "0", "none", "off", "unlimited"}
 
 
-def set_up_all(queues: Sequence["Queue"], stop: threading.Event) -> None:
+def set_up_all(queues: Sequence[WorkerQueue], stop: threading.Event) -> None:
     """Waits for a server that is away, until `stop` is set."""
-    names = [queue.name for queue in queues]
-    if not names or len(set(map(id, queues))) < len(queues):
-        raise ValueError(f"A worker needs at least one queue, and each only once, but it has {names}.")
     backoff = Backoff()
     for queue in queues:
         while not stop.is_set():
@@ -36,24 +30,24 @@ def set_up_all(queues: Sequence["Queue"], stop: threading.Event) -> None:
             except RequestFailed as error:
                 if not error.transient:
                     raise
-                queue._remote().transport.warn(f"Trying again. {error}")
+                queue.remote.transport.warn(f"Trying again. {error}")
                 time.sleep(backoff.after(error))
 
 
-def set_up(queue: "Queue") -> None:
-    remote = queue._remote()
+def set_up(queue: WorkerQueue) -> None:
+    remote = queue.remote
     remote.forget()
     set_options(queue)
     if remote.layout().options["max_deliveries"] == "0":
-        log.warning("The queue %s has no max_deliveries, so a job that always fails is retried for ever.", queue.name)
-    _set_schedules(remote, queue._schedules)
+        log.warning("The queue %s has no max_deliveries, so a job that always fails is retried for ever.", remote.name)
+    _set_schedules(remote, queue.schedules)
 
 
-def set_options(queue: "Queue") -> None:
-    remote = queue._remote()
+def set_options(queue: WorkerQueue) -> None:
+    remote = queue.remote
     layout = remote.layout()
     present = layout.options
-    changes = {name: value for name, value in queue._options.items() if not same_value(value, present.get(name, ""))}
+    changes = {name: value for name, value in queue.options.items() if not same_value(value, present.get(name, ""))}
     if not changes:
         return
     text = ", ".join(f"{name} from {present.get(name) or 'none'} to {value}" for name, value in changes.items())
@@ -65,13 +59,13 @@ def set_options(queue: "Queue") -> None:
         wanted = [name for name in changes if name in _LIMITS and changes[name].strip().lower() not in _NO_LIMIT]
         if lacking := [name for name in wanted if present.get(name, "") in _NO_LIMIT]:
             raise _lacks(remote, f"the limit {', '.join(lacking)}", error) from None
-        log.warning("This user may not change the queue %s as the code says: %s.", queue.name, text)
+        log.warning("This user may not change the queue %s as the code says: %s.", remote.name, text)
     else:
-        log.info("Changed the queue %s: %s.", queue.name, text)
+        log.info("Changed the queue %s: %s.", remote.name, text)
         remote.forget()
 
 
-def _set_schedules(remote: RemoteQueue, declared: dict[str, Schedule]) -> None:
+def _set_schedules(remote: RemoteQueue, declared: Mapping[str, Schedule]) -> None:
     path = f"{remote.layout().topic_path}/schedules"
     try:
         present = {schedule["name"]: schedule for schedule in remote.transport.request(Request("GET", path)).json()}

@@ -1,71 +1,59 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A worker inside the user's own process."""
+"""A worker that has both its halves in the user's process."""
 
 import contextlib
 import socket
 import threading
 from collections.abc import Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
-from typing import TYPE_CHECKING
+from concurrent.futures import ThreadPoolExecutor
 
 from .._durations import Duration
-from ._coordinator import Coordinator, Shutdown, feeds_for
-from ._gate import Suspects
+from .._transport import log
+from ._channel import Channel
+from ._consumer import Consumer
+from ._queues import WorkerQueue, working_on
 from ._runner import Runner
 from ._setup import set_options, set_up_all
+from ._shutdown import Shutdown, handling_signals
 
-if TYPE_CHECKING:
-    from .._queue import Queue
-
-_START_SECONDS = 60
-
-
-class _ThisProcess:
-    is_replaceable = False
-
-    def __init__(self, queues: Sequence["Queue"], starts_lanes: bool) -> None:
-        self._queues = queues
-        self._starts_lanes = starts_lanes
-        self.runner: Future[Runner] = Future()
-
-    def start(self, control: socket.socket, slots: Sequence[socket.socket]) -> None:
-        runner = Runner(self._queues, control, slots)
-        threading.Thread(target=runner.run, name="keptlog-runner", daemon=True).start()
-        if self._starts_lanes:
-            runner.start_lanes()
-        self.runner.set_result(runner)
-
-    def exit_text(self, wait: float = 0) -> str | None:
-        return None
-
-    def end(self) -> None:
-        """Python cannot end a thread. A handler that does not stop goes on, but its outcome is ignored."""
+CONCURRENCY = 8
 
 
 def work_in_threads(
-    queues: Sequence["Queue"], concurrency: int, stop: threading.Event | None, shutdown_timeout: Duration
+    queues: Sequence[WorkerQueue], concurrency: int, stop: threading.Event | None, shutdown_timeout: Duration
 ) -> None:
     if concurrency < 1:
         raise ValueError(f"The concurrency must be at least 1, but it is {concurrency}.")
     shutdown = Shutdown(stop, shutdown_timeout)
     takes_signals = stop is None and threading.current_thread() is threading.main_thread()
-    with shutdown.on_signals() if takes_signals else contextlib.nullcontext():
+    # By default, dictConfig disables each logger that exists, and ours exists from the library's import on.
+    log.disabled = False
+    with working_on(queues), handling_signals(shutdown.on_signal) if takes_signals else contextlib.nullcontext():
         set_up_all(queues, shutdown.requested)
-        host = _ThisProcess(queues, starts_lanes=True)
-        Coordinator(queues, feeds_for(queues), host, Suspects(), shutdown).run(concurrency)
+        consumer, runner = _connect(queues, concurrency, shutdown, until_empty=False)
+        runner.start_threads()
+        consumer.run()
 
 
-def drain(queues: Sequence["Queue"]) -> None:
+def drain(queues: Sequence[WorkerQueue]) -> None:
     """Runs the due jobs in the calling thread, until none is left."""
-    for queue in queues:
-        set_options(queue)
     shutdown = Shutdown(None, 0)
-    host = _ThisProcess(queues, starts_lanes=False)
-    coordinator = Coordinator(queues, feeds_for(queues), host, Suspects(), shutdown, until_empty=True)
-    with ThreadPoolExecutor(1, "keptlog-coordinator") as executor:
-        coordinating = executor.submit(coordinator.run, 1)
+    with working_on(queues), ThreadPoolExecutor(1, "keptlog-consumer") as executor:
+        for queue in queues:
+            set_options(queue)
+        consumer, runner = _connect(queues, 1, shutdown, until_empty=True)
+        consuming = executor.submit(consumer.run)
         try:
-            host.runner.result(_START_SECONDS).lanes[0].run()
+            runner.threads[0].run()
         finally:
             shutdown.requested.set()
-    coordinating.result()
+    consuming.result()
+
+
+def _connect(
+    queues: Sequence[WorkerQueue], concurrency: int, shutdown: Shutdown, until_empty: bool
+) -> tuple[Consumer, Runner]:
+    ours, theirs = zip(*(map(Channel, socket.socketpair()) for _ in range(1 + concurrency)), strict=True)
+    runner = Runner(queues, theirs[0], theirs[1:])
+    threading.Thread(target=runner.run, name="keptlog-runner", daemon=True).start()
+    return Consumer(queues, ours[0], ours[1:], shutdown, until_empty=until_empty), runner

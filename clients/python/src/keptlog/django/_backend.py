@@ -3,23 +3,28 @@
 
 import functools
 import importlib
+import inspect
 import os
+import pkgutil
 import re
 import socket
 import sys
-from collections.abc import Callable
+import threading
+from collections.abc import Callable, Iterator
 from datetime import datetime
+from types import ModuleType
 from typing import Any, ParamSpec, TypeVar
 
 from asgiref.sync import sync_to_async
 from django.apps import apps
 from django.conf import settings
+from django.core.cache import caches
 from django.core.exceptions import ImproperlyConfigured
 from django.db import connections, reset_queries
 from django.tasks import DEFAULT_TASK_QUEUE_NAME, Task, TaskContext, TaskResult, TaskResultStatus
 from django.tasks.backends.base import BaseTaskBackend
 from django.tasks.base import TaskError
-from django.tasks.exceptions import TaskResultDoesNotExist
+from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist
 from django.tasks.signals import task_enqueued, task_finished, task_started
 from django.utils import timezone
 from django.utils.json import normalize_json
@@ -27,12 +32,13 @@ from django.utils.module_loading import autodiscover_modules
 
 from .._client import Client
 from .._codec import to_json
-from .._errors import JobNotFound, Reject, ResultGone, Snooze
-from .._job import JobStatus
+from .._errors import JobNotFound, Reject, RequestFailed, ResultGone
+from .._job import Job, JobStatus
 from .._queue import TIME_LIMIT, Queue
 from .._running import current_job
 from .._signature import RESULT_MAX_BYTES
-from .._worker._outcomes import of_exception
+from .._transport import log
+from .._worker._outcomes import Misfit, of_exception
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -45,6 +51,11 @@ _STATUSES = {
 
 # Django creates a backend for each thread, and these should share their connections.
 _senders: dict[str, tuple[Any, dict[str, Queue]]] = {}
+_thread = threading.local()
+
+
+class _Unstorable(Reject):
+    """A task's result cannot be stored. Django is told of a TypeError, as by its own backends."""
 
 
 class KeptlogBackend(BaseTaskBackend):
@@ -111,22 +122,39 @@ class KeptlogBackend(BaseTaskBackend):
         options = self.options.get("queue_options", {})
         return {name: Queue(name, client=client, stream=stream, **options.get(name, {})) for name in self._queue_names}
 
+    def _discovered(self) -> dict[str, "Task[..., Any]"]:
+        return _discover(tuple(self.options.get("imports", ())), tuple(app.name for app in apps.get_app_configs()))
+
     def _declared_tasks(self) -> dict[str, "Task[..., Any]"]:
-        tasks = _discover(tuple(self.options.get("imports", ())), tuple(app.name for app in apps.get_app_configs()))
         # A task with a priority belongs to another backend.
-        return {path: task for path, task in tasks.items() if not task.priority}
+        return {path: task for path, task in self._discovered().items() if not task.priority}
 
     def _store(self, task: "Task[P, R]", args: Any, kwargs: Any) -> "TaskResult[P, R]":
         self.validate_task(task)
+        if task.module_path not in self._discovered():
+            # The last search may have run while a module of tasks was only half imported.
+            _discover.cache_clear()
+            if task.module_path not in self._discovered():
+                raise InvalidTask(
+                    f"No worker would find the task {task.module_path}. Move it into the module or package `tasks` "
+                    "of an installed app, or add its module to the backend's option `imports`."
+                )
         arguments = {"args": normalize_json(args), "kwargs": normalize_json(kwargs)}
         at = task.run_after
         if at is not None and timezone.is_naive(at):
             at = timezone.make_aware(at)
         job = self._senders[task.queue_name].send(task.module_path, arguments, at=at)
-        return self._new_result(task, job.id, arguments, TaskResultStatus.READY, enqueued_at=timezone.now())
+        return self._new_result(task, job.id, arguments, TaskResultStatus.READY, enqueued_at=_enqueued_at(job))
 
     def _handler(self, task: "Task[..., Any]") -> Callable[..., Any]:
+        signature = inspect.signature(task.func)
+
         def handle(args: list[Any] | None = None, kwargs: dict[str, Any] | None = None) -> Any:
+            try:
+                signature.bind(*[None] * task.takes_context, *args or [], **kwargs or {})
+            except TypeError as error:
+                raise Misfit(f"The arguments do not fit the task {task.module_path}: {error}") from None
+            _share_caches()
             _tidy_connections()
             try:
                 return self._run(task, {"args": args or [], "kwargs": kwargs or {}})
@@ -153,10 +181,12 @@ class KeptlogBackend(BaseTaskBackend):
             context = [TaskContext(task_result=result)] if task.takes_context else []
             value = _checked(task.call(*context, *result.args, **result.kwargs))
         except BaseException as error:
-            is_dead = isinstance(error, Reject) or (job.last_delivery and not isinstance(error, Snooze))
-            if not isinstance(error, Snooze):
-                path = f"{type(error).__module__}.{type(error).__qualname__}"
-                result.errors.append(TaskError(exception_class_path=path, traceback=of_exception(error)["detail"]))
+            release = of_exception(error)
+            is_dead = release["outcome"] == "reject" or (job.last_delivery and release["outcome"] == "retry")
+            if release["outcome"] != "return":
+                kind = TypeError if isinstance(error, _Unstorable) else type(error)
+                path = f"{kind.__module__}.{kind.__qualname__}"
+                result.errors.append(TaskError(exception_class_path=path, traceback=release["detail"]))
             self._finish(result, TaskResultStatus.FAILED if is_dead else TaskResultStatus.READY)
             raise
         object.__setattr__(result, "_return_value", value)
@@ -214,15 +244,39 @@ class KeptlogBackend(BaseTaskBackend):
 
 @functools.cache
 def _discover(imports: tuple[str, ...], app_names: tuple[str, ...]) -> dict[str, "Task[..., Any]"]:
-    """Returns the tasks in the apps' `tasks` modules, in `imports`, and in the loaded submodules of both."""
+    """Returns the tasks in the apps' `tasks` modules, in `imports`, and in the submodules of both."""
     autodiscover_modules("tasks")
-    for name in imports:
-        importlib.import_module(name)
-    roots = tuple(f"{name}." for name in (*(f"{app}.tasks" for app in app_names), *imports))
-    modules = [module for name, module in sys.modules.copy().items() if module and f"{name}.".startswith(roots)]
+    roots = [name for app in app_names if (name := f"{app}.tasks") in sys.modules]
+    modules = [module for name in (*roots, *imports) for module in _with_submodules(name)]
     # isinstance would evaluate lazy objects, such as the settings.
     members = (member for module in modules for member in vars(module).values() if issubclass(type(member), Task))
     return {task.module_path: task for task in members}
+
+
+def _with_submodules(name: str) -> Iterator[ModuleType]:
+    """Imports a whole package but for its tests, so that each process finds the same tasks, whatever it has loaded."""
+    module = importlib.import_module(name)
+    yield module
+    for found in pkgutil.iter_modules(getattr(module, "__path__", [])):
+        if not re.fullmatch(r"__main__|conftest|tests?|test_.*", found.name):
+            yield from _with_submodules(f"{name}.{found.name}")
+
+
+def _enqueued_at(job: Job[Any]) -> datetime | None:
+    """Returns the server's time for a new job. The job is stored, so a failure to read it must not fail `enqueue`."""
+    try:
+        return _local(job._sent_at()) or timezone.now()
+    except (RequestFailed, JobNotFound) as error:
+        log.debug("The time of a new job is taken from the local clock. %s", error)
+        return timezone.now()
+
+
+def _share_caches() -> None:
+    """Gives the job its thread's cache backends. Django keeps them in the context, of which each job has its own."""
+    if getattr(_thread, "settings", None) is not caches.settings:
+        _thread.settings, _thread.backends = caches.settings, {alias: caches[alias] for alias in caches}
+    for alias, backend in _thread.backends.items():
+        caches[alias] = backend
 
 
 def _checked(value: Any) -> Any:
@@ -231,7 +285,7 @@ def _checked(value: Any) -> Any:
         value = normalize_json(value)
         to_json(value, "It", RESULT_MAX_BYTES)
     except (TypeError, ValueError) as error:
-        raise Reject(f"The result cannot be stored. {error}") from error
+        raise _Unstorable(f"TypeError: The result cannot be stored. {error}") from error
     return value
 
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 import os
 
-INSTALLED_APPS = ["keptlog.django", "shop"]
+INSTALLED_APPS = ["keptlog.django", "post", "shop"]
 DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": os.environ["SHOP_DATABASE"]}}
 TASKS = {
     "default": {

@@ -1,21 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 import argparse
-import functools
+import sys
 from collections.abc import Sequence
 from typing import Any
 
-import django
-from django.apps import apps
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 from django.tasks import DEFAULT_TASK_BACKEND_ALIAS, task_backends
 
-from keptlog import KeptlogError, Queue
-from keptlog._worker import add_arguments, work_in_processes
+from keptlog import Queue, work
+from keptlog._command import work_on
+from keptlog._worker import add_arguments, become_supervisor, is_child
 from keptlog.django import KeptlogBackend
 
 
 class Command(BaseCommand):
     help = "Runs the tasks of a Keptlog backend."
+    _called_from_command_line: bool
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
@@ -27,18 +27,29 @@ class Command(BaseCommand):
         parser.add_argument("--backend", default=DEFAULT_TASK_BACKEND_ALIAS, help="its alias in the setting TASKS")
         add_arguments(parser)
 
+    def execute(self, *args: Any, **options: Any) -> str | None:
+        if self._called_from_command_line and not is_child():
+            # Each child runs this command line again, so its handlers get all that manage.py sets up.
+            become_supervisor(_command_line(), argparse.Namespace(**options))
+        return super().execute(*args, **options)
+
     def handle(self, *args: Any, **options: Any) -> None:
-        load = functools.partial(load_queues, options["backend"], options["queues"])
-        try:
-            work_in_processes(load, argparse.Namespace(**options))
-        except KeptlogError as error:
-            raise CommandError(f"The worker cannot go on. {error}") from error
+        queues = _queues(options["backend"], options["queues"])
+        if is_child():
+            work_on(queues, options["log_level"])
+        elif options["processes"] > 1:
+            raise CommandError("Under call_command, the worker runs in the caller's process, so leave out processes.")
+        else:
+            work(queues, concurrency=options["concurrency"], shutdown_timeout=options["shutdown_timeout"])
 
 
-def load_queues(alias: str, names: Sequence[str]) -> list[Queue]:
-    if not apps.ready:
-        # This is a child process, which has inherited DJANGO_SETTINGS_MODULE.
-        django.setup()
+def _command_line() -> list[str]:
+    # The script's relative path may no longer hold, because it can have changed the directory.
+    script = getattr(sys.modules["__main__"], "__file__", None)
+    return [sys.executable, *(script if script and part == sys.argv[0] else part for part in sys.orig_argv[1:])]
+
+
+def _queues(alias: str, names: Sequence[str]) -> list[Queue]:
     backend = task_backends[alias] if alias in task_backends.settings else None
     if not isinstance(backend, KeptlogBackend):
         raise CommandError(f"The setting TASKS has no keptlog.django.KeptlogBackend under {alias!r}.")

@@ -1,0 +1,406 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The first process of the worker command. It runs the user's program in children, and replaces those that die."""
+
+import argparse
+import collections
+import contextlib
+import functools
+import itertools
+import json
+import logging
+import math
+import os
+import signal
+import socket
+import ssl
+import subprocess
+import sys
+import threading
+import time
+import types
+from collections.abc import Callable, Sequence
+from concurrent.futures import Future
+from typing import Any, NoReturn
+
+from .._client import Client
+from .._credentials import Credentials
+from .._durations import seconds
+from .._errors import KeptlogError, RequestFailed
+from .._http import Endpoint, Reply, Request
+from .._remote import RemoteQueue
+from .._transport import REQUEST_SECONDS, Transport, log
+from ._channel import ANSWER, ASK, LOG, READY, Channel, pack, unpack
+from ._child import EXIT_SECONDS, LOG_FORMAT, SOCKETS_VARIABLE
+from ._consumer import Consumer
+from ._queues import Schedule, WorkerQueue
+from ._setup import set_up_all
+from ._shutdown import SHUTDOWN_TIMEOUT, Shutdown, handling_signals
+from ._threads import CONCURRENCY
+
+_POLL_SECONDS = 0.05
+_RESTART_SECONDS = 0.5
+_FAILED_STARTS_MAX = 3
+# For each of `--processes`, this many with a stuck handler are replaced before they have ended.
+_RETIRING_MAX = 3
+# A runner writes several times a second, unless a handler holds the interpreter's lock.
+_BLOCKED_SECONDS = 1
+_SECRET_SECONDS = 0.25
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    def count(text: str) -> int:
+        if not text.isdecimal() or int(text) < 1:
+            raise argparse.ArgumentTypeError(f"{text!r} is not a whole number of at least 1")
+        return int(text)
+
+    def duration(text: str) -> float:
+        try:
+            return seconds(float(text) if text.replace(".", "", 1).isdecimal() else text)
+        except ValueError as error:
+            raise argparse.ArgumentTypeError(str(error)) from None
+
+    add = parser.add_argument
+    add("--concurrency", type=count, default=CONCURRENCY, help="jobs at once in each process (default: %(default)s)")
+    add("--processes", type=count, default=1, help="processes that run handlers (default: %(default)s)")
+    add(
+        "--shutdown-timeout",
+        type=duration,
+        default=SHUTDOWN_TIMEOUT,
+        metavar="DURATION",
+        help="how long running jobs get after SIGTERM or Ctrl-C (default: %(default)s)",
+    )
+    add(
+        "--log-level",
+        type=str.upper,
+        choices=("DEBUG", "INFO", "WARNING", "ERROR"),
+        default="INFO",
+        help="applies unless your code configures logging (default: %(default)s)",
+    )
+
+
+def python_command(code: str) -> list[str]:
+    """Returns a command that runs the code with the flags, the path and the arguments of this interpreter."""
+    flags = subprocess._args_from_interpreter_flags()  # type: ignore[attr-defined]
+    return [sys.executable, *flags, "-c", f"import sys; sys.path[:], sys.argv[:] = {sys.path!a}, {sys.argv!a}\n{code}"]
+
+
+def become_supervisor(command: Sequence[str], options: argparse.Namespace) -> NoReturn:
+    """Replaces a process that has already loaded the program, so that its ports and its threads are gone."""
+    if sys.platform == "win32":
+        # There, exec would start a new process, and the caller would take the worker for ended.
+        supervise(command, options)
+    values = {name: getattr(options, name) for name in ("concurrency", "processes", "shutdown_timeout", "log_level")}
+    call = f"supervise({list(command)!a}, argparse.Namespace(**{values!a}))"
+    sys.stdout.flush()
+    sys.stderr.flush()
+    os.execv(sys.executable, python_command(f"import argparse; from keptlog._worker import supervise; {call}"))
+
+
+def supervise(command: Sequence[str], options: argparse.Namespace) -> NoReturn:
+    """Works until SIGTERM or Ctrl-C, with the options of `add_arguments`. The command must call `work_as_child`."""
+    try:
+        _Supervisor(command, options).run()
+    except KeptlogError as error:
+        sys.exit(f"The worker cannot go on. {error}")
+    sys.exit(0)
+
+
+class _Supervisor:
+    """The main thread starts and reaps the children. Each child has a thread that runs its consumer."""
+
+    def __init__(self, command: Sequence[str], options: argparse.Namespace) -> None:
+        self._start_child = functools.partial(_Child, command, options.concurrency, dict(os.environ), os.getcwd())
+        self._options = options
+        self._shutdown = Shutdown(None, options.shutdown_timeout)
+        self._children: dict[_Child, threading.Thread] = {}
+        self._suspects: collections.deque[str] = collections.deque(maxlen=100)
+        self._setting_up = threading.Lock()
+        self._is_set_up = False
+        self._failure: BaseException | None = None
+        self._failed_starts = 0
+        self._start_at = 0.0
+        self._awaited: set[_Child] = set()
+        """The retiring children that must end before the next start."""
+
+    def run(self) -> None:
+        log.addHandler(_ChildLog(lambda: list(self._children)))
+        log.setLevel(self._options.log_level)
+        log.propagate = False
+        with handling_signals(self._shutdown.on_signal):
+            try:
+                while not self._shutdown.requested.is_set():
+                    self._start_children()
+                    time.sleep(_POLL_SECONDS)
+                    self._reap()
+            finally:
+                self._shutdown.requested.set()
+                if self._is_set_up:
+                    log.info("Stopping. Running jobs get %g s to finish.", self._shutdown.seconds)
+                while self._children:
+                    time.sleep(_POLL_SECONDS)
+                    self._reap()
+        if self._failure is not None:
+            raise self._failure
+
+    def _start_children(self) -> None:
+        if time.monotonic() < self._start_at or not self._awaited.isdisjoint(self._children):
+            return
+        retiring = {child for child in self._children if child.is_retiring}
+        wanted = self._options.processes + min(len(retiring), _RETIRING_MAX * self._options.processes)
+        for _ in range(wanted - len(self._children)):
+            child = self._start_child(retiring)
+            self._children[child] = threading.Thread(target=self._serve, args=(child,), name="keptlog-consumer")
+            self._children[child].start()
+
+    def _serve(self, child: "_Child") -> None:
+        try:
+            if queues := child.await_queues(self._shutdown.requested):
+                child.predecessors = set()
+                self._set_up(queues)
+                _ChildConsumer(child, queues, self._shutdown, self._suspects).run()
+        except BaseException as error:  # noqa: BLE001 - The method run raises it once all children have ended.
+            self._failure = self._failure or error
+            self._shutdown.requested.set()
+        finally:
+            child.end()
+            for channel in (child.control, *child.channels):
+                channel.close()
+
+    def _set_up(self, queues: Sequence[WorkerQueue]) -> None:
+        with self._setting_up:
+            if not self._is_set_up:
+                set_up_all(queues, self._shutdown.requested)
+                self._is_set_up = True
+                for queue in queues:
+                    tasks = ", ".join(queue.tasks) or "none"
+                    log.info("Working on the queue %s, with these tasks: %s", queue.remote.name, tasks)
+
+    def _reap(self) -> None:
+        for child in [child for child, thread in self._children.items() if not thread.is_alive()]:
+            del self._children[child]
+            if not self._shutdown.requested.is_set() and not child.is_retiring:
+                self._after_death(child)
+        if sys.platform == "linux":
+            # Process 1 of a container inherits the programs that handlers have left behind.
+            own = {child.pid for child in self._children}
+            peek = os.WEXITED | os.WNOHANG | os.WNOWAIT
+            with contextlib.suppress(ChildProcessError):
+                while (ended := os.waitid(os.P_ALL, 0, peek)) and ended.si_pid not in own:
+                    os.waitpid(ended.si_pid, 0)
+
+    def _after_death(self, child: "_Child") -> None:
+        self._start_at = time.monotonic() + _RESTART_SECONDS
+        if child.is_ready:
+            self._failed_starts = 0
+            log.warning("%s Starting another.", child.exit_text())
+        elif child.predecessors:
+            # The process that this one replaces may still have a port or a lock that the program needs.
+            self._awaited = child.predecessors
+            log.warning("The new process cannot start, so it is started again when the old one has ended.")
+        else:
+            self._failed_starts += 1
+            if not self._is_set_up or self._failed_starts >= _FAILED_STARTS_MAX:
+                self._failure = KeptlogError(f"Its program cannot start. {child.exit_text()}")
+                self._shutdown.requested.set()
+
+
+class _Child:
+    """One process of the user's program, and the supervisor's ends of its channels. Thread-safe."""
+
+    def __init__(
+        self,
+        command: Sequence[str],
+        concurrency: int,
+        variables: dict[str, str],
+        directory: str,
+        predecessors: set["_Child"],
+    ) -> None:
+        self.predecessors = predecessors
+        """The retiring children beside which this one starts."""
+        self.is_retiring = False
+        self._description: Future[Any] = Future()
+        self._heard_at = -math.inf
+        self._ids = itertools.count()
+        self._questions: dict[int, Future[Any]] = {}
+        self._has_ended = False
+        ours, theirs = zip(*(socket.socketpair() for _ in range(1 + concurrency)), strict=True)
+        self.control, *self.channels = map(Channel, ours)
+        numbers = [end.fileno() for end in theirs]
+        inherit: dict[str, Any]
+        if sys.platform == "win32":
+            for end in theirs:
+                end.set_inheritable(True)
+            inherit = {"startupinfo": subprocess.STARTUPINFO(lpAttributeList={"handle_list": numbers})}
+        else:
+            # In a process group of their own, the handlers' programs get no Ctrl-C, and can be ended with the child.
+            inherit = {"pass_fds": numbers, "start_new_session": True}
+        variables = variables | {SOCKETS_VARIABLE: ",".join(map(str, numbers))}
+        self._process = subprocess.Popen(command, env=variables, cwd=directory, **inherit)
+        self.pid = self._process.pid
+        for end in theirs:
+            end.close()
+        threading.Thread(target=self._listen, name="keptlog-control", daemon=True).start()
+
+    @property
+    def is_ready(self) -> bool:
+        return self._description.done()
+
+    def silent_seconds(self) -> float:
+        """Returns the time since the runner's last message. It is infinite before the first and after the last."""
+        return time.monotonic() - self._heard_at
+
+    def await_queues(self, stop: threading.Event) -> list[WorkerQueue]:
+        """Returns the program's queues, or none if it ends before it is ready, or if `stop` is set."""
+        while not self.is_ready:
+            if self.exit_text(_POLL_SECONDS) or stop.is_set():
+                self._process.terminate()
+                return []
+        description = self._description.result()
+        os.environ.update(description["variables"])
+        os.chdir(description["directory"])
+        log.setLevel(description["log_level"])
+        return [self._queue(number, queue) for number, queue in enumerate(description["queues"])]
+
+    def exit_text(self, wait: float = 0) -> str | None:
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            if wait:
+                self._process.wait(wait)
+        if (code := self._process.poll()) is None:
+            return None
+        return f"The worker's process has ended with {f'signal {-code}' if code < 0 else f'exit code {code}'}."
+
+    def end(self) -> None:
+        if self._has_ended:
+            return
+        self._has_ended = True
+        self.control.hang_up()
+        # A child that exits by itself runs the user's exit handlers, which may flush logs and traces.
+        if self.exit_text(EXIT_SECONDS) is None:
+            self._process.kill()
+            self.exit_text(EXIT_SECONDS)
+        # A program that a handler has started must not go on while its job runs again.
+        if sys.platform != "win32":
+            with contextlib.suppress(ProcessLookupError, PermissionError):
+                os.killpg(self.pid, signal.SIGKILL)
+
+    def _listen(self) -> None:
+        with contextlib.suppress(EOFError):
+            while True:
+                for message in self.control.read():
+                    self._heard_at = time.monotonic()
+                    if message[:1] == READY:
+                        self._description.set_result(json.loads(message[1:]))
+                    elif message[:1] == ANSWER:
+                        id, value = unpack(message[1:])
+                        question = self._questions.pop(id)
+                        (question.set_exception if isinstance(value, Exception) else question.set_result)(value)
+        self._heard_at = -math.inf
+
+    def _queue(self, number: int, described: Any) -> WorkerQueue:
+        """Rebuilds a queue. A function or an SSLContext cannot leave the child, so the child is asked to use it."""
+        ask = functools.partial(self._ask, number)
+        if "ssl_context" in described["kept_settings"]:
+            transport: Transport = _Relay(ask, lambda: self._has_ended)
+        else:
+            secrets = {name: _secret(functools.partial(ask, name)) for name in described["kept_settings"]}
+            transport = Client(**described["client"] | secrets)._transport()
+        return WorkerQueue(
+            RemoteQueue(transport, described["stream"], described["name"], described["options"]),
+            described["options"],
+            {name: Schedule(*members) for name, members in described["schedules"].items()},
+            {name: types.SimpleNamespace(time_limit=limit) for name, limit in described["time_limits"].items()},
+        )
+
+    def _ask(self, number: int, what: str, *arguments: object) -> Future[Any]:
+        id = next(self._ids)
+        question = self._questions[id] = Future()
+        self.control.write(ASK + pack((id, number, what, arguments)))
+        return question
+
+
+class _ChildConsumer(Consumer):
+    def __init__(
+        self, child: _Child, queues: Sequence[WorkerQueue], shutdown: Shutdown, suspects: collections.deque[str]
+    ) -> None:
+        super().__init__(queues, child.control, child.channels, shutdown, suspects)
+        self._child = child
+
+    def on_stuck_handler(self, job: str) -> float:
+        log.error("A handler does not stop, so its process ends when its other jobs have finished: %s", job)
+        self._child.is_retiring = True
+        self.stopping.set()
+        return math.inf
+
+    def is_finished(self) -> bool:
+        if not self._child.is_retiring:
+            return super().is_finished()
+        # If the stuck handler holds the interpreter's lock, the other jobs will never finish.
+        is_blocked = self._child.silent_seconds() > max(self.shutdown.seconds, _BLOCKED_SECONDS)
+        return is_blocked or all(slot.is_stuck or not thread.is_alive() for slot, thread in self._slots.items())
+
+    def exit_text(self, wait: float = 0) -> str | None:
+        return self._child.exit_text(wait)
+
+    def end_runner(self) -> None:
+        self._child.end()
+
+
+class _Relay(Transport):
+    """Has the child make the requests."""
+
+    def __init__(self, ask: Callable[..., Future[Any]], has_ended: Callable[[], bool]) -> None:
+        super().__init__([Endpoint("http://unused.invalid", ssl.create_default_context)], Credentials(), None, 0)
+        self._ask = ask
+        self._has_ended = has_ended
+
+    def request(self, request: Request, timeout: float = REQUEST_SECONDS) -> Reply:
+        deadline = time.monotonic() + timeout + _BLOCKED_SECONDS
+        question: Future[Reply] = self._ask("request", request, timeout)
+        while not self._has_ended():
+            with contextlib.suppress(TimeoutError):
+                return question.result(_POLL_SECONDS)
+            if time.monotonic() > deadline:
+                raise RequestFailed("The process with the ssl_context does not answer.")
+        # The status says that a retry is useless.
+        raise RequestFailed("The process with the ssl_context has ended.", 409)
+
+
+def _secret(ask: Callable[[], Future[Any]]) -> Callable[[], str]:
+    """Stands in for a function of the child. While the child is blocked or dead, it returns the last value."""
+    lock = threading.Lock()
+    question: Future[str] | None = None
+    last: str | None = None
+
+    def get() -> str:
+        nonlocal question, last
+        with lock:
+            current = question = question or ask()
+        try:
+            last = current.result(REQUEST_SECONDS if last is None else _SECRET_SECONDS)
+        except TimeoutError:
+            if last is None:
+                raise
+        finally:
+            with lock:
+                if question is current and current.done():
+                    question = None
+        return last
+
+    return get
+
+
+class _ChildLog(logging.Handler):
+    """Passes the supervisor's records to the logging of a child, and prints them if no child can take them."""
+
+    def __init__(self, children: Callable[[], Sequence[_Child]]) -> None:
+        super().__init__()
+        self._children = children
+        self._printer = logging.StreamHandler()
+        self._printer.setFormatter(logging.Formatter(LOG_FORMAT))
+
+    def emit(self, record: logging.LogRecord) -> None:
+        for child in self._children():
+            is_listening = child.silent_seconds() < _BLOCKED_SECONDS and not child.exit_text()
+            if is_listening and child.control.write(LOG + pack((record.levelno, record.getMessage()))):
+                return
+        self._printer.emit(record)
