@@ -147,11 +147,12 @@ def test_any_sender_can_make_a_job(keptlog_server, api, queue):
     bad = {
         "is not JSON": post(b"\xff{"),
         "must be a JSON object": post(b"[3]"),
-        "n: Input should be a valid integer": post(b'{"n": "3"}'),
         "names no task": post(b"{}", ""),
     }
+    misfit = post(b'{"n": "3"}')
     keptlog_server.drain(queue)
 
+    assert "n: Input should be a valid integer" in misfit.status().reason
     assert (by_name.result(), with_byte_order_mark.result()) == (2, 4)
     for reason, job in bad.items():
         with pytest.raises(keptlog.JobFailed, match=reason):
@@ -278,8 +279,7 @@ def test_a_dataclass_keeps_every_field_and_every_type(keptlog_server, queue):
         repr((Upload(1.5, None, date(2020, 2, 29)), Decimal("7.0"), 1)),
         repr((upload, 7, True)),
     ]
-    with pytest.raises(keptlog.JobFailed, match="owner: this name is not expected"):
-        unknown.result()
+    assert "owner: this name is not expected" in unknown.status().reason
 
 
 @pytest.mark.parametrize(

@@ -142,7 +142,7 @@ class HandlerThread:
             try:
                 arguments = signature.decode_arguments(members)
             except TypeError as error:
-                return _logged(job, name, _outcomes.rejected(str(error)))
+                raise Misfit(str(error)) from None
             if is_traced:
                 with _tracing.job_span(queue.remote.name, name, job.id, event["headers"]):
                     result = self._call(task, job, arguments)

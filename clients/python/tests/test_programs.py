@@ -1,0 +1,87 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Under the worker command, the user's module behaves as it does in a script."""
+
+import os
+import signal
+import socket
+import sys
+from pathlib import Path
+
+import pytest
+from support import PATIENCE, eventually, in_state, program
+
+import keptlog
+
+queue = keptlog.Queue("ordinary")
+COMMAND = "-m", "keptlog", "ordinary:queue"
+
+
+@pytest.fixture
+def log(keptlog_server, tmp_path, monkeypatch):
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        monkeypatch.setenv("TEST_PORT", str(free.getsockname()[1]))
+    monkeypatch.setenv("TEST_HOME", str(tmp_path))
+    with (tmp_path / "log").open("w") as file:
+        yield file
+
+
+def test_the_module_is_imported_once_and_keeps_its_port_its_logging_and_its_pools(log, tmp_path):
+    with program(*COMMAND, stderr=log) as worker:
+        pid = queue.send("greet").result(PATIENCE)
+        assert queue.send("use_pool").result(PATIENCE) is None
+        worker.terminate()
+        assert worker.wait(PATIENCE) == 0
+
+    assert (tmp_path / "imports").read_text().split() == [str(pid)]
+    text = Path(log.name).read_text()
+    assert (text.count("a greeting"), text.count("Working on the queue"), text.count("Stopping")) == (1, 1, 1)
+
+
+def test_gevent_and_a_start_method_work(log):
+    with program("-m", "keptlog", "green:queue", stderr=log):
+        assert keptlog.Queue("green").send("nap").result(PATIENCE).startswith("gevent")
+
+    assert "Warning" not in Path(log.name).read_text()
+
+
+def test_a_program_that_cannot_start_ends_the_command(log, tmp_path):
+    (tmp_path / "broken").touch()
+    with program(*COMMAND, stderr=log) as worker:
+        assert worker.wait(PATIENCE) == 1
+
+    assert Path(log.name).read_text().count("ImportError: The deployment is broken.") == 1
+
+
+def test_a_replacement_waits_for_the_port_and_ends_the_command_if_it_never_starts(log, tmp_path):
+    with program(*COMMAND, stderr=log) as worker:
+        neighbour, hanging = queue.send("wait_for_go"), queue.send("hang")
+        eventually(lambda: "started again when the old one has ended" in Path(log.name).read_text())
+        assert hanging.status().state == "running"
+        (tmp_path / "go").touch()
+        assert in_state(hanging, "done").delivery_count == 2
+        assert neighbour.result(0) != queue.send("greet").result(PATIENCE)
+        assert neighbour.status().delivery_count == 1
+
+        (tmp_path / "broken").touch()
+        os.kill(queue.send("greet").result(PATIENCE), signal.SIGKILL)
+        assert worker.wait(PATIENCE) == 1
+
+
+@pytest.mark.parametrize("client", ["function", "context"])
+def test_a_client_can_have_settings_that_only_the_program_can_use(api, log, monkeypatch, client):
+    job = queue.send("greet")
+    monkeypatch.setenv("TEST_CLIENT", client)
+    monkeypatch.setenv("TEST_USER", api.create_user("worker", "manage_topics", "poll_messages"))
+
+    with program(*COMMAND, stderr=log):
+        assert job.result(PATIENCE) > 0
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="Only Linux has subreapers.")
+def test_as_process_1_the_command_leaves_no_zombies(log):
+    # A subreaper inherits orphans as process 1 does.
+    as_reaper = "import ctypes, os, sys; ctypes.CDLL(None).prctl(36, 1); os.execv(sys.executable, sys.argv[1:])"
+
+    with program("-c", as_reaper, sys.executable, *COMMAND, stderr=log):
+        orphan = queue.send("leave_an_orphan").result(PATIENCE)
+        eventually(lambda: not Path(f"/proc/{orphan}").exists())
