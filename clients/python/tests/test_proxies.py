@@ -65,3 +65,20 @@ def test_a_queue_that_is_unavailable_does_not_hold_up_the_workers_other_queues(p
 
     with working(urgent, bulk):
         assert job.result(PATIENCE) == "kept"
+
+
+def test_a_pause_that_a_proxy_asks_for_is_limited(proxy):
+    proxy.rule = lambda request: b"HTTP/1.1 503 Away\r\nRetry-After: 3600\r\nContent-Length: 0\r\n\r\n"
+
+    with pytest.raises(keptlog.SendUnconfirmed) as failure:
+        keptlog.Queue("jobs", client=keptlog.Client(proxy.url, retry_timeout=0)).send("t")
+    assert failure.value.__cause__.retry_after == 30
+
+
+def test_a_redirect_is_not_followed_and_its_error_names_the_location(proxy):
+    location = f"{proxy.url}/moved"
+    proxy.rule = lambda request: f"HTTP/1.1 308 Moved\r\nLocation: {location}\r\nContent-Length: 0\r\n\r\n".encode()
+
+    with pytest.raises(keptlog.RequestFailed, match=f"redirects to '{location}'"):
+        keptlog.Queue("jobs", client=keptlog.Client(proxy.url)).send("t")
+    assert len(proxy.requests) == 1

@@ -241,11 +241,11 @@ def test_an_ended_session_is_renewed_and_a_wrong_password_is_not_tried_again(api
     assert len(proxy.paths("/users/login")) == 3
 
 
-def new_certificate(directory, name):
+def new_certificate(directory, name, *options):
     certificate, key = directory / f"{name}.pem", directory / f"{name}.key"
     request = f"openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN={name}"
     names = ["-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate, "-keyout", key]
-    subprocess.run([*request.split(), *names], check=True, capture_output=True)
+    subprocess.run([*request.split(), *names, *options], check=True, capture_output=True)
     return certificate, key
 
 
@@ -284,3 +284,70 @@ def test_https_trusts_only_the_given_certificates(keptlog_server, own_clients, t
 def test_an_empty_idempotency_key_is_refused_instead_of_merging_jobs(queue):
     with pytest.raises(ValueError, match="must not be empty"):
         queue.send("t", idempotency_key="")
+
+
+def test_the_key_of_a_cancelled_job_fails_and_any_other_repeat_stays_one(keptlog_server, queue):
+    cancelled, waiting = (queue.send("t", idempotency_key=key, delay="1h") for key in "ab")
+    cancelled.cancel()
+
+    with pytest.raises(keptlog.JobFailed, match="was cancelled") as failure:
+        queue.send("t", idempotency_key="a", delay="2h")
+    assert failure.value.id == cancelled.id
+    assert queue.send("t", idempotency_key="b", delay="2h").id == waiting.id
+
+
+def test_a_user_who_may_only_send_can_repeat_a_send(api, own_clients):
+    api.create_queue("jobs")
+    client = keptlog.Client(username=api.create_user("sender", "send_messages"), password="a-long-password")
+    queue = keptlog.Queue("jobs", client=client)
+
+    assert queue.send("t", idempotency_key="a").id == queue.send("t", idempotency_key="a").id
+
+
+def test_the_order_of_keyword_arguments_does_not_matter_for_a_repeat(queue):
+    task = queue.task(name="t")(lambda b, a, **rest: None).with_options(idempotency_key="k")
+
+    first = task.send(1, a=2, d=3, c=4)
+
+    assert task.send(c=4, d=3, a=2, b=1).id == first.id
+    assert queue.send("t", {"d": 3, "b": 1, "c": 4, "a": 2}, idempotency_key="k").id == first.id
+
+
+def test_variables_may_have_a_line_end(api, own_clients, monkeypatch):
+    api.create_queue("jobs")
+    monkeypatch.setenv("KEPTLOG_CLIENT_USERNAME", f"\ufeff{api.create_user('app', 'send_messages')}\r")
+    monkeypatch.setenv("KEPTLOG_CLIENT_PASSWORD", "a-long-password\r\n")
+    monkeypatch.setenv("KEPTLOG_CLIENT_STREAM", f"{api.stream}\n")
+    monkeypatch.setenv("KEPTLOG_CLIENT_TOKEN", "\r")
+
+    keptlog.Queue("jobs", client=keptlog.Client()).send("t")
+
+    assert api.group("jobs")["balance"]["given"] == 1
+
+
+def test_a_node_with_a_bad_certificate_is_passed_over(keptlog_server, own_clients, tmp_path):
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(*new_certificate(tmp_path, "untrusted"))
+    plain_port = keptlog_server.url.replace("http:", "https:")
+    with contextlib.closing(Proxy(keptlog_server.url, tls)) as bad:
+        client = keptlog.Client([bad.url, plain_port, keptlog_server.url], retry_timeout=0)
+        assert keptlog.Queue("jobs", client=client).send("t").status().state == "ready"
+
+        with pytest.raises(keptlog.RequestFailed, match="CERTIFICATE_VERIFY_FAILED") as failure:
+            keptlog.Queue("jobs", client=keptlog.Client([bad.url, plain_port])).send("t")
+        assert failure.value.code == "tls_failed"
+
+
+def test_an_authority_from_plain_openssl_is_trusted(keptlog_server, own_clients, tmp_path, monkeypatch):
+    def as_in_python_3_13(create=ssl.create_default_context, **options):
+        context = create(**options)
+        context.verify_flags |= ssl.VERIFY_X509_STRICT
+        return context
+
+    monkeypatch.setattr(ssl, "create_default_context", as_in_python_3_13)
+    authority, authority_key = new_certificate(tmp_path, "authority")
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(*new_certificate(tmp_path, "node", "-CA", authority, "-CAkey", authority_key))
+
+    with contextlib.closing(Proxy(keptlog_server.url, tls)) as proxy:
+        assert keptlog.Queue("jobs", client=keptlog.Client(proxy.url, ca_file=authority)).send("t").id

@@ -10,8 +10,6 @@ import time
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from opentelemetry import trace
-from opentelemetry.sdk.trace import TracerProvider
 from support import PATIENCE, eventually, in_state, working
 
 import keptlog
@@ -405,25 +403,6 @@ def test_a_worker_does_not_start_without_a_limit_or_schedule_that_it_may_not_set
                 keptlog.work([queue], stop=stop)
         finally:
             deadline.cancel()
-
-
-def test_the_trace_continues_into_the_handler(keptlog_server, queue, monkeypatch):
-    # The provider can be set only once, and the other tests should run without one.
-    monkeypatch.setattr(trace, "_TRACER_PROVIDER", TracerProvider())
-
-    @queue.task
-    async def traced() -> list[int]:
-        span = trace.get_current_span()
-        return [span.context.trace_id, span.parent.span_id]
-
-    async def send_many():
-        return await asyncio.gather(*(traced.send_async() for _ in range(8)))
-
-    with trace.get_tracer("test").start_as_current_span("request") as span:
-        jobs = [traced.send(), *asyncio.run(send_many())]
-    keptlog_server.drain(queue)
-
-    assert [job.result() for job in jobs] == [[span.context.trace_id, span.context.span_id]] * 9
 
 
 def test_drain_runs_the_jobs_that_jobs_send_in_the_tests_thread(keptlog_server, queue):

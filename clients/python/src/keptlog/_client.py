@@ -51,7 +51,12 @@ class Client:
         return Transport(endpoints, self._credentials(), self.act_as or variable("ACT_AS"), seconds(self.retry_timeout))
 
     def _load_tls(self) -> ssl.SSLContext:
-        return self.ssl_context or ssl.create_default_context(cafile=self.ca_file or variable("CA_FILE"))
+        if self.ssl_context:
+            return self.ssl_context
+        context = ssl.create_default_context(cafile=self.ca_file or variable("CA_FILE"))
+        # From Python 3.13 on, this flag refuses an authority from plain `openssl req -x509`, which curl accepts.
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+        return context
 
     def _credentials(self) -> Credentials:
         token, file, password = self.token, self.token_file, self.password
@@ -67,4 +72,5 @@ class Client:
 
 
 def variable(name: str) -> str | None:
-    return os.environ.get(f"KEPTLOG_CLIENT_{name}") or None
+    """Drops a byte order mark and line ends, as the commands do. A file of secrets or of variables leaves them."""
+    return os.environ.get(f"KEPTLOG_CLIENT_{name}", "").lstrip("\ufeff").rstrip("\r\n") or None

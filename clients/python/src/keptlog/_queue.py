@@ -10,13 +10,12 @@ from typing import Any, ClassVar, ParamSpec, Protocol, TypeVar, Unpack, overload
 
 from ._async import in_thread
 from ._client import Client, variable
-from ._codec import Codec, convert_members, to_json
 from ._durations import Duration
 from ._job import Job
 from ._latest import Latest
 from ._options import QueueOptions, SendOptions, check_names, option_text
 from ._remote import RemoteQueue
-from ._signature import ARGUMENTS_MAX_BYTES
+from ._signature import encode_plain_arguments
 from ._task import Task
 from ._worker import CONCURRENCY, SHUTDOWN_TIMEOUT, Schedule, WorkerQueue, work_in_threads
 
@@ -92,8 +91,7 @@ class Queue:
         check_names(options, SendOptions)
         if not isinstance(arguments, Mapping | None):
             raise TypeError(f"The arguments of {task} must be a mapping, but are a {type(arguments).__name__}.")
-        members = convert_members(arguments or {}, {}, Codec(Any).dump)
-        return self._send(task, to_json(members, f"The arguments of {task}", ARGUMENTS_MAX_BYTES), options)
+        return self._send(task, encode_plain_arguments(task, arguments or {}), options)
 
     async def send_async(
         self, task: str, arguments: Mapping[str, Any] | None = None, **options: Unpack[SendOptions]

@@ -10,12 +10,12 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 from urllib.parse import quote
 
+from . import _tracing
 from ._batcher import Batcher
 from ._durations import to_wire
-from ._errors import RequestFailed, SendUnconfirmed
+from ._errors import JobFailed, RequestFailed, SendUnconfirmed
 from ._http import Request
 from ._options import SendOptions
-from ._tracing import trace_headers
 from ._transport import REQUEST_SECONDS, Transport
 
 # The server gives a new queue the defaults of SQS, which retries at once and for ever.
@@ -71,43 +71,67 @@ class RemoteQueue:
         self._layout = None
 
     def send(self, task: str, arguments: bytes, options: SendOptions) -> Receipt:
+        if not _tracing.is_configured():
+            return self._send(task, arguments, options)
+        with _tracing.send_span(self.name, task) as name_job:
+            receipt = self._send(task, arguments, options)
+            name_job(receipt.id)
+            return receipt
+
+    def _send(self, task: str, arguments: bytes, options: SendOptions) -> Receipt:
         query = _query(task, options)
         own_key = options.get("idempotency_key")
         if own_key == "":
             raise ValueError("An idempotency key must not be empty. Use None for a job that has none.")
         key = os.urandom(16).hex() if own_key is None else quote(f"{task}:{own_key}", safe=_SAFE_IN_HEADERS)
         headers = {"Content-Type": "application/json", "Idempotency-Key": key}
-        for name, value in trace_headers().items():
+        for name, value in _tracing.trace_headers().items():
             headers[f"Keptlog-Header-{name}"] = value
         may_be_stored = False
 
-        def post(timeout: float) -> Any:
+        def post(timeout: float) -> Receipt:
             nonlocal may_be_stored
             request = Request("POST", f"{self.layout(timeout).topic_path}/events?{query}", arguments, headers)
             try:
-                return self._batcher.post(request, timeout).json()
+                reply = self._batcher.post(request, timeout)
+                receipt = _receipt_of(reply.json())
             except RequestFailed as error:
-                may_be_stored |= error.status is None or error.status >= 500
+                may_be_stored |= error.code != "tls_failed" and (error.status is None or error.status >= 500)
                 raise
+            if own_key is not None and reply.status == 200:
+                self._refuse_if_cancelled(receipt, timeout)
+            return receipt
 
         try:
             try:
-                receipt = self.transport.retrying(post)
+                return self.transport.retrying(post)
             except RequestFailed as error:
                 if error.status != 404 or error.transient:
                     raise
                 # The queue was deleted, or `keptlog dev` has started again without its data.
                 self.forget()
-                receipt = self.transport.retrying(post)
+                return self.transport.retrying(post)
         except RequestFailed as error:
             if may_be_stored or error.transient:
                 raise SendUnconfirmed(
                     f"A send of {task} was not confirmed, so the job may be stored. {error}"
                 ) from error
             raise
-        stored = receipt["confirmations"][0]
-        # The receipt of a repeat has no id if retention has deleted the first job.
-        return Receipt(stored.get("message_id") or str(uuid.UUID(int=0)), stored["partition_id"], stored["base_offset"])
+
+    def _refuse_if_cancelled(self, receipt: Receipt, timeout: float) -> None:
+        """The server answers a repeat with the first receipt, even if that job will never run."""
+        path = f"{self.layout(timeout).group_path}/jobs/{receipt.partition}/{receipt.offset}"
+        try:
+            job = self.transport.request(Request("GET", path), timeout).json()
+        except RequestFailed as error:
+            if error.transient or error.status not in (403, 404):
+                raise
+            if error.status == 403:
+                self.transport.warn(f"A send has repeated a job, and cannot see whether that is cancelled. {error}")
+            return
+        if job["state"] == "skipped" or job.get("cancelled"):
+            reason = "It was cancelled, and this send only repeats it. Use another idempotency_key for a new job."
+            raise JobFailed(receipt.id, job["state"], reason)
 
     def _find_or_create(self, timeout: float) -> Any:
         find = Request("GET", f"{self.stream_path}/queues/{self.name}")
@@ -141,6 +165,12 @@ class RemoteQueue:
                 raise
             return error
         return None
+
+
+def _receipt_of(reply: Any) -> Receipt:
+    stored = reply["confirmations"][0]
+    # The receipt of a repeat has no id if retention has deleted the first job.
+    return Receipt(stored.get("message_id") or str(uuid.UUID(int=0)), stored["partition_id"], stored["base_offset"])
 
 
 def _layout_of(stream_path: str, queue: Any) -> Layout:

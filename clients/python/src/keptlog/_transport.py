@@ -21,6 +21,7 @@ T = TypeVar("T")
 log = logging.getLogger("keptlog")
 
 REQUEST_SECONDS = 30.0
+_RETRY_AFTER_MAX_SECONDS = 30
 _WARNING_INTERVAL_SECONDS = 60
 _WARNINGS_REMEMBERED = 100
 
@@ -110,12 +111,22 @@ class Transport:
             log.warning("%s", message)
 
     def _exchange(self, request: Request, token: str | None, timeout: float) -> Reply:
-        endpoint = self._current
-        try:
-            reply = endpoint.exchange(request, self._headers_with(token), timeout)
-        except OSError as error:
-            raise self._no_answer(endpoint, error) from error
-        return self._checked(reply, endpoint)
+        """A failed handshake has sent nothing, so the next node is tried at once. It is final only if all fail."""
+        first = self._endpoints.index(self._current)
+        mismatches: list[str] = []
+        for endpoint in (*self._endpoints[first:], *self._endpoints[:first]):
+            try:
+                reply = endpoint.exchange(request, self._headers_with(token), timeout)
+            except OSError as error:
+                failure = self._no_answer(endpoint, error)
+                if not _is_tls_mismatch(error):
+                    raise RequestFailed(" ".join([*mismatches, str(failure)])) from error
+                mismatches.append(str(failure))
+                continue
+            for mismatch in mismatches:
+                self.warn(mismatch)
+            return self._checked(reply, endpoint)
+        raise RequestFailed(" ".join(mismatches), code="tls_failed")
 
     def _headers_with(self, token: str | None) -> dict[str, str]:
         return {**self._headers, "Authorization": f"Bearer {token}"} if token else self._headers
@@ -126,13 +137,14 @@ class Transport:
         if reply.status < 300 and not reply.headers.get(b"content-type", b"").startswith(b"text/html"):
             self._has_succeeded = True
             return reply
-        pause = reply.headers.get(b"retry-after", b"")
         try:
             body = reply.json()
             code, reason, field = body["code"], body["reason"], body["field"] or ""
         except (RequestFailed, KeyError, TypeError):
             beginning = reply.body[:200].decode(errors="replace")
             code, reason, field = "http_error", f"The reply is not from Keptlog's API: {beginning!r}", ""
+        if 300 <= reply.status < 400 and (location := reply.headers.get(b"location")):
+            reason = f"It redirects to {location.decode(errors='replace')!r}. Give the client the server's own URL."
         # While the server is away, a proxy may answer 404 or show a page. If no request has succeeded yet, such a reply
         # more likely means a wrong URL, which should fail at once.
         is_stand_in = self._has_succeeded and (reply.status < 300 or reply.status == 404)
@@ -141,14 +153,23 @@ class Transport:
             self._pass_over(endpoint)
         message = f"{endpoint.url} answers {reply.status} {code}: {reason}"
         kind = ServerAway if is_away else RequestFailed
-        raise kind(message, reply.status, code, field, int(pause) if pause.isdigit() else 0)
+        raise kind(message, reply.status, code, field, _retry_after(reply))
 
     def _no_answer(self, endpoint: Endpoint, error: OSError) -> RequestFailed:
         self._pass_over(endpoint)
-        is_mismatch = isinstance(error, ssl.SSLCertVerificationError) or "WRONG_VERSION_NUMBER" in str(error)
-        message = f"{endpoint.url} does not answer: {str(error) or type(error).__name__}"
-        return RequestFailed(message, code="tls_failed" if is_mismatch else "")
+        return RequestFailed(f"{endpoint.url} does not answer: {str(error) or type(error).__name__}")
 
     def _pass_over(self, endpoint: Endpoint) -> None:
         if self._current is endpoint:
             self._current = self._endpoints[(self._endpoints.index(endpoint) + 1) % len(self._endpoints)]
+
+
+def _retry_after(reply: Reply) -> float:
+    """A proxy may ask for an hour, but work must go on soon after the server is back."""
+    pause = reply.headers.get(b"retry-after", b"").strip()
+    return min(float(pause), _RETRY_AFTER_MAX_SECONDS) if pause.isdigit() else 0
+
+
+def _is_tls_mismatch(error: OSError) -> bool:
+    """Says whether the certificate is not trusted, or the port speaks no TLS."""
+    return isinstance(error, ssl.SSLCertVerificationError) or "WRONG_VERSION_NUMBER" in str(error)

@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Helpers for the tests of an application. They use a real server. With pytest, take the fixture `keptlog_server`."""
 
+import asyncio
 import contextlib
+import copy
+import inspect
 import os
 import re
 import shlex
@@ -9,7 +12,7 @@ import subprocess
 import tempfile
 import time
 import uuid
-from collections.abc import Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -48,6 +51,39 @@ class Server:
                 return
         raise KeptlogError(f"A job is still retrying after {_RETRY_ROUNDS} tries: {waiting[0].get('reason')}")
 
+    async def drain_async(self, *queues: Queue, retries: bool = False) -> None:
+        """Like `drain`, but async handlers run on the caller's event loop, so they can use its clients and pools.
+
+        Plain handlers run in another thread.
+        """
+        loop = asyncio.get_running_loop()
+        await asyncio.to_thread(self.drain, *(_on_loop(queue, loop) for queue in queues), retries=retries)
+
+
+def _on_loop(queue: Queue, loop: asyncio.AbstractEventLoop) -> Queue:
+    """Returns a copy of the queue whose async handlers run on this loop."""
+
+    async def here(awaitable: Awaitable[Any]) -> tuple[Any, SystemExit | None]:
+        try:
+            return await awaitable, None
+        except SystemExit as error:  # It would end the test's loop.
+            return None, error
+
+    async def there(awaitable: Awaitable[Any]) -> Any:
+        result, error = await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(here(awaitable), loop))
+        if error:
+            raise error
+        return result
+
+    def moved(function: Callable[..., Any]) -> Callable[..., Any]:
+        return lambda **arguments: there(result) if inspect.isawaitable(result := function(**arguments)) else result
+
+    queue = copy.copy(queue)
+    queue._tasks = {name: copy.copy(task) for name, task in queue._tasks.items()}
+    for task in queue._tasks.values():
+        task.function = moved(task.function)
+    return queue
+
 
 def _make_retries_due(queue: Queue) -> list[Any]:
     """Returns some of the jobs that were waiting for a retry."""
@@ -63,12 +99,14 @@ def _make_retries_due(queue: Queue) -> list[Any]:
 def dev_server() -> Iterator[str]:
     """Starts `keptlog dev` on a free port, and yields its URL.
 
-    KEPTLOG_TEST_COMMAND replaces the command `keptlog`. If KEPTLOG_TEST_URL is set, that server is used instead.
+    KEPTLOG_TEST_COMMAND replaces the command `keptlog` with a path or a command line. If KEPTLOG_TEST_URL is set, that
+    server is used instead.
     """
     if url := os.environ.get("KEPTLOG_TEST_URL"):
         yield url
         return
-    command = [*shlex.split(os.environ.get("KEPTLOG_TEST_COMMAND") or "keptlog"), "dev", "--port", "0"]
+    line = os.environ.get("KEPTLOG_TEST_COMMAND") or "keptlog"
+    command = [*([line] if os.path.isfile(line) else shlex.split(line)), "dev", "--port", "0"]
     with tempfile.TemporaryDirectory() as directory:
         log = Path(directory, "log")
         try:
