@@ -2,6 +2,7 @@
 """Lets concurrent sends share a request. docs/formats.md describes the body of POST /calls."""
 
 import threading
+import time
 
 from ._errors import RequestFailed
 from ._http import Reply, Request, header_lines
@@ -10,6 +11,8 @@ from ._transport import Transport
 _REQUESTS_IN_FLIGHT = 2
 _CALLS_MAX = 64
 _BYTES_MAX = 512 << 10
+# After this time, the rules of a proxy that has refused a shared request may have changed.
+_REFUSED_SECONDS = 60
 _HEADERS = {"Content-Type": "application/vnd.keptlog.calls"}
 
 
@@ -36,7 +39,11 @@ class Batcher:
         self._lock = threading.Lock()
         self._waiting: list[_Call] = []
         self._in_flight = 0
-        self._may_share = True
+        self._refused_until = 0.0
+
+    @property
+    def _may_share(self) -> bool:
+        return time.monotonic() >= self._refused_until
 
     def post(self, request: Request, timeout: float) -> Reply:
         """Sends the request once, alone or in a batch, and returns its reply."""
@@ -71,9 +78,9 @@ class Batcher:
             body = b"".join([_encode(call.request) for call in batch])
             _distribute(self._transport.request(Request("POST", "/calls", body, _HEADERS), timeout).body, batch)
         except RequestFailed as error:
-            if len(batch) > 1 and error.status in (403, 404, 405, 413, 415):
-                # A proxy refuses shared requests. From now on, each call goes alone.
-                self._may_share = False
+            if len(batch) > 1 and 300 <= (error.status or 0) < 500 and error.status not in (408, 429):
+                # A proxy may refuse only shared requests, so each call goes alone and gets its own answer.
+                self._refused_until = time.monotonic() + _REFUSED_SECONDS
                 return
             for call in batch:
                 call.error = error

@@ -1,14 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """The settings of a connection."""
 
-import functools
 import os
 import ssl
 from collections.abc import Callable, Sequence
 from dataclasses import KW_ONLY, dataclass, field
 from pathlib import Path
 
-from ._credentials import Credentials, Password, Token, read_token
+from ._credentials import Credentials, Password, Token, TokenFile
 from ._durations import Duration, seconds
 from ._http import Endpoint
 from ._latest import Latest
@@ -65,12 +64,13 @@ class Client:
         if token:
             return Token(token)
         if file:
-            return Token(functools.partial(read_token, Path(file)))
+            return TokenFile(Path(file))
         if password:
-            return Password(self.username or variable("USERNAME") or "iggy", password)
+            username = self.username or variable("USERNAME") or variable("USERNAME", "KEPTLOG_ROOT") or "iggy"
+            return Password(username, password)
         return Credentials()
 
 
-def variable(name: str) -> str | None:
+def variable(name: str, prefix: str = "KEPTLOG_CLIENT") -> str | None:
     """Drops a byte order mark and line ends, as the commands do. A file of secrets or of variables leaves them."""
-    return os.environ.get(f"KEPTLOG_CLIENT_{name}", "").lstrip("\ufeff").rstrip("\r\n") or None
+    return os.environ.get(f"{prefix}_{name}", "").lstrip("\ufeff").rstrip("\r\n") or None

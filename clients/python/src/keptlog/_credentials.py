@@ -3,6 +3,7 @@
 
 import codecs
 import json
+import logging
 import re
 import threading
 import time
@@ -41,6 +42,27 @@ class Token(Credentials):
         if not _TOKEN.fullmatch(token):
             raise _unusable("A token must be one word of printable ASCII characters.")
         return token
+
+
+class TokenFile(Token):
+    """Reads a file for each request. While the file is missing or invalid, the last good token stays in use."""
+
+    def __init__(self, file: Path) -> None:
+        super().__init__(lambda: read_token(file))
+        self._file = file
+        self._last_good: str | None = None
+        self._has_warned = False
+
+    def token(self, exchange: Exchange, refused: str | None = None) -> str:
+        try:
+            self._last_good, self._has_warned = super().token(exchange), False
+        except RequestFailed as error:
+            if self._last_good is None:
+                raise _unusable(f"{self._file} has no token. {error}") from error
+            if not self._has_warned:
+                self._has_warned = True
+                logging.getLogger("keptlog").warning("%s has no token, so its last one stays. %s", self._file, error)
+        return self._last_good
 
 
 class Password(Credentials):

@@ -25,7 +25,12 @@ const DELAY_MAX = 30 * 86_400_000;
 const CAUSES_MAX = 8;
 
 export function rejected(reason: string): Release {
-  return { outcome: "reject", reason: beginning(reason, REASON_MAX_BYTES) };
+  return { outcome: "reject", ...described(reason) };
+}
+
+/** The server lists a try among the job's failures only if it has a detail. */
+function described(reason: string): Pick<Release, "reason" | "detail"> {
+  return { reason: beginning(reason, REASON_MAX_BYTES), detail: beginning(reason, DETAIL_MAX_BYTES) };
 }
 
 /** Gives a job back for so many milliseconds, without counting its try. */
@@ -35,7 +40,7 @@ export function putOff(reason: string, delay: number): Release {
 
 /** @param minDelay the least pause before the next try */
 export function failed(reason: string, minDelay: string | undefined): Release {
-  return { outcome: "retry", reason: beginning(reason, REASON_MAX_BYTES), min_delay: minDelay };
+  return { outcome: "retry", ...described(reason), min_delay: minDelay };
 }
 
 /** `Promise.any` wraps what its promises have thrown. A `Snooze`, `Retry` or `Reject` counts if all of them agree. */
