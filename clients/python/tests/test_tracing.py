@@ -70,7 +70,7 @@ class OwnPropagator(TextMapPropagator):
         return trace.set_span_in_context(trace.NonRecordingSpan(trace.SpanContext(*ids, True, trace.TraceFlags(1))))
 
 
-def test_a_trace_continues_under_any_propagator(keptlog_server, queue, spans, monkeypatch):
+def test_a_trace_continues_under_any_propagator(keptlog_server, api, queue, spans, monkeypatch):
     monkeypatch.setattr(propagate, "_HTTP_TEXT_FORMAT", OwnPropagator())
 
     @queue.task
@@ -82,6 +82,8 @@ def test_a_trace_continues_under_any_propagator(keptlog_server, queue, spans, mo
 
     with trace.get_tracer("test").start_as_current_span("request") as span:
         jobs = [traced.send(), *asyncio.run(send_many())]
+    stored = api.call("GET", "topics/jobs/consumer-groups/jobs/jobs?state=ready")["jobs"]
+    assert {name for job in stored for name in job["headers"]} - {"keptlog-task"} == {"x-own-trace"}
     keptlog_server.drain(queue)
 
     assert [job.result() for job in jobs] == [span.context.trace_id] * 9
