@@ -63,6 +63,19 @@ test("the installed package", async (t) => {
     assert.match(await run("npm", "test"), /pass 2/);
   });
 
+  await t.test("finishes a busy job at SIGTERM, if the worker is started as the guide says", async () => {
+    const guide = read(inPackage("../../docs/typescript.md"));
+    const [, command = ""] = /run it with `([^`]+) worker\.ts`/.exec(guide) ?? [];
+    assert.ok(read(join(EXAMPLE, "package.json")).includes(`"worker": "${command} worker.ts"`));
+    cpSync(inPackage("test/programs/busy.ts"), join(project, "busy.ts"));
+    const job = await f.queue({}, "busy").send("block");
+    const worker = start(...command.split(" "), "busy.ts");
+    await worker.printed(/blocking/);
+    worker.child.kill("SIGTERM");
+    await worker.succeeded();
+    assert.equal(await job.result({ timeout: 0 }), "finished");
+  });
+
   await t.test("runs the example", async () => {
     const [worker, web] = [start(process.execPath, "out/worker.js"), start(process.execPath, "out/server.js")];
     const [url] = await web.printed(/http:\S+/);

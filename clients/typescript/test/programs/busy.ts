@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+// A worker whose job blocks the event loop for a moment. It runs under tsx, with the installed package.
+import { writeSync } from "node:fs";
+import { Queue } from "keptlog";
+
+const queue = new Queue("busy");
+
+queue.task("block", () => {
+  writeSync(1, "blocking\n");
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 500);
+  return "finished";
+});
+
+await queue.work();
