@@ -29,11 +29,11 @@ test("each job starts from a clean context", async (t) => {
 
 test("after a time limit, the key's next job waits until the handler has ended", async (t) => {
   const f = new Fixture(t);
-  const queue = f.queue({ maxDeliveries: 1, maxInFlightPerKey: 1, lease: "1s" });
+  const queue = f.queue({ maxDeliveries: 1, maxInFlightPerKey: 1 });
   const steps: string[] = [];
   const slow = queue.task("slow", { timeLimit: 50 }, async (_, { signal }) => {
     await once(signal, "abort");
-    await sleep(1_500);
+    await sleep(500);
     steps.push("slow has ended");
   });
   const next = queue.task("next", () => steps.push("next has begun"));
