@@ -9,7 +9,8 @@ import { buildSync } from "esbuild";
 const root = fileURLToPath(new URL(".", import.meta.url));
 const inRoot = (path) => join(root, path);
 const { version } = JSON.parse(readFileSync(inRoot("package.json"), "utf8"));
-const common = { absWorkingDir: root, platform: "node", target: "node20" };
+const TIMERS = join("src", "real-timers.ts");
+const common = { absWorkingDir: root, platform: "node", target: "node20", inject: [TIMERS] };
 
 rmSync(inRoot("dist"), { recursive: true, force: true });
 
@@ -22,7 +23,8 @@ const keeper = buildSync({ ...common, entryPoints: [KEEPER], bundle: true, forma
 const define = { VERSION: JSON.stringify(version), KEEPER_PROGRAM: JSON.stringify(keeper.outputFiles[0].text) };
 const entryPoints = readdirSync(inRoot("src"), { recursive: true })
   .filter((file) => file.endsWith(".ts"))
-  .map((file) => join("src", file));
+  .map((file) => join("src", file))
+  .filter((file) => file !== TIMERS);
 for (const format of ["esm", "cjs"]) buildSync({ ...common, entryPoints, define, format, outdir: `dist/${format}` });
 writeFileSync(inRoot("dist/cjs/package.json"), '{ "type": "commonjs" }\n');
 cpSync(inRoot("../../LICENSE"), inRoot("dist/LICENSE"));

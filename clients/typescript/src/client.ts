@@ -21,7 +21,7 @@ export interface ClientOptions {
   token?: Secret | undefined;
   /** A file with a token, which is read again when it changes. Default: `KEPTLOG_CLIENT_TOKEN_FILE`. */
   tokenFile?: string | undefined;
-  /** Default: `KEPTLOG_CLIENT_USERNAME`. */
+  /** Default: `KEPTLOG_CLIENT_USERNAME`, else `KEPTLOG_ROOT_USERNAME`, else `iggy`. */
   username?: string | undefined;
   /** Default: `KEPTLOG_CLIENT_PASSWORD`. */
   password?: Secret | undefined;
@@ -100,9 +100,14 @@ export function resetDefaultClient(): void {
   shared = undefined;
 }
 
-/** The value of `KEPTLOG_CLIENT_<name>`, unless it is empty. A file of variables from Windows leaves a CR in each. */
+/** The value of `KEPTLOG_CLIENT_<name>`. */
 export function variable(name: string): string | undefined {
-  const value = process.env[`KEPTLOG_CLIENT_${name}`]?.replace(/[\r\n]+$/, "");
+  return anyVariable(`KEPTLOG_CLIENT_${name}`);
+}
+
+/** A variable as the commands read it: without a file's byte order mark and line ends, and undefined if it is empty. */
+export function anyVariable(name: string): string | undefined {
+  const value = process.env[name]?.replace(/^\uFEFF+|[\r\n]+$/g, "");
   return value === "" ? undefined : value;
 }
 
@@ -130,10 +135,10 @@ function loginOf(options: ClientOptions): Login {
   }
   const username = options.username ?? variable("USERNAME");
   const secret = options.password ?? variable("PASSWORD");
-  if ((username === undefined) !== (secret === undefined)) {
-    throw new TypeError("Give both a username and a password, or set KEPTLOG_CLIENT_USERNAME and _PASSWORD.");
-  }
-  return { username, secret };
+  if (secret !== undefined) return { username: username ?? anyVariable("KEPTLOG_ROOT_USERNAME") ?? "iggy", secret };
+  if (username !== undefined)
+    throw new TypeError("A username needs a password. Give one, or set KEPTLOG_CLIENT_PASSWORD.");
+  return {};
 }
 
 /** The job board tells workers apart by this header. Containers often share a host name and a process id. */

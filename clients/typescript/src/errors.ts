@@ -5,6 +5,11 @@ import type { JobState } from "./job.js";
 /** The base of the errors that the library throws. A wrong argument is a `TypeError` or a `RangeError` instead. */
 export class KeptlogError extends Error {
   override name = "KeptlogError";
+
+  /** @internal `InvalidInput` counts as one of these, although it extends `TypeError`. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return super[Symbol.hasInstance](value) || (this === KeptlogError && value instanceof InvalidInput);
+  }
 }
 
 /** A refusal describes a request that has failed. */
@@ -41,8 +46,8 @@ export class SendUnconfirmed extends KeptlogError {
   override name = "SendUnconfirmed";
 }
 
-/** A job's input cannot be JSON, is too large, or does not fit the task's schema. Nothing was sent. */
-export class InvalidInput extends KeptlogError {
+/** A job's input cannot be JSON, is too large, or does not fit the task's schema. Nothing was sent. It is a `KeptlogError` too. */
+export class InvalidInput extends TypeError {
   override name = "InvalidInput";
 }
 

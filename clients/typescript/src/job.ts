@@ -4,6 +4,7 @@ import { JobFailed, JobNotFound, KeptlogError, RequestFailed, ResultGone, Timeou
 import { isOutage, isRefusal } from "./http/replies.js";
 import { pause, retrying } from "./http/retry.js";
 import { REQUEST_TIMEOUT } from "./http/server.js";
+import { roundingIn, withDigits } from "./json.js";
 import { checkOptions } from "./options.js";
 import type { Place, RemoteQueue } from "./remote-queue.js";
 import { Semaphore } from "./semaphore.js";
@@ -114,6 +115,8 @@ export class Job<Result = unknown> {
       throw new ResultGone(`The job ${this.id} has finished, but its result is no longer kept.`);
     }
     if (job.state !== "done") throw new JobFailed(this.id, job.state, job.reason);
+    const rounding = roundingIn(job.result);
+    if (rounding !== undefined) throw new KeptlogError(`The job ${this.id} is done, but its result ${rounding}`);
     return job.result as Result;
   }
 
@@ -234,12 +237,12 @@ function statusOf(id: string, job: WireJob): JobStatus {
     state: job.state,
     ended: hasEnded(job),
     task: job.task,
-    input: payloadOf(job),
+    input: withDigits(payloadOf(job)),
     key: textOf(job.key),
     deliveryCount: job.delivery_count ?? 0,
-    progress: job.progress,
+    progress: withDigits(job.progress),
     cancelled: job.cancelled ?? false,
-    result: job.result,
+    result: withDigits(job.result),
     reason: job.reason,
     failures: (job.failures ?? []).map(({ time, reason, detail }) => ({
       time: new Date(time),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-import { types } from "node:util";
+import { randomUUID } from "node:crypto";
+import { lossOf } from "./losses.js";
 
 /** The type that a value has after it has travelled as JSON. A `Date`, for example, arrives as a string. */
 export type AsJson<Value> = unknown extends Value
@@ -10,40 +11,78 @@ export type AsJson<Value> = unknown extends Value
       ? { [Key in keyof Value]: AsJson<Value[Key]> }
       : Value;
 
+/** Node 20 can neither write nor read a number's own text, so such a number passes as a string that begins with this. */
+const NUMBER_MARK = randomUUID();
+const MARKED_NUMBER = new RegExp(`"${NUMBER_MARK}([^"]+)"`, "g");
+/** Every whole number with fewer digits is exact. */
+const LONG_NUMBER = /[:,[\s]-?\d{16}/;
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
 /**
  * Like `JSON.stringify`, but throws for the values that it would silently change, such as a `Map` or `NaN`.
  *
+ * @param sorts whether an object's own members are written in the order of their names. Nested objects keep theirs
  * @throws TypeError whose message can follow a subject, such as "The result "
  */
-export function toJson(value: unknown, maxBytes: number): string {
+export function toJson(value: unknown, maxBytes: number, sorts = false): string {
+  let isRoot = true;
+  let hasMarks = false as boolean;
+  function replace(this: Record<string, unknown>, key: string, member: unknown): unknown {
+    const wasRoot = isRoot;
+    isRoot = false;
+    // An undefined member is left out, as everybody expects. In an array it would become null.
+    if (member === undefined && !wasRoot && !Array.isArray(this)) return member;
+    const loss = lossOf(member, this[key]);
+    if (loss !== undefined) throw new TypeError(`${wasRoot ? "it" : `"${key}"`} is ${loss}`);
+    if (wasRoot && sorts && isObject(member)) {
+      return Object.fromEntries(Object.entries(member).sort(([one], [other]) => (one < other ? -1 : 1)));
+    }
+    const text = typeof member === "number" ? exactText(member) : undefined;
+    if (text === undefined) return member;
+    hasMarks = true;
+    return NUMBER_MARK + text;
+  }
   let json: string;
   try {
-    json = JSON.stringify(value, refuseLoss);
+    json = JSON.stringify(value, replace);
   } catch (error) {
     throw new TypeError(`cannot be JSON: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
   }
+  if (hasMarks) json = json.replace(MARKED_NUMBER, "$1");
   const bytes = Buffer.byteLength(json);
   if (bytes > maxBytes) throw new TypeError(`has ${bytes} bytes of JSON, but at most ${maxBytes} are allowed.`);
   return json;
 }
 
-/** A replacer for `JSON.stringify`. `value` is what `toJSON` has returned, and `this[key]` is the original. */
-function refuseLoss(this: Record<string, unknown>, key: string, value: unknown): unknown {
-  // An undefined member is left out, as everybody expects. In an array it would become null.
-  if (value === undefined && key !== "" && !Array.isArray(this)) return value;
-  const kind = lossyKind(value, this[key]);
-  if (kind !== undefined) throw new TypeError(`${key === "" ? "it" : `"${key}"`} is ${kind}.`);
-  return value;
+/** The text for a number that `JSON.stringify` would write as another one. It pads 2^60 with zeros, for example. */
+function exactText(number: number): string | undefined {
+  if (Object.is(number, -0)) return "-0";
+  return Math.abs(number) > Number.MAX_SAFE_INTEGER && isRounded(String(number)) ? number.toExponential() : undefined;
 }
 
-function lossyKind(value: unknown, original: unknown): string | undefined {
-  if (ArrayBuffer.isView(original)) return "binary data";
-  if (value === null && types.isDate(original)) return "an invalid Date";
-  if (value === null || typeof value === "string" || typeof value === "boolean" || Array.isArray(value)) return;
-  if (typeof value === "number") return Number.isFinite(value) ? undefined : String(value);
-  if (value === undefined) return "undefined";
-  const tag = Object.prototype.toString.call(value);
-  return tag === "[object Object]" ? undefined : `of the type ${tag.slice("[object ".length, -1)}`;
+/** Whether this is the text of a whole number that JavaScript would compute with or print as another one. */
+function isRounded(text: string): boolean {
+  if (!/^-?\d{16,}$/.test(text)) return false;
+  const number = Number(text);
+  return String(number) !== text || BigInt(number) !== BigInt(text);
+}
+
+/** Describes a whole number in a parsed value that JavaScript would round, or returns undefined if there is none. */
+export function roundingIn(parsed: unknown): string | undefined {
+  for (const open = [parsed]; open.length > 0;) {
+    const value = open.pop();
+    if (typeof value === "bigint") {
+      return `has the whole number ${String(value).slice(0, 60)}, which JavaScript would round. Make it a string.`;
+    }
+    if (typeof value === "object" && value !== null) for (const member of Object.values(value)) open.push(member);
+  }
+  return undefined;
+}
+
+/** A parsed value in which each whole number that JavaScript would round is a string of its digits. */
+export function withDigits(parsed: unknown): unknown {
+  if (roundingIn(parsed) === undefined) return parsed;
+  return JSON.parse(JSON.stringify(parsed, (_, value: unknown) => (typeof value === "bigint" ? String(value) : value)));
 }
 
 /** Whether a parsed value is a JSON object, and not an array or a plain value. */
@@ -51,10 +90,19 @@ export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Parses JSON, and returns undefined if the text is something else. */
+/**
+ * Parses JSON, and returns undefined if the text is something else. A whole number that JavaScript would round becomes
+ * a `bigint`, which {@link roundingIn} finds.
+ */
 export function tryParse(text: string): unknown {
   try {
-    return JSON.parse(text);
+    const parsed: unknown = JSON.parse(text);
+    if (!LONG_NUMBER.test(text)) return parsed;
+    const marked = text.replace(STRING_OR_NUMBER, (token) => (isRounded(token) ? `"${NUMBER_MARK}${token}"` : token));
+    if (marked.length === text.length) return parsed;
+    return JSON.parse(marked, (_, value: unknown) =>
+      typeof value === "string" && value.startsWith(NUMBER_MARK) ? BigInt(value.slice(NUMBER_MARK.length)) : value,
+    );
   } catch {
     return undefined;
   }

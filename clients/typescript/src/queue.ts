@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Client, defaultClient, variable } from "./client.js";
+import { Declarations } from "./declarations.js";
 import { Job } from "./job.js";
 import type { AsJson } from "./json.js";
 import { checkName, checkOptions } from "./options.js";
@@ -33,6 +34,8 @@ export class Queue {
   readonly tasks = new Map<string, TaskDefinition>();
   /** @internal */
   readonly schedules = new Map<string, Schedule>();
+  readonly #taskNames = new Declarations();
+  readonly #scheduleNames = new Declarations();
   readonly #stream: string | undefined;
   readonly #client: Client | undefined;
   readonly #options: WireOption[];
@@ -70,11 +73,12 @@ export class Queue {
   ): Task<AsJson<Input>, AsJson<Awaited<Result>>, Name>;
   task(name: string, second: TaskOptions | Handler<never, unknown>, third?: Handler<never, unknown>): AnyTask {
     checkName(name, "A task's name");
-    if (this.tasks.has(name)) throw new TypeError(`The queue "${this.name}" already has a task "${name}".`);
     if (typeof second === "function" && third !== undefined) {
       throw new TypeError(`The options of the task "${name}" must come before its handler.`);
     }
-    this.tasks.set(name, typeof second === "function" ? defineTask(name, {}, second) : defineTask(name, second, third));
+    const task = typeof second === "function" ? defineTask(name, {}, second) : defineTask(name, second, third);
+    if (!this.#taskNames.tryAdd(name)) throw new TypeError(`The queue "${this.name}" already has a task "${name}".`);
+    this.tasks.set(name, task);
     return new Task(this, name);
   }
 
@@ -103,7 +107,7 @@ export class Queue {
 
   /** @internal */
   addSchedule(schedule: Schedule): void {
-    if (this.schedules.has(schedule.name)) {
+    if (!this.#scheduleNames.tryAdd(schedule.name)) {
       throw new TypeError(`The queue "${this.name}" already has a schedule "${schedule.name}".`);
     }
     this.schedules.set(schedule.name, schedule);

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 import { randomUUID } from "node:crypto";
 import { type Duration, millis } from "./duration.js";
-import { InvalidInput, messageOf, RequestFailed, SendUnconfirmed } from "./errors.js";
+import { InvalidInput, JobFailed, JobNotFound, messageOf, RequestFailed, SendUnconfirmed } from "./errors.js";
 import { bodyOf, changedNothing, isRefusal, isTransient } from "./http/replies.js";
 import { retrying } from "./http/retry.js";
 import { NotSent } from "./http/server.js";
-import { Job } from "./job.js";
+import { Job, type JobStatus } from "./job.js";
 import { toJson } from "./json.js";
 import { checkName, checkOptions } from "./options.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import { type Schema, validate } from "./schema.js";
-import { injectTrace } from "./tracing.js";
+import { tracedSend } from "./tracing.js";
 import type { WireReceipt } from "./wire.js";
 
 export interface SendOptions {
@@ -45,26 +45,49 @@ export async function send(
   input: unknown,
   options: SendOptions,
 ): Promise<SentJob> {
-  const body = encodeInput(input, task.name);
+  const body = encodeInput(input, task.name, options.idempotencyKey !== undefined);
   // The schema checks the parsed JSON, because that is what a worker will check.
   if (task.schema !== undefined) await validate(task.schema, JSON.parse(body), task.name);
   const query = queryOf(task.name, options);
   const headers = { "Idempotency-Key": idempotencyKeyOf(task.name, options.idempotencyKey) };
-  injectTrace(headers);
-  const receipt = await store(queue, query, headers, body);
-  const [{ partition_id: partition, base_offset: offset, message_id: id = NIL_UUID }] = receipt.confirmations;
-  return new Job(queue, id, { partition, offset }) as SentJob;
+  return tracedSend({ task: task.name, queue: queue.name }, headers, async () => {
+    const { receipt, isRepeat } = await store(queue, query, headers, body);
+    const [{ partition_id: partition, base_offset: offset, message_id: id = NIL_UUID }] = receipt.confirmations;
+    const job = new Job(queue, id, { partition, offset }) as SentJob;
+    if (isRepeat && options.idempotencyKey !== undefined && id !== NIL_UUID) await refuseIfCancelled(job, queue);
+    return job;
+  });
+}
+
+/** The server treats a cancelled job's key like any other, so the caller would wait for a job that never runs. */
+async function refuseIfCancelled(job: Job, queue: RemoteQueue): Promise<void> {
+  let status: JobStatus;
+  try {
+    status = await job.status();
+  } catch (cause) {
+    if (cause instanceof JobNotFound) return;
+    const message = `A send has repeated the job ${job.id}, and cannot see whether that is cancelled. ${messageOf(cause)}`;
+    if (!isRefusal(cause, 403)) throw new SendUnconfirmed(message, { cause });
+    // A user who may only send must still be able to repeat a send.
+    queue.transport.log.atTimes("repeat", message);
+    return;
+  }
+  if (status.state === "skipped" || (status.cancelled && !status.ended)) {
+    const reason = "It was cancelled, and this send only repeats it. Use another idempotencyKey for a new job.";
+    throw new JobFailed(job.id, status.state, reason);
+  }
 }
 
 /**
  * The payload of a job with this input.
  *
+ * @param sorts makes the payload the same for any order of the input's members, so that the server sees a repeat
  * @throws InvalidInput
  */
-export function encodeInput(input: unknown, task: string): string {
+export function encodeInput(input: unknown, task: string, sorts = false): string {
   let json: string;
   try {
-    json = toJson(input, INPUT_MAX_BYTES);
+    json = toJson(input, INPUT_MAX_BYTES, sorts);
   } catch (cause) {
     throw new InvalidInput(`The input of ${task} ${messageOf(cause)}`, { cause });
   }
@@ -96,19 +119,26 @@ function idempotencyKeyOf(task: string, given: string | undefined): string {
   return `${task}:${given}`.replace(/[^!-$&-~]/gu, encodeURIComponent);
 }
 
+interface Stored {
+  readonly receipt: WireReceipt;
+  /** Whether an earlier request had stored the job. */
+  readonly isRepeat: boolean;
+}
+
 async function store(
   queue: RemoteQueue,
   query: string,
   headers: Record<string, string>,
   body: string,
-): Promise<WireReceipt> {
+): Promise<Stored> {
   const deadline = performance.now() + queue.client.retryTimeout;
   let mayBeStored = false as boolean;
-  const post = async (): Promise<WireReceipt> => {
+  const post = async (): Promise<Stored> => {
     const { topicPath } = queue.knownPlace ?? (await queue.place(AbortSignal.timeout(timeLeft(deadline))));
     try {
       const path = `${topicPath}/events?${query}`;
-      return bodyOf(await queue.sends.post({ path, headers, body, deadline })) as WireReceipt;
+      const reply = await queue.sends.post({ path, headers, body, deadline });
+      return { receipt: bodyOf(reply) as WireReceipt, isRepeat: reply.status === 200 };
     } catch (error) {
       mayBeStored ||= error instanceof RequestFailed && !(error instanceof NotSent) && !changedNothing(error);
       throw error;

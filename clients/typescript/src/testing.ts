@@ -2,8 +2,9 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
+import { existsSync } from "node:fs";
 import type { Socket } from "node:net";
-import { resetDefaultClient } from "./client.js";
+import { anyVariable, resetDefaultClient } from "./client.js";
 import { KeptlogError } from "./errors.js";
 import { checkOptions } from "./options.js";
 import type { Queue } from "./queue.js";
@@ -13,7 +14,7 @@ import { Worker } from "./worker/worker.js";
 export interface TestServerOptions {
   /** A running server to use instead of starting one. Default: `KEPTLOG_TEST_URL`. */
   url?: string | undefined;
-  /** The server's command. Default: `KEPTLOG_TEST_COMMAND`, or else `keptlog`. */
+  /** The path of the server's command, or a command line. Default: `KEPTLOG_TEST_COMMAND`, or else `keptlog`. */
   command?: string | undefined;
 }
 
@@ -35,8 +36,8 @@ const OUTPUT_KEPT = 8 << 10;
  */
 export async function startServer(options: TestServerOptions = {}): Promise<TestServer> {
   checkOptions(options, ["url", "command"], "startServer");
-  const given = options.url ?? process.env.KEPTLOG_TEST_URL;
-  const command = options.command ?? (process.env.KEPTLOG_TEST_COMMAND || "keptlog");
+  const given = options.url ?? anyVariable("KEPTLOG_TEST_URL");
+  const command = options.command ?? anyVariable("KEPTLOG_TEST_COMMAND") ?? "keptlog";
   const { url, stop } = given ? { url: given, stop: undefined } : await spawnServer(command);
   const before = clientVariables();
   // The credentials in the environment are for another server, unless the server was given.
@@ -75,7 +76,8 @@ function setClientVariables(variables: NodeJS.ProcessEnv): void {
 }
 
 async function spawnServer(command: string): Promise<{ url: string; stop: () => Promise<void> }> {
-  const server = spawn(command, ["dev", "--port", "0"], { stdio: ["ignore", "pipe", "pipe"] });
+  const [program = command, ...given] = existsSync(command) ? [command] : wordsOf(command);
+  const server = spawn(program, [...given, "dev", "--port", "0"], { stdio: ["ignore", "pipe", "pipe"] });
   const terminate = (): void => void server.kill();
   const stop = async (): Promise<void> => {
     process.off("exit", terminate);
@@ -91,6 +93,19 @@ async function spawnServer(command: string): Promise<{ url: string; stop: () => 
     await stop();
     throw error;
   }
+}
+
+/** Splits a command line with the quotes and backslashes of a POSIX shell, and expands nothing. */
+function wordsOf(line: string): string[] {
+  const quoted = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)/gs;
+  const words = line.match(new RegExp(`(?:${quoted.source}|\\S)+`, "gs")) ?? [];
+  return words.map((word) =>
+    word.replace(
+      quoted,
+      (_, single?: string, double?: string, escaped?: string) =>
+        single ?? escaped ?? String(double).replace(/\\(["\\])/g, "$1"),
+    ),
+  );
 }
 
 /** Waits until the server prints its URL. A test that forgets to stop the server still ends. */

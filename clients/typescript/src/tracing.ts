@@ -3,17 +3,23 @@
 //
 // The library does not import @opentelemetry/api, because an optional import breaks bundlers. It reads the global
 // object through which all copies of that package's version 1 share their providers.
-import { messageOf } from "./errors.js";
+import { messageOf, RequestFailed, Snooze } from "./errors.js";
 import { textOf, type WireEvent, type WireText } from "./wire.js";
 
+interface Context {
+  getValue(key: symbol): unknown;
+}
+
 interface Span {
+  spanContext(): object;
+  setAttribute(name: string, value: string): void;
   recordException(error: Error | string): void;
   setStatus(status: { code: number; message: string }): void;
   end(): void;
 }
 
 interface OpenTelemetry {
-  context?: { active(): unknown };
+  context?: { active(): Context };
   propagation?: {
     inject<Carrier>(
       context: unknown,
@@ -21,10 +27,10 @@ interface OpenTelemetry {
       setter: { set(carrier: Carrier, name: string, value: string): void },
     ): void;
     extract<Carrier>(
-      context: unknown,
+      context: Context,
       carrier: Carrier,
       getter: { keys(carrier: Carrier): string[]; get(carrier: Carrier, name: string): string | undefined },
-    ): unknown;
+    ): Context;
   };
   trace?: {
     getTracer(name: string): {
@@ -34,56 +40,113 @@ interface OpenTelemetry {
 }
 
 const REGISTRY = Symbol.for("opentelemetry.js.api.1");
+const SPAN_KEY = Symbol.for("OpenTelemetry Context Key SPAN");
+const KIND_PRODUCER = 3;
 const KIND_CONSUMER = 4;
 const STATUS_ERROR = 2;
-const W3C_HEADERS = ["traceparent", "tracestate"];
+/** The names that the server stores. It refuses those of credentials. */
+const HEADER_NAME = /^(?!(authorization|proxy-authorization|cookie)$)[-\w!#$%&'+.^`|~]+$/i;
+/** The server limits the head of a request to 8 KiB, and large baggage must not fail a send. */
+const HEADERS_MAX_CHARACTERS = 3 << 10;
+
+/** What a span says about its job. */
+interface Subject {
+  readonly task: string;
+  readonly queue: string;
+  readonly id?: string;
+}
 
 function openTelemetry(): OpenTelemetry {
   return (globalThis as { [REGISTRY]?: OpenTelemetry })[REGISTRY] ?? {};
 }
 
-/** Adds the request headers that store the caller's trace context with a job. */
-export function injectTrace(headers: Record<string, string>): void {
+/** Runs a send in a span, and first adds the request headers that store this span's context with the job. */
+export function tracedSend<Sent extends { id: string }>(
+  job: Subject,
+  headers: Record<string, string>,
+  store: () => Promise<Sent>,
+): Promise<Sent> {
+  const { context, trace } = openTelemetry();
+  if (trace === undefined) {
+    inject(headers);
+    return store();
+  }
+  return inSpan(trace, "send", job, { kind: KIND_PRODUCER }, context?.active(), async (span) => {
+    inject(headers);
+    const sent = await store();
+    span.setAttribute("messaging.message.id", sent.id);
+    return sent;
+  });
+}
+
+function inject(headers: Record<string, string>): void {
   const { context, propagation } = openTelemetry();
   if (context === undefined) return;
+  let room = HEADERS_MAX_CHARACTERS;
   propagation?.inject(context.active(), headers, {
     set(carrier, name, value) {
       // A call in a shared request can only have headers that begin with Keptlog-.
-      if (W3C_HEADERS.includes(name) && /^[ -~]+$/.test(value)) carrier[`Keptlog-Header-${name}`] = value;
+      const header = `Keptlog-Header-${name}`;
+      if (!HEADER_NAME.test(name) || !/^[ -~]+$/.test(value)) return;
+      const size = `${header}: ${value}`.length;
+      if (size > room) return;
+      room -= size;
+      carrier[header] = value;
     },
   });
 }
 
 /** Runs a handler in a span whose parent is the span that has sent its job. */
-export function traced(
-  event: WireEvent,
-  job: { id: string; task: string; queue: string },
-  run: () => unknown,
-): unknown {
+export function traced(event: WireEvent, job: Required<Subject>, run: () => unknown): unknown {
   const { context, propagation, trace } = openTelemetry();
-  if (context === undefined || propagation === undefined || trace === undefined) return run();
+  if (context === undefined || trace === undefined) return run();
   const headers: Record<string, WireText | undefined> = event.headers ?? {};
-  const parent = propagation.extract(context.active(), headers, {
-    keys: (carrier) => Object.keys(carrier),
-    get: (carrier, name) => textOf(carrier[name]),
-  });
+  const active = context.active();
+  const parent =
+    propagation?.extract(active, headers, {
+      keys: (carrier) => Object.keys(carrier),
+      // The server stores the names of request headers in lower case.
+      get: (carrier, name) => textOf(carrier[name] ?? carrier[name.toLowerCase()]),
+    }) ?? active;
+  const sender = parent.getValue(SPAN_KEY) as Span | undefined;
+  const links = sender === undefined || sender === active.getValue(SPAN_KEY) ? [] : [{ context: sender.spanContext() }];
+  return inSpan(trace, "process", job, { kind: KIND_CONSUMER, links }, parent, () => run());
+}
+
+/** The span's name and attributes follow https://opentelemetry.io/docs/specs/semconv/messaging/messaging-spans/. */
+function inSpan<Value>(
+  trace: NonNullable<OpenTelemetry["trace"]>,
+  operation: "send" | "process",
+  job: Subject,
+  options: object,
+  parent: Context | undefined,
+  run: (span: Span) => Value | Promise<Value>,
+): Promise<Value> {
   const attributes = {
     "messaging.system": "keptlog",
-    "messaging.operation.type": "process",
+    "messaging.operation.name": operation,
+    "messaging.operation.type": operation,
     "messaging.destination.name": job.queue,
-    "messaging.message.id": job.id,
+    "messaging.keptlog.task": job.task,
+    ...(job.id === undefined ? {} : { "messaging.message.id": job.id }),
   };
   return trace
     .getTracer("keptlog")
-    .startActiveSpan(`process ${job.task}`, { kind: KIND_CONSUMER, attributes }, parent, async (span) => {
+    .startActiveSpan(`${operation} ${job.queue}`, { ...options, attributes }, parent, async (span) => {
       try {
-        return await run();
+        return await run(span);
       } catch (error) {
-        span.recordException(error instanceof Error ? error : messageOf(error));
-        span.setStatus({ code: STATUS_ERROR, message: messageOf(error) });
+        if (!(error instanceof Snooze)) recordFailure(span, error);
         throw error;
       } finally {
         span.end();
       }
     });
+}
+
+function recordFailure(span: Span, error: unknown): void {
+  const type = error instanceof RequestFailed ? error.code : error instanceof Error ? error.name : "_OTHER";
+  span.setAttribute("error.type", type);
+  span.recordException(error instanceof Error ? error : messageOf(error));
+  span.setStatus({ code: STATUS_ERROR, message: messageOf(error) });
 }

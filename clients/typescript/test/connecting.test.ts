@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
+import http from "node:http";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -146,6 +147,15 @@ test("the variables name the servers, the token's file and the authority for TLS
   broken.fault = () => 503;
 
   await assert.rejects(f.queue({ client: f.client({ url: secure.url }) }).send("quick"), { code: "tls_failed" });
+  const twice = f.queue({ client: f.client({ url: [secure.url, secure.url] }) });
+  await assert.rejects(twice.send("quick"), { code: "tls_failed" });
+  // A node with a bad certificate fails no send while another node works, even if that one is briefly away.
+  const other = await startProxy(t);
+  other.fault = onlyOnce(/events/, 503);
+  const both = f.queue({ client: f.client({ url: [secure.url, other.url] }) });
+  await Promise.all([1, 2].map(() => both.send("slow", { n: 1 })));
+  await (await both.send("slow", { n: 1 })).status();
+
   new Program(f, [process.execPath, inPackage("build/programs/worker.js")], {
     KEPTLOG_CLIENT_URL: `${broken.url}, ${secure.url}/\r`,
     KEPTLOG_CLIENT_CA_FILE: cert,
@@ -226,4 +236,29 @@ test("a send moves on from a server that accepts a connection but never complete
   const queue = f.queue({ client: f.client({ url, retryTimeout: "25s" }) });
 
   assert.equal((await (await queue.task("t", () => {}).send()).status()).state, "ready");
+});
+
+test("the error of a redirect names its Location, without a password", async (t) => {
+  const f = new Fixture(t);
+  const moved = `${SERVER}/moved`;
+  const headers = { Location: moved.replace("//", "//me:a-secret@") };
+  const proxy = http.createServer((_, response) => response.writeHead(308, headers).end()).listen(0, "127.0.0.1");
+  t.after(() => proxy.close().closeAllConnections());
+  await once(proxy, "listening");
+  const client = f.client({ url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` });
+  await assert.rejects(f.queue({ client }).send("quick"), {
+    status: 308,
+    message: new RegExp(`redirects to ${moved}`),
+  });
+});
+
+test("variables mean what they mean for the commands", async (t) => {
+  const f = new Fixture(t);
+  const { login } = await userWithQueue(f);
+  const proxy = await startProxy(t);
+  const password = { KEPTLOG_CLIENT_URL: proxy.url, KEPTLOG_CLIENT_PASSWORD: `\ufeff${login.password}\r\n` };
+  const send = [process.execPath, "--input-type=module", "-e", 'new (await import("keptlog")).Queue("jobs").send("a")'];
+  await new Program(f, send, { ...password, KEPTLOG_ROOT_USERNAME: login.username }, inPackage("")).succeeded();
+  await new Program(f, send, password, inPackage("")).exited;
+  assert.deepEqual(JSON.parse(proxy.seen.at(-1)?.body ?? "{}"), { username: "iggy", password: login.password });
 });

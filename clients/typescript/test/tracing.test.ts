@@ -1,15 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SpanKind, SpanStatusCode, trace } from "@opentelemetry/api";
+import { context, propagation, SpanKind, SpanStatusCode, trace } from "@opentelemetry/api";
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
-import { Reject } from "keptlog";
+import { Reject, Snooze } from "keptlog";
 import { drain } from "keptlog/testing";
 import { Fixture } from "./support/fixture.js";
 
+const exporter = new InMemorySpanExporter();
+new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
+
+function spanOf(name: string, id: string) {
+  return exporter
+    .getFinishedSpans()
+    .find((span) => span.name === name && span.attributes["messaging.message.id"] === id);
+}
+
 test("each trace continues from its send into its handler, also if the sends share a request", async (t) => {
-  const exporter = new InMemorySpanExporter();
-  new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
   const queue = new Fixture(t).queue();
   const task = queue.task("traced", async ({ fails }: { fails: boolean }) => {
     await Promise.resolve();
@@ -21,16 +28,65 @@ test("each trace continues from its send into its handler, also if the sends sha
       .getTracer("test")
       .startActiveSpan("request", async (span) => ({ ...span.spanContext(), job: await task.send({ fails }) }));
   const [one, other, failing] = await Promise.all([send(false), send(false), send(true)]);
-  const untraced = await task.send({ fails: false });
   await drain(queue);
 
   assert.deepEqual([await one.job.result(), await other.job.result()], [one.traceId, other.traceId]);
-  const spanOf = (id: string) =>
-    exporter.getFinishedSpans().find((span) => span.attributes["messaging.message.id"] === id);
-  const span = spanOf(failing.job.id);
+  const [sent, processed] = [spanOf("send jobs", failing.job.id), spanOf("process jobs", failing.job.id)];
+  assert.deepEqual([sent?.kind, sent?.parentSpanContext?.spanId], [SpanKind.PRODUCER, failing.spanId]);
+  const { spanId } = sent?.spanContext() ?? {};
   assert.deepEqual(
-    [span?.name, span?.kind, span?.status.code, span?.parentSpanContext?.spanId],
-    ["process traced", SpanKind.CONSUMER, SpanStatusCode.ERROR, failing.spanId],
+    [
+      processed?.kind,
+      processed?.status.code,
+      processed?.parentSpanContext?.spanId,
+      processed?.links[0]?.context.spanId,
+    ],
+    [SpanKind.CONSUMER, SpanStatusCode.ERROR, spanId, spanId],
   );
-  assert.deepEqual([spanOf(untraced.id)?.ended, spanOf(untraced.id)?.parentSpanContext], [true, undefined]);
+  assert.deepEqual(processed?.attributes, {
+    "error.type": "Reject",
+    "messaging.system": "keptlog",
+    "messaging.operation.name": "process",
+    "messaging.operation.type": "process",
+    "messaging.destination.name": "jobs",
+    "messaging.message.id": failing.job.id,
+    "messaging.keptlog.task": "traced",
+  });
+});
+
+test("baggage arrives unless it is too large, and a snooze is no error", async (t) => {
+  const queue = new Fixture(t).queue();
+  const tenants: unknown[] = [];
+  const task = queue.task("snooze", () => {
+    tenants.push(propagation.getActiveBaggage()?.getEntry("tenant")?.value);
+    throw new Snooze("1h");
+  });
+  const send = (value: string) => {
+    const baggage = propagation.createBaggage({ tenant: { value }, copy: { value } });
+    return context.with(propagation.setBaggage(context.active(), baggage), () => task.send());
+  };
+  const long = "x".repeat(1400);
+  const [job] = await Promise.all([send("acme"), send(long), send("x".repeat(4000))]);
+  await drain(queue);
+  assert.deepEqual(tenants.sort(), ["acme", long, undefined]);
+  assert.equal(spanOf("process jobs", job.id)?.status.code, SpanStatusCode.UNSET);
+});
+
+test("a trace continues under a propagator with headers of its own", async (t) => {
+  propagation.disable();
+  propagation.setGlobalPropagator({
+    fields: () => ["X-Our-Trace"],
+    inject(active, carrier, setter) {
+      setter.set(carrier, "X-Our-Trace", JSON.stringify(trace.getSpanContext(active)));
+      setter.set(carrier, "no header", "is left out");
+    },
+    extract: (active, carrier, getter) =>
+      trace.setSpanContext(active, JSON.parse(String(getter.get(carrier, "X-Our-Trace"))) as never),
+  });
+  const queue = new Fixture(t).queue();
+  const task = queue.task("traced", () => trace.getActiveSpan()?.spanContext().traceId);
+  const job = await task.send({}, { idempotencyKey: "7" });
+  assert.equal((await task.send({}, { idempotencyKey: "7" })).id, job.id);
+  await drain(queue);
+  assert.equal(await job.result(), spanOf("send jobs", job.id)?.spanContext().traceId ?? "no span");
 });

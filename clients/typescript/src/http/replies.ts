@@ -13,6 +13,7 @@ export interface Reply {
 const FOREIGN = "http_error";
 /** A slow request, too many requests, a proxy without its server, an unavailable server, a timeout, a full disk. */
 const TRANSIENT_STATUSES = [408, 429, 502, 503, 504, 507];
+const LOCATION_SHOWN = 500;
 
 /** @param list the headers' names and values in turn */
 export function replyHeaders(list: readonly string[]): Map<string, string> {
@@ -48,14 +49,22 @@ export function failureOf({ status, headers, body }: Reply): RequestFailed {
     const message = `${error.code} (${status}): ${error.reason}${advice}`;
     return new RequestFailed(message, { status, code: error.code, field, retryAfter });
   }
-  // The web server itself refuses plain HTTP on a port for TLS, with these words.
-  const why = body.includes("requires TLS") ? "The server uses https, not http." : "It does not come from Keptlog.";
+  const why = whyForeign(status, headers.get("location"), body);
   return new RequestFailed(`The reply has the status ${status}. ${why}`, { status, code: FOREIGN, retryAfter });
+}
+
+function whyForeign(status: number, location: string | undefined, body: Buffer): string {
+  if (status >= 300 && status < 400 && location !== undefined) {
+    const shown = location.replace(/\/\/[^/]*@/, "//").replace(/[^ -~]/g, "?");
+    return `It redirects to ${shown.slice(0, LOCATION_SHOWN)} instead. The client follows no redirect, so check its URL.`;
+  }
+  // The web server itself refuses plain HTTP on a port for TLS, with these words.
+  return body.includes("requires TLS") ? "The server uses https, not http." : "It does not come from Keptlog.";
 }
 
 function retryAfterOf(header: string | undefined): number | undefined {
   if (header === undefined) return undefined;
-  const wait = /^\d{1,6}$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - Date.now();
+  const wait = /^\d+$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - Date.now();
   return wait > 0 ? wait : undefined;
 }
 

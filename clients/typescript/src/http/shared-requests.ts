@@ -60,8 +60,8 @@ export class SharedRequests {
     if (this.#isScheduled || this.#first === undefined) return;
     this.#isScheduled = true;
     // An idle client only collects the calls of the present callback. A busy one collects those of a whole turn of the
-    // event loop, such as the sends of several requests to a web server.
-    if (this.#requests === 0) process.nextTick(this.#flush);
+    // event loop, such as the sends of several requests to a web server. Fake timers would stop `process.nextTick`.
+    if (this.#requests === 0) void Promise.resolve().then(this.#flush);
     else setImmediate(this.#flush);
   }
 
@@ -96,7 +96,8 @@ export class SharedRequests {
     } catch (error) {
       for (const waiting of batch) waiting.reject(error);
     }
-    this.#requests--;
+    // The last request takes the waiting calls along at once, so that they never depend on a timer alone.
+    if (--this.#requests === 0) this.#isScheduled = false;
     this.#schedule();
   }
 

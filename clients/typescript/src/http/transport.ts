@@ -42,9 +42,23 @@ export class Transport {
     return bodyOf(await this.exchange(request));
   }
 
-  /** Tries a request once, and returns the reply whatever its status. After a 401, it tries newer credentials. */
+  /**
+   * Tries a request once, and returns the reply whatever its status. After a 401, it tries newer credentials. A server
+   * with which TLS fails has not seen the request, so the next one gets it at once.
+   */
   async exchange(request: Request): Promise<Reply> {
-    const server = this.server;
+    const servers = this.#servers;
+    for (let tries = 1, at = this.#current; ; tries++, at++) {
+      try {
+        return await this.#exchangeWith(servers[at % servers.length] as Server, request);
+      } catch (error) {
+        if (!(error instanceof RequestFailed && error.code === "tls_failed") || tries === servers.length) throw error;
+        this.log.atTimes(error.code, `${error.message} Trying the next URL.`);
+      }
+    }
+  }
+
+  async #exchangeWith(server: Server, request: Request): Promise<Reply> {
     try {
       const pending = this.#credentials.authorization(server);
       const used = typeof pending === "object" ? await abortable(pending, request.signal) : pending;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { InvalidInput, messageOf, Reject, Snooze } from "../errors.js";
-import { isObject, toJson } from "../json.js";
+import { isObject, roundingIn, toJson } from "../json.js";
 import { validate } from "../schema.js";
 import type { RunningJob, TaskDefinition } from "../task.js";
 import { traced } from "../tracing.js";
@@ -72,6 +72,8 @@ export class Execution {
     if (task === undefined) return this.#withoutTask();
     const input = payloadOf(this.#event);
     if (!isObject(input)) return this.#reject("The job's payload is not a JSON object.");
+    const rounding = roundingIn(input);
+    if (rounding !== undefined) return this.#reject(`The input ${rounding}`);
     try {
       const outcome = await this.#call(task, input);
       return this.#isInterrupted ? RETURNED : outcome;

@@ -8,6 +8,9 @@ import { Isolation, mayRunBeside } from "./isolation.js";
 import type { Interruption, ToKeeper } from "./messages.js";
 import { type Outcome, putOff, RETURNED } from "./outcome.js";
 
+/** A test's fake timers may replace this function later. */
+const nextTick = process.nextTick.bind(process);
+
 export interface SlotsListener {
   post(message: ToKeeper): void;
   failure(error: unknown, job: RunningJob, claim: Claim): void;
@@ -137,7 +140,7 @@ export class Slots {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    void Promise.resolve().then(() => process.nextTick(this.#startNext));
+    void Promise.resolve().then(() => nextTick(this.#startNext));
   }
 
   readonly #startNext = (): void => {

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { inspect } from "node:util";
+import { runInNewContext } from "node:vm";
+import { InvalidInput, KeptlogError } from "keptlog";
+import { drain } from "keptlog/testing";
+import { api, Fixture, SERVER } from "./support/fixture.js";
+
+class Order {
+  cents = 950;
+  get euros() {
+    return this.cents / 100;
+  }
+}
+
+class Money {
+  readonly #cents = 950;
+  cents() {
+    return this.#cents;
+  }
+}
+
+class Point {
+  constructor(readonly x: unknown) {}
+  describe() {
+    return inspect(this.x);
+  }
+}
+
+/** Values that JSON would change, each with the words of its refusal. */
+const LOSSY: [unknown, RegExp][] = [
+  [new Order(), /getter "euros".*toJSON/],
+  [new (class extends Order {})(), /getter "euros"/],
+  [new Money(), /private field #cents.*toJSON/],
+  [Object.create({ limit: 5 }), /inherited member "limit"/],
+  [Object.defineProperty({}, "id", { value: 7 }), /member "id" that is not enumerable/],
+  [{ [Symbol("tenant")]: "acme" }, /Symbol\(tenant\)/],
+  [Object.assign([1, 2], { total: 9 }), /array with the member "total"/],
+  [{ toJSON: () => new Order() }, /getter "euros"/],
+  [new Map([[1, 2]]), /Map.*Object.fromEntries/],
+  [2n ** 60n, /BigInt.*string/],
+  [Infinity, /Infinity/],
+  [[undefined], /undefined/],
+];
+
+/** Posts the text of a payload as a sender in another language would. */
+async function post(f: Fixture, body: string, type = "application/json") {
+  const request = { method: "POST", headers: { "Content-Type": type }, body };
+  const reply = await fetch(`${SERVER}${f.topicPath()}/events?task=echo`, request);
+  return ((await reply.json()) as { message_id: string }).message_id;
+}
+
+test("a value that would lose data is refused with advice, and as a result it makes a dead letter", async (t) => {
+  const queue = new Fixture(t).queue();
+  const task = queue.task("lossy", ({ index }: { index: number }) => ({ value: LOSSY[index]?.[0] }));
+  for (const [value, message] of LOSSY) {
+    await assert.rejects(queue.send("lossy", { value }), { name: "InvalidInput", message });
+  }
+  await assert.rejects(queue.send("lossy", new Order()), (error) =>
+    [InvalidInput, TypeError, KeptlogError].every((kind) => error instanceof kind),
+  );
+  const jobs = await Promise.all(LOSSY.map(async ([, reason], index) => ({ reason, job: await task.send({ index }) })));
+  await drain(queue);
+  for (const { job, reason } of jobs) await assert.rejects(job.result(), { state: "dead", reason });
+});
+
+test("toJSON, undefined members, own getters and instances with only public fields pass", async (t) => {
+  const queue = new Fixture(t).queue();
+  const job = await queue
+    .task("echo", (input: object) => input)
+    .send({
+      time: new Date(0),
+      order: Object.assign(new Order(), { toJSON: () => "9.50" }),
+      missing: undefined,
+      "": undefined,
+      get own() {
+        return 1;
+      },
+      point: new Point(2),
+      realm: runInNewContext("({ list: [3] })") as object,
+      bare: Object.assign(Object.create(null) as object, { n: 4 }),
+    });
+  await drain(queue);
+  const rest = { own: 1, point: { x: 2 }, realm: { list: [3] }, bare: { n: 4 } };
+  assert.deepEqual(await job.result(), { time: "1970-01-01T00:00:00.000Z", order: "9.50", ...rest });
+});
+
+test("a whole number that JavaScript would round makes a dead letter, and its neighbours run", async (t) => {
+  const f = new Fixture(t);
+  await f.createPlainQueue({ max_deliveries: 3 });
+  const queue = f.queue();
+  queue.task("echo", (input: object) => input);
+  const exact =
+    '{"a":9007199254740991,"b":1000000000000000000,"c":"\\":1234567890123456789","d":1.2345678901234567e18}';
+  const good = await post(f, exact);
+  const bad = [
+    ["1234567890123456789", await post(f, '{"id":1234567890123456789}')],
+    ["-9007199254740993", await post(f, '{"a": {"ids": [1, -9007199254740993]}}', "text/plain")],
+    // A number can hold 2^60, but prints it with other digits.
+    ["1152921504606846976", await post(f, '{"id":1152921504606846976}')],
+  ] as const;
+  await drain(queue);
+
+  assert.deepEqual(await queue.job(good).result(), JSON.parse(exact));
+  for (const [digits, id] of bad) {
+    await assert.rejects(queue.job(id).result(), { state: "dead", reason: new RegExp(`${digits}.*string`) });
+    assert.ok(JSON.stringify((await queue.job(id).status()).input).includes(`"${digits}"`));
+  }
+});
+
+test("result refuses to round a whole number, and status shows its digits", async (t) => {
+  const f = new Fixture(t);
+  const job = await f.queue().send("other");
+  const claim = await api<{ claim_id: string }>("POST", `${f.groupPath()}/claims`);
+  const body = '{"offsets":[0],"results":[{"offset":0,"result":{"id":1234567890123456789}}]}';
+  const request = { method: "POST", headers: { "Content-Type": "application/json" }, body };
+  await fetch(`${SERVER}${f.groupPath()}/claims/${claim.claim_id}/ack`, request);
+
+  await assert.rejects(job.result({ timeout: 0 }), { name: "KeptlogError", message: /1234567890123456789/ });
+  assert.deepEqual((await job.status()).result, { id: "1234567890123456789" });
+});
+
+/** Makes values from a seed, and counts those that JSON would change. */
+class Values {
+  lossy = 0;
+  #state: number;
+
+  constructor(seed: number) {
+    this.#state = seed;
+  }
+
+  next(depth: number): unknown {
+    const several = () => Array.from({ length: this.#below(4) }, () => this.next(depth - 1));
+    const leaves = [
+      () => this.#pick([null, true, false, 0, -0, 0.1, 2 ** 53, 2 ** 60, -1e21, Number.MAX_VALUE, Number.MIN_VALUE]),
+      () => (this.#below(2 ** 32) - 2 ** 31) * 2 ** (this.#below(120) - 50),
+      () => this.#text(),
+      () => (this.#below(3) > 0 ? this.#below(100) : (this.lossy++, this.#pick(LOSSY)[0])),
+    ];
+    const branches = [several, () => Object.fromEntries(several().map((value) => [this.#text(), value]))];
+    return this.#pick<() => unknown>(depth > 0 && this.#below(4) > 0 ? branches : leaves)();
+  }
+
+  #text(): string {
+    const pieces = ["a", "7", '"', "\\", "\n", "\0", "猫", "😀", "\ud800", "__proto__", ":1234567890123456789", "$&"];
+    return Array.from({ length: this.#below(4) }, () => this.#pick(pieces)).join("");
+  }
+
+  #pick<Item>(items: Item[]): Item {
+    return items[this.#below(items.length)] as Item;
+  }
+
+  #below(limit: number): number {
+    this.#state = (Math.imul(this.#state, 1664525) + 1013904223) >>> 0;
+    return Math.floor((this.#state / 2 ** 32) * limit);
+  }
+}
+
+test("each generated value arrives and returns as it was sent, or is refused", async (t) => {
+  const seed = Number(process.env.TEST_SEED ?? 1);
+  const values = new Values(seed);
+  const queue = new Fixture(t).queue();
+  const arrived = new Map<string, unknown>();
+  const echo = queue.task("echo", (input: object, job) => (arrived.set(job.id, input), input));
+  const sends = Array.from({ length: 200 }, async () => {
+    const before = values.lossy;
+    const input = { value: values.next(3) };
+    const mayBeRefused = values.lossy > before;
+    try {
+      return [{ input, job: await echo.send(input) }];
+    } catch (error) {
+      assert.ok(mayBeRefused && error instanceof InvalidInput, `TEST_SEED=${seed} ${inspect([input, error])}`);
+      return [];
+    }
+  });
+  const sent = (await Promise.all(sends)).flat();
+  await drain(queue);
+
+  assert.ok(sent.length > 100 && sent.length < 200, `${sent.length} values were sent`);
+  const shown = (value: unknown) => inspect(value, { depth: null, showHidden: true });
+  for (const { input, job } of sent) {
+    assert.equal(shown(arrived.get(job.id)), shown(input));
+    const { result, reason = "" } = await job.status();
+    // The server may refuse a result with half a surrogate pair.
+    const isRefused = reason.includes("refused the result") && JSON.stringify(input).includes("\\ud800");
+    if (!isRefused) assert.equal(shown(result), shown(input), reason);
+  }
+});
