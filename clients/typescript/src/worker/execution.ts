@@ -25,6 +25,16 @@ const INTERRUPTIONS: Record<Interruption | "shutdown", [message: string, name: s
   shutdown: ["The worker is shutting down, and has given the job back.", "AbortError"],
 };
 
+const GET_SIGNAL = Symbol("getSignal");
+/** All jobs share this getter. One for each job would double the time that the worker spends on a short job. */
+const LAZY_SIGNAL = {
+  enumerable: true,
+  configurable: true,
+  get(this: { [GET_SIGNAL]: () => AbortSignal }): AbortSignal {
+    return this[GET_SIGNAL]();
+  },
+};
+
 export interface ExecutionListener {
   progress(json: string): void;
   failure(error: unknown, job: RunningJob): void;
@@ -47,19 +57,17 @@ export class Execution {
     this.#listener = listener;
     this.#context = new JobContext(source.workerQueues);
     const scheduledFor = textOf(event.headers?.["keptlog-scheduled-for"]);
-    const signal = (): AbortSignal => (this.#controller ??= new AbortController()).signal;
-    this.#job = {
+    const job = {
       id: uuidOf(event),
       task: textOf(event.headers?.[TASK_HEADER]) ?? "",
       key: textOf(event.key),
       deliveryCount: event.delivery_count ?? 1,
       lastDelivery,
       scheduledFor: scheduledFor === undefined ? undefined : new Date(scheduledFor),
-      progress: (value) => this.#progress(value),
-      get signal() {
-        return signal();
-      },
+      progress: (value: unknown) => this.#progress(value),
+      [GET_SIGNAL]: () => (this.#controller ??= new AbortController()).signal,
     };
+    this.#job = Object.defineProperty(job, "signal", LAZY_SIGNAL) as typeof job & { signal: AbortSignal };
   }
 
   /** Never throws. */
