@@ -157,21 +157,24 @@ def test_no_name_from_a_message_is_imported(api, tasks, drain):
     assert result.errors[0].exception_class is Exception
 
 
-def test_connections_are_closed_around_a_task_but_not_in_a_tests_transaction(tasks, drain):
+def test_drain_leaves_a_tests_database_alone(tasks, drain, monkeypatch):
     connection.ensure_connection()
-    outside = tasks.query.enqueue()
-    drain()
-    assert connection.connection is None
     with transaction.atomic():
         inside = tasks.query.enqueue()
         drain()
+    assert tasks.query.get_result(inside.id).return_value is False
 
-    assert [tasks.query.get_result(result.id).return_value for result in (outside, inside)] == [True, False]
+    # In a test without the database, pytest-django blocks this method.
+    monkeypatch.setattr(connection, "ensure_connection", lambda: 1 / 0)
+    result = tasks.add.enqueue(1, b=2)
+    drain()
+    assert tasks.add.get_result(result.id).return_value == 3
 
 
 def test_manage_py_starts_a_worker_for_all_queues_and_imports(keptlog_server, tasks):
     results = [tasks.describe.enqueue(), importlib.import_module("shop.reports").report.enqueue()]
-    results.append(importlib.import_module("post.tasks.mails").send.enqueue())
+    queries = [tasks.query.enqueue() for _ in range(3)]
+    results += [*queries, importlib.import_module("post.tasks.mails").send.enqueue()]
 
     with program("manage.py", "keptlog_worker", "--concurrency", "2") as worker:
         for result in results:
@@ -180,3 +183,4 @@ def test_manage_py_starts_a_worker_for_all_queues_and_imports(keptlog_server, ta
         assert worker.wait(PATIENCE) == 0
 
     assert results[-1].return_value == "set up by manage.py"
+    assert all(query.return_value for query in queries), "each task begins without a connection"

@@ -20,7 +20,7 @@ from django.apps import apps
 from django.conf import settings
 from django.core.cache import caches
 from django.core.exceptions import ImproperlyConfigured
-from django.db import connections, reset_queries
+from django.db import close_old_connections, reset_queries
 from django.tasks import DEFAULT_TASK_QUEUE_NAME, Task, TaskContext, TaskResult, TaskResultStatus
 from django.tasks.backends.base import BaseTaskBackend
 from django.tasks.base import TaskError
@@ -290,12 +290,10 @@ def _checked(value: Any) -> Any:
 
 
 def _tidy_connections() -> None:
-    """Does what Django does before and after a request, but leaves alone the transaction of a test."""
-    for connection in connections.all(initialized_only=True):
-        if not connection.in_atomic_block:
-            connection.close_if_unusable_or_obsolete()
-    if not any(connection.in_atomic_block for connection in connections.all(initialized_only=True)):
+    """Does what Django does before and after a request. Like Django's test client, it does nothing in a test."""
+    if not Queue._redirect:
         reset_queries()
+        close_old_connections()
 
 
 def _class_in(reason: str | None) -> str:
