@@ -42,6 +42,16 @@ def test_a_handler_that_does_not_stop_gets_its_process_replaced_and_its_neighbou
             os.kill(first, 0)
 
 
+def test_a_handler_that_blocks_the_event_loop_does_not_hold_its_async_neighbours(keptlog_server, tmp_path):
+    with worker("--shutdown-timeout", "1s"):
+        other = hazards.await_file.send(str(tmp_path / "go"))
+        eventually(lambda: other.status().progress)
+        assert "time limit" in in_state(hazards.block_the_loop.send(), "done").failures[0].reason
+        (tmp_path / "go").touch()
+
+        assert in_state(other, "done").delivery_count == 1
+
+
 @pytest.mark.parametrize("cause", ["time limit", "killed worker"])
 def test_a_handlers_program_ends_with_the_handlers_process(keptlog_server, cause):
     with socket.create_server(("127.0.0.1", 0)) as listener, worker() as process:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tasks that are hard on their worker."""
 
+import asyncio
 import ctypes
 import os
 import signal
@@ -37,6 +38,19 @@ def wait_for(file: str) -> int:
 def hang() -> None:
     if keptlog.current_job().delivery_count == 1:
         time.sleep(600)
+
+
+@queue.task(time_limit=0.3)
+async def block_the_loop() -> None:
+    if keptlog.current_job().delivery_count == 1:
+        time.sleep(600)  # noqa: ASYNC251
+
+
+@queue.task
+async def await_file(file: str) -> None:
+    keptlog.current_job().progress("started")
+    while not Path(file).exists():
+        await asyncio.sleep(0.02)
 
 
 @queue.task

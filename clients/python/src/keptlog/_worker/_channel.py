@@ -27,6 +27,8 @@ END = b"e"
 
 ALIVE = b"l"
 """From the runner, on the control channel: no handler holds the interpreter's lock."""
+BLOCKED = b"b"
+"""From the runner, instead of ALIVE: the event loop has not run since the last message, and all handlers need it."""
 STOP = b"s"
 """To the runner, on the control channel: the id of a claim whose handler should stop, or nothing for all handlers."""
 

@@ -17,7 +17,7 @@ from .. import _tracing
 from .._running import CURRENT, RunningJob
 from .._transport import log
 from . import _outcomes
-from ._channel import ALIVE, DONE, END, PROGRESS, RELEASE, STOP, Channel
+from ._channel import ALIVE, BLOCKED, DONE, END, PROGRESS, RELEASE, STOP, Channel
 from ._claim import task_of
 from ._outcomes import Misfit, Release
 from ._queues import WorkerQueue
@@ -52,7 +52,8 @@ class Runner:
                 for thread in self.threads:
                     thread.flush_progress()
                 if serve:
-                    self._control.write(ALIVE)
+                    can_go_on = self._loop.has_run() or any(thread.runs_plain_handler() for thread in self.threads)
+                    self._control.write(ALIVE if can_go_on else BLOCKED)
         self._stop("")
         self._loop.close()
         self._control.close()
@@ -77,6 +78,7 @@ class HandlerThread:
         self._coroutine: asyncio.Task[Any] | None = None
         self._progress: bytes | None = None
         self._progress_due = 0.0
+        self._needs_loop = False
 
     def run(self) -> None:
         with contextlib.closing(self._channel), contextlib.suppress(EOFError):
@@ -93,6 +95,10 @@ class HandlerThread:
                 if self._coroutine is not None:
                     self._coroutine.get_loop().call_soon_threadsafe(self._coroutine.cancel)
 
+    def runs_plain_handler(self) -> bool:
+        with self._lock:
+            return self._job is not None and not self._needs_loop
+
     def flush_progress(self) -> None:
         if self._progress is not None:
             with self._lock:
@@ -105,7 +111,7 @@ class HandlerThread:
         for event in events:
             job = RunningJob(event, 0 < limit <= event["delivery_count"], self._report, self._addresses)
             with self._lock:
-                self._claim_id, self._job = claim["claim_id"], job
+                self._claim_id, self._job, self._needs_loop = claim["claim_id"], job, False
             # Each job has its own context, so that it sees no context variable that an earlier handler has set.
             outcome = contextvars.copy_context().run(self._run_job, queue, job, event, is_traced)
             with self._lock:
@@ -170,6 +176,8 @@ class HandlerThread:
         result = task.function(**arguments)
         if not inspect.isawaitable(result):
             return result
+        with self._lock:
+            self._needs_loop = True
         result, error = asyncio.run_coroutine_threadsafe(self._await(result, job), self._loop.get()).result()
         if error is not None:
             raise error
@@ -205,6 +213,8 @@ class _EventLoop:
         self._lock = threading.Lock()
         self._loop: asyncio.AbstractEventLoop | None = None
         self._closing = asyncio.Event()
+        self._answered = threading.Event()
+        self._answered.set()
 
     def get(self) -> asyncio.AbstractEventLoop:
         with self._lock:
@@ -212,6 +222,15 @@ class _EventLoop:
                 loop = self._loop = asyncio.new_event_loop()
                 threading.Thread(target=self._run, args=(loop,), name="keptlog-event-loop", daemon=True).start()
             return self._loop
+
+    def has_run(self) -> bool:
+        """Says whether the loop has run since the last call. A handler that calls blocking code stops it."""
+        with self._lock:
+            has_answered = self._answered.is_set()
+            if has_answered and self._loop is not None and not self._loop.is_closed():
+                self._answered.clear()
+                self._loop.call_soon_threadsafe(self._answered.set)
+            return has_answered
 
     def close(self) -> None:
         with self._lock:

@@ -29,7 +29,7 @@ from .._errors import KeptlogError, RequestFailed
 from .._http import Endpoint, Reply, Request
 from .._remote import RemoteQueue
 from .._transport import REQUEST_SECONDS, Transport, log
-from ._channel import ANSWER, ASK, LOG, READY, Channel, pack, unpack
+from ._channel import ALIVE, ANSWER, ASK, LOG, READY, Channel, pack, unpack
 from ._child import EXIT_SECONDS, LOG_FORMAT, SOCKETS_VARIABLE
 from ._consumer import Consumer
 from ._queues import Schedule, WorkerQueue
@@ -219,7 +219,7 @@ class _Child:
         """The retiring children beside which this one starts."""
         self.is_retiring = False
         self._description: Future[Any] = Future()
-        self._heard_at = -math.inf
+        self._heard_at = self._alive_at = -math.inf
         self._ids = itertools.count()
         self._questions: dict[int, Future[Any]] = {}
         self._has_ended = False
@@ -248,6 +248,10 @@ class _Child:
     def silent_seconds(self) -> float:
         """Returns the time since the runner's last message. It is infinite before the first and after the last."""
         return time.monotonic() - self._heard_at
+
+    def blocked_seconds(self) -> float:
+        """Returns the time since the runner has last said that a handler can go on."""
+        return time.monotonic() - self._alive_at
 
     def await_queues(self, stop: threading.Event) -> list[WorkerQueue]:
         """Returns the program's queues, or none if it ends before it is ready, or if `stop` is set."""
@@ -288,6 +292,8 @@ class _Child:
             while True:
                 for message in self.control.read():
                     self._heard_at = time.monotonic()
+                    if message[:1] in (READY, ALIVE):
+                        self._alive_at = self._heard_at
                     if message[:1] == READY:
                         self._description.set_result(json.loads(message[1:]))
                     elif message[:1] == ANSWER:
@@ -334,8 +340,8 @@ class _ChildConsumer(Consumer):
     def is_finished(self) -> bool:
         if not self._child.is_retiring:
             return super().is_finished()
-        # If the stuck handler holds the interpreter's lock, the other jobs will never finish.
-        is_blocked = self._child.silent_seconds() > max(self.shutdown.seconds, _BLOCKED_SECONDS)
+        # If the stuck handler holds the interpreter's lock or their event loop, the other jobs will never finish.
+        is_blocked = self._child.blocked_seconds() > max(self.shutdown.seconds, _BLOCKED_SECONDS)
         return is_blocked or all(slot.is_stuck or not thread.is_alive() for slot, thread in self._slots.items())
 
     def exit_text(self, wait: float = 0) -> str | None:
