@@ -119,6 +119,13 @@ def test_arguments_that_do_not_fit_are_put_off(tasks, drain, signalled):
     assert "newer" in status.reason
 
 
+def test_a_decorator_may_supply_arguments(tasks, drain):
+    result = tasks.price.enqueue(950)
+    drain()
+
+    assert tasks.price.get_result(result.id).return_value == "950 EUR"
+
+
 def test_the_jobs_of_a_thread_share_its_cache_backends(tasks, drain):
     mails = importlib.import_module("post.tasks.mails")
     for _ in range(2):

@@ -147,7 +147,8 @@ class KeptlogBackend(BaseTaskBackend):
         return self._new_result(task, job.id, arguments, TaskResultStatus.READY, enqueued_at=_enqueued_at(job))
 
     def _handler(self, task: "Task[..., Any]") -> Callable[..., Any]:
-        signature = inspect.signature(task.func)
+        # A decorator may supply or take arguments, so only its own signature says which ones fit.
+        signature = inspect.signature(task.func, follow_wrapped=False)
 
         def handle(args: list[Any] | None = None, kwargs: dict[str, Any] | None = None) -> Any:
             try:

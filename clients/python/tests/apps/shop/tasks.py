@@ -1,4 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
+import functools
+
 from django.db import connection
 from django.tasks import task
 
@@ -29,3 +31,13 @@ def query():
 @task
 def unstorable():
     return object()
+
+
+def with_currency(function):
+    return functools.wraps(function)(lambda *args: function("EUR", *args))
+
+
+@task
+@with_currency
+def price(currency, cents):
+    return f"{cents} {currency}"
