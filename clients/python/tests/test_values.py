@@ -305,6 +305,16 @@ def test_the_json_of_times_and_sets_is_the_same_in_every_process():
     ]
 
 
+@pytest.mark.parametrize("key", ["start_at", "startAt"])
+def test_a_zone_arrives_under_each_name_that_a_model_accepts(key):
+    class Shift(BaseModel, populate_by_name=True):
+        start_at: datetime = Field(validation_alias="startAt", serialization_alias="start")
+
+    arrived = signature_of(Shift).decode_arguments({"value": {key: "2026-10-24T09:00:00+02:00[Europe/Vienna]"}})
+
+    assert exactly(arrived["value"].start_at) == exactly(VIENNA)
+
+
 def test_an_unknown_zone_does_not_fit():
     with pytest.raises(TypeError, match="does not know the zone Europe/Atlantis"):
         signature_of(datetime).decode_arguments({"value": "2026-10-24T09:00:00+02:00[Europe/Atlantis]"})

@@ -144,7 +144,8 @@ def _members(value: Any, written: Any) -> list[tuple[Any, Any, Any]]:
         is_parallel = isinstance(value, list | tuple | collections.deque) and len(value) == len(written)
         return [(index, member, index) for index, member in enumerate(value)] if is_parallel else []
     if has_fields(type(value)):
-        return [(name, member, key) for name, member in fields(value).items() if (key := _key(value, name)) in written]
+        found = ((name, member, _key_in(written, value, name)) for name, member in fields(value).items())
+        return [(name, member, key) for name, member, key in found if key is not None]
     if isinstance(value, Mapping) and len(value) == len(written):
         return [(place, member, key) for (place, member), key in zip(value.items(), written, strict=True)]
     return []
@@ -153,3 +154,10 @@ def _members(value: Any, written: Any) -> list[tuple[Any, Any, Any]]:
 def _key(value: Any, name: str) -> str:
     field = getattr(type(value), "__pydantic_fields__", {}).get(name)
     return (field and field.serialization_alias) or name
+
+
+def _key_in(written: Any, value: Any, name: str) -> str | None:
+    """Finds a field in the JSON. A sender in another language may use any name that the model accepts."""
+    alias = getattr(getattr(type(value), "__pydantic_fields__", {}).get(name), "validation_alias", None)
+    keys = (_key(value, name), *getattr(alias, "choices", [alias]), name)
+    return next((key for key in keys if isinstance(key, str) and key in written), None)
