@@ -62,9 +62,11 @@ function inheritedLoss(prototype: object | null): string {
 }
 
 function lossIn(prototype: object): string {
+  // This is the Object.prototype of some realm. What a package such as Chai has added there is no object's data.
+  if (Object.getPrototypeOf(prototype) === null && Object.hasOwn(prototype, "isPrototypeOf")) return "";
   const members = Object.getOwnPropertyDescriptors(prototype);
   for (const [name, member] of Object.entries(members)) {
-    if (name === "__proto__" || typeof member.value === "function") continue;
+    if (typeof member.value === "function") continue;
     if (member.get !== undefined) return `the getter "${name}"`;
     if (member.value !== undefined) return `the inherited member "${name}"`;
   }

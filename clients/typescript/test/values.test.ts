@@ -86,6 +86,13 @@ test("toJSON, undefined members, own getters and instances with only public fiel
   assert.deepEqual(await job.result(), { time: "1970-01-01T00:00:00.000Z", order: "9.50", ...rest });
 });
 
+test("a getter that a package has added to all objects, as Chai's should does, is no data", async (t) => {
+  const addGetter = "Object.defineProperty(Object.prototype, 'should', { get() {} });";
+  const queue = new Fixture(t).queue();
+  const job = await queue.send("echo", runInNewContext(`${addGetter} ({ id: 7 })`) as object);
+  assert.deepEqual((await job.status()).input, { id: 7 });
+});
+
 test("a whole number that JavaScript would round makes a dead letter, and its neighbours run", async (t) => {
   const f = new Fixture(t);
   await f.createPlainQueue({ max_deliveries: 3 });
