@@ -37,6 +37,44 @@ for (const format of ["esm", "cjs"] as const) {
   });
 }
 
+test("a worker keeps its first job although the thread that keeps the leases needs longer than a lease to start", async (t) => {
+  const f = new Fixture(t);
+  const proxy = await startProxy(t);
+  const slowThreads = join(temporaryDirectory(t), "slow-threads.cjs");
+  const code = `const threads = require("node:worker_threads");
+    threads.Worker = class extends threads.Worker {
+      constructor(program, options) {
+        super("Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5000);" + program, options);
+      }
+    };`;
+  writeFileSync(slowThreads, code);
+  const { input, unblock } = blocker(f);
+  const queue = f.queue({ lease: "3s" });
+  const job = await queue.send("block", input);
+  const command = [process.execPath, "--require", slowThreads, inPackage("build/programs/worker.js")];
+  await new Program(f, command, { KEPTLOG_CLIENT_URL: proxy.url }).printed(/blocking/);
+
+  // A late extension counts unless somebody else has claimed the job.
+  queue.task("block", () => "taken by another worker");
+  f.work(queue);
+  await eventually(() => proxy.seen.some(({ url }) => url.endsWith("/extend")));
+  unblock();
+  assert.equal(await job.result(PATIENCE), "unblocked");
+  assert.equal((await job.status()).deliveryCount, 1);
+});
+
+test("the thread that keeps the leases begins with the URL that works", async (t) => {
+  const f = new Fixture(t);
+  const [broken, working] = [await startProxy(t), await startProxy(t)];
+  broken.fault = () => 503;
+  const queue = f.queue({ client: f.client({ url: [broken.url, working.url] }) });
+  const isExtension = ({ url }: { url: string }) => url.endsWith("/extend");
+  const job = await queue.task("long", () => eventually(() => working.seen.some(isExtension))).send();
+  f.work(queue, { concurrency: 1 });
+  await job.result(PATIENCE);
+  assert.equal(broken.seen.some(isExtension), false);
+});
+
 test("while a handler blocks, its claim's finished jobs are acknowledged and the others go back uncounted", async (t) => {
   const f = new Fixture(t);
   const queue = f.queue();

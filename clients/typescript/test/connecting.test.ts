@@ -13,7 +13,8 @@ import { inPackage, Program } from "./support/program.js";
 import { onlyOnce, startProxy } from "./support/proxy.js";
 
 async function userWithQueue(f: Fixture) {
-  await f.createPlainQueue({ max_deliveries: 3, lease: "2s" });
+  // A new token can take a second to reach the thread that extends leases, and its next try almost as long.
+  await f.createPlainQueue({ max_deliveries: 3, lease: "5s" });
   const login = await f.user("send_messages", "poll_messages");
   const tokens = `/users/${login.username}/personal-access-tokens`;
   const newToken = async (name: string) => (await api<{ token: string }>("POST", tokens, { name })).token;

@@ -87,6 +87,12 @@ export class Transport {
     return this.#servers[this.#current] as Server;
   }
 
+  /** The URLs in the order in which they would be tried now, so the ones that have just failed are last. */
+  get urlsInTurn(): string[] {
+    const { urls } = this.settings;
+    return [...urls.slice(this.#current), ...urls.slice(0, this.#current)];
+  }
+
   /** Logs a reply's warnings, and moves to the next server if the reply says that this one is unavailable. */
   noteReply(server: Server, reply: Reply): void {
     if (reply.status >= 300 && isUnavailable(failureOf(reply))) this.#passOver(server);

@@ -29,9 +29,9 @@ const clients = clientSettings.map((settings, client) => {
   const claims = new Claims(new Transport({ ...settings, login: { ...settings.login, secret } }, log));
   // The keeper gets claims only after the credentials have worked on the main thread.
   claims.outage.succeeded();
-  void claims.transport.logInEarly();
   return claims;
 });
+void Promise.all(clients.map(({ transport }) => transport.logInEarly())).then(() => post({ type: "ready" }));
 
 function hold(client: number, held: Held): void {
   const { id } = held;

@@ -15,6 +15,8 @@ declare const KEEPER_PROGRAM: string;
 const UPDATE_INTERVAL = 1_000;
 
 export interface KeeperListener {
+  /** The thread has started and has tried to log in. On a busy machine, that can take longer than a short lease. */
+  ready(): void;
   interrupt(id: string, job: number, why: Interruption): void;
   /** The handler has not ended after its time limit, so the keeper has reported the failure without waiting longer. */
   givenUp(id: string, job: number): void;
@@ -45,9 +47,9 @@ export class Keeper {
 
   /** @param transports the transports of the worker's queues. The thread makes its own from their settings */
   static async start(transports: readonly Transport[], stopTimeout: number, listener: KeeperListener): Promise<Keeper> {
-    const copies = transports.map(async ({ settings }): Promise<TransportSettings> => {
+    const copies = transports.map(async ({ settings, urlsInTurn }): Promise<TransportSettings> => {
       const { secret } = settings.login;
-      return { ...settings, login: { ...settings.login, secret: secret && (await reveal(secret)) } };
+      return { ...settings, urls: urlsInTurn, login: { ...settings.login, secret: secret && (await reveal(secret)) } };
     });
     const clients = await Promise.all(copies);
     const addresses = await rememberHosts(clients.flatMap(({ urls }) => urls));
@@ -94,6 +96,8 @@ export class Keeper {
 
   #receive(message: FromKeeper): void {
     switch (message.type) {
+      case "ready":
+        return this.#listener.ready();
       case "claimed":
         return this.#claiming?.resolve(message.claimed);
       case "claimFailed":

@@ -43,6 +43,7 @@ export type ToKeeper =
 export type Interruption = "cancelled" | "timeLimit" | "leaseLost";
 
 export type FromKeeper =
+  | { type: "ready" }
   | { type: "claimed"; claimed: Claimed | undefined }
   | { type: "claimFailed"; message: string; refusal: Refusal }
   | { type: "interrupt"; id: string; job: number; why: Interruption }

@@ -117,7 +117,12 @@ export class Worker {
       sources.push(new Source(queue, new Claims(transport, this.#ended.signal), place, remotes));
     }
     const transports = [...new Set(sources.map((source) => source.claims.transport))];
+    let isKeeperReady = false;
     const listener: KeeperListener = {
+      ready: () => {
+        isKeeperReady = true;
+        this.#wakeUp?.();
+      },
       interrupt: (id, job, why) => this.#slots.interrupt(id, job, why),
       givenUp: (id, job) => this.#slots.giveUp(id, job),
       closed: (id) => this.#slots.close(id),
@@ -130,6 +135,8 @@ export class Worker {
     };
     const start = (): Promise<Keeper> => Keeper.start(transports, shutdownTimeout, listener);
     this.#keeper = await retrying((sources[0] as Source).log, policy, start);
+    // Nobody would extend the lease of an earlier claim.
+    await this.#until(() => isKeeperReady || this.#isStopping);
     return sources;
   }
 
