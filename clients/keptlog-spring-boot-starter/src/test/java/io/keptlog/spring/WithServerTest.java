@@ -164,10 +164,11 @@ class WithServerTest extends WithServer {
 
     @Test
     void theStartFailsIfAnExistingTopicIsLessDurableThanDeclared() {
+        client.admin().createTopic("shop", "visits", 1, Map.of("consumer_offset_durability", "replicated"));
         Map.of(
                         "durability is replicated, not persisted", KeptlogTopic.of("shop", "failed"),
                         "consumer_offset_durability is replicated",
-                                KeptlogTopic.of("shop", "orders").withOption("consumer_offset_durability", "Persisted"),
+                                KeptlogTopic.of("shop", "visits").withOption("consumer_offset_durability", "Persisted"),
                         "replication_factor is 1, not 3",
                                 KeptlogTopic.of("shop", "orders").withOption("replication_factor", "3"))
                 .forEach((reason, topic) -> application()
