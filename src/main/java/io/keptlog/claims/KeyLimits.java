@@ -49,7 +49,7 @@ final class KeyLimits {
     /** The heap of a key's empty {@link DeliveryLog}, and of its entry in {@link #byOldestDelivery}. */
     private static final int LOG_BYTES = 88;
 
-    /** What a key adds to {@link #reservedBytes} with its first delivery. */
+    /** The bytes that a key adds to {@link #reservedBytes} with its first delivery. */
     static final int NEW_KEY_BYTES = KEY_BYTES
             + FairQueue.KEY_BYTES
             + LOG_BYTES

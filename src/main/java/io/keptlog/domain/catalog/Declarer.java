@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.catalog;
 
-/** Who has last declared a schedule, and may therefore drop it. The catalog stores these names, so they must not change. */
+/** The source that last declared a schedule, and may therefore drop that schedule. The catalog stores these names, so they must not change. */
 public enum Declarer {
     /** The schedule was only set directly, for example in the console. Nothing pauses it by itself. */
     NONE,

@@ -2,7 +2,7 @@
 package io.keptlog.domain.claims;
 
 /**
- * What a reset to some time finds in one partition.
+ * The findings of a reset to some time, for one partition.
  *
  * @param repeats whether any message would come again
  * @param hasOlderJobs whether the group has not finished a message from before that time

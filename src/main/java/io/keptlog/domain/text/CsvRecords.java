@@ -27,7 +27,7 @@ public final class CsvRecords extends TextLines {
     /** Excel's way to name the delimiter in the first line. */
     private static final Pattern DECLARATION = Pattern.compile("(?i)\uFEFF?\"?sep=([\\t\\p{Punct}&&[^\"]])\"?[\r\n]");
 
-    /** What has no delimiter of a header: quoted text, and the commas of {@code 1,50} and {@code Smith, John}. */
+    /** Matches the parts of a header that contain no delimiter: quoted text, and the commas of {@code 1,50} and {@code Smith, John}. */
     private static final Pattern WITHIN_A_CELL = Pattern.compile("\"[^\"]*\"?|(?<=[0-9]),(?=[0-9])|, ");
 
     private static final int DECLARATION_MAX_BYTES = 11;

@@ -206,7 +206,7 @@ public final class ProduceService {
                 entry.options().storedCompression());
     }
 
-    /** What every send to this topic waits for. The senders of a queue expect a sync, so a queue raises the topic's own durability. */
+    /** The durability that every send to this topic waits for. The senders of a queue expect a sync, so a queue raises the topic's own durability. */
     public static Durability leastDurability(TopicEntry topic) {
         Durability policy = topic.options().durability();
         if (policy != Durability.PERSISTED) {
