@@ -20,5 +20,5 @@ export type { AsJson } from "./json.js";
 export { Queue, type QueueOptions } from "./queue.js";
 export type { ScheduleOptions } from "./schedule.js";
 export type { SendOptions, SentJob } from "./send.js";
-export type { Handler, RunningJob, Task, TaskOptions } from "./task.js";
+export type { AroundHook, Handler, RunningJob, Task, TaskOptions } from "./task.js";
 export { work, type WorkOptions } from "./work.js";

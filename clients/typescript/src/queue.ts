@@ -11,6 +11,7 @@ import type { Schema } from "./schema.js";
 import { send, type SendOptions, type SentJob } from "./send.js";
 import {
   type AnyTask,
+  type AroundHook,
   defineTask,
   type Handler,
   type SendArguments,
@@ -18,6 +19,7 @@ import {
   type TaskDefinition,
   type TaskOptions,
 } from "./task.js";
+import { register } from "./task-registry.js";
 import { work, type WorkOptions } from "./work.js";
 
 export interface QueueOptions extends ServerOptions {
@@ -34,6 +36,10 @@ export class Queue {
   readonly tasks = new Map<string, TaskDefinition>();
   /** @internal */
   readonly schedules = new Map<string, Schedule>();
+  /** @internal In the order of their declaration, so the first is the outermost. */
+  readonly hooks: AroundHook[] = [];
+  /** @internal How many workers of this process have set the queue's schedules and are still running. */
+  workerCount = 0;
   readonly #taskNames = new Declarations();
   readonly #scheduleNames = new Declarations();
   readonly #stream: string | undefined;
@@ -62,13 +68,13 @@ export class Queue {
   /** Declares a task with a schema. `send` checks the input and sends it unchanged, and the handler gets the output. */
   task<Name extends string, Input, Output, Result>(
     name: Name,
-    options: TaskOptions & { schema: Schema<Input, Output> },
+    options: TaskOptions<NoInference<Output>> & { schema: Schema<Input, Output> },
     handler: Handler<NoInference<Output>, Result>,
   ): Task<Input, AsJson<Awaited<Result>>, Name>;
   /** Declares a task with options. */
   task<Name extends string, Input extends object, Result>(
     name: Name,
-    options: TaskOptions & { schema?: undefined },
+    options: TaskOptions<NoInference<Input>> & { schema?: undefined },
     handler: Handler<Input, Result>,
   ): Task<AsJson<Input>, AsJson<Awaited<Result>>, Name>;
   task(name: string, second: TaskOptions | Handler<never, unknown>, third?: Handler<never, unknown>): AnyTask {
@@ -76,10 +82,19 @@ export class Queue {
     if (typeof second === "function" && third !== undefined) {
       throw new TypeError(`The options of the task "${name}" must come before its handler.`);
     }
-    const task = typeof second === "function" ? defineTask(name, {}, second) : defineTask(name, second, third);
+    const task =
+      typeof second === "function" ? defineTask(this, name, {}, second) : defineTask(this, name, second, third);
     if (!this.#taskNames.tryAdd(name)) throw new TypeError(`The queue "${this.name}" already has a task "${name}".`);
     this.tasks.set(name, task);
+    register(task);
     return new Task(this, name);
+  }
+
+  /** Adds a hook around each try of this queue's tasks, also in other queues. A later hook runs inside the earlier ones. */
+  around(hook: AroundHook): this {
+    if (typeof hook !== "function") throw new TypeError("around needs a function such as (job, run) => run().");
+    this.hooks.push(hook);
+    return this;
   }
 
   /**
@@ -107,6 +122,13 @@ export class Queue {
 
   /** @internal */
   addSchedule(schedule: Schedule): void {
+    // A module that is loaded again repeats the declarations that the worker has already set.
+    if (this.workerCount > 0 && !this.schedules.has(schedule.name)) {
+      throw new TypeError(
+        `A worker of "${this.name}" has already started, so it would never set the schedule "${schedule.name}". ` +
+          "Declare the schedule earlier, or use setSchedule.",
+      );
+    }
     if (!this.#scheduleNames.tryAdd(schedule.name)) {
       throw new TypeError(`The queue "${this.name}" already has a schedule "${schedule.name}".`);
     }
@@ -114,11 +136,16 @@ export class Queue {
   }
 
   /** @internal */
+  get stream(): string {
+    return this.#stream ?? variable("STREAM") ?? "tasks";
+  }
+
+  /** @internal */
   get remote(): RemoteQueue {
     // The helper for tests replaces the default client, and the queue then moves to that client's server.
     const client = this.#client ?? defaultClient();
     if (this.#remote?.client !== client) {
-      this.#remote = new RemoteQueue(client, this.#stream ?? variable("STREAM") ?? "tasks", this.name, this.#options);
+      this.#remote = new RemoteQueue(client, this.stream, this.name, this.#options);
     }
     return this.#remote;
   }

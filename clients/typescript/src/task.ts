@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import { inspect } from "node:util";
 import { type Duration, millis, TIMER_MAX } from "./duration.js";
 import type { Job } from "./job.js";
 import { checkOptions } from "./options.js";
@@ -13,10 +14,14 @@ export interface RunningJob {
   readonly id: string;
   readonly task: string;
   readonly key: string | undefined;
+  /** The headers that the job was sent with, without those that begin with `keptlog-`. */
+  readonly headers: Readonly<Record<string, string>>;
   /** The number of this try, from 1. */
   readonly deliveryCount: number;
   /** Whether the job becomes a dead letter if this try fails. */
   readonly lastDelivery: boolean;
+  /** In `onDead`, why the job has failed for good. It is undefined in a handler. */
+  readonly reason: string | undefined;
   /** The time for which a schedule has made the job. */
   readonly scheduledFor: Date | undefined;
   /**
@@ -31,34 +36,67 @@ export interface RunningJob {
 /** Runs one job. What it returns is the job's result, and if it throws, the job is tried again. */
 export type Handler<Input, Result> = (input: Input, job: RunningJob) => Result;
 
-export interface TaskOptions {
+/** Surrounds each try of a job. `run` calls the next hook or the handler, and returns or throws what that does. */
+export type AroundHook = (job: RunningJob, run: () => Promise<unknown>) => unknown;
+
+export interface TaskOptions<Input = never> {
   /** How long one try may take. After that, the handler's signal is aborted and the try has failed. Default: an hour. */
   timeLimit?: Duration | undefined;
+  /** After so many tries, a job is a dead letter. Crashes and time limits count too. Default and most: the queue's. */
+  maxDeliveries?: number | undefined;
+  /** The pause before the first retry, which doubles with each further one. Default: the queue's. */
+  backoff?: Duration | undefined;
+  /** Whether a try that has thrown this error is worth repeating. If not, the job is a dead letter at once. */
+  retryOn?: ((error: unknown) => boolean) | undefined;
+  /**
+   * Runs at least once when a job has failed for good, also by a crash or a time limit. `job.reason` says why. The task
+   * leaves the queue's last delivery for this hook.
+   */
+  onDead?: Handler<Input, unknown> | undefined;
 }
 
-/** A worker needs this definition to run the jobs of a task. */
+/** A worker needs this definition to run the jobs of a task. Its times are in milliseconds. */
 export interface TaskDefinition {
   readonly name: string;
+  /** The queue that has declared the task. Its hooks surround the task's jobs in any queue. */
+  readonly queue: Queue;
   readonly handler: Handler<never, unknown>;
   readonly schema: Schema | undefined;
-  /** In milliseconds. */
   readonly timeLimit: number;
+  readonly maxDeliveries: number | undefined;
+  readonly backoff: number | undefined;
+  readonly retryOn: TaskOptions["retryOn"];
+  readonly onDead: TaskOptions["onDead"];
 }
 
 export function defineTask(
+  queue: Queue,
   name: string,
   options: TaskOptions & { schema?: Schema },
   handler: Handler<never, unknown> | undefined,
 ): TaskDefinition {
   if (typeof handler !== "function") throw new TypeError(`The task "${name}" needs a function as its last argument.`);
-  checkOptions(options, ["schema", "timeLimit"], "A task");
-  const { schema, timeLimit = "1h" } = options;
+  checkOptions(options, ["schema", "timeLimit", "maxDeliveries", "backoff", "retryOn", "onDead"], "A task");
+  const { schema, maxDeliveries, retryOn, onDead } = options;
   if (schema !== undefined && !("~standard" in schema)) {
     throw new TypeError("schema must follow Standard Schema, as those of Zod 3.24 and later do.");
   }
-  const limit = millis(timeLimit, "timeLimit");
-  if (limit < 1 || limit > TIMER_MAX) throw new RangeError("timeLimit must be from 1 ms to 24 days.");
-  return { name, handler, schema, timeLimit: limit };
+  const timeLimit = millis(options.timeLimit ?? "1h", "timeLimit");
+  if (timeLimit < 1 || timeLimit > TIMER_MAX) throw new RangeError("timeLimit must be from 1 ms to 24 days.");
+  if (maxDeliveries !== undefined && !(Number.isInteger(maxDeliveries) && maxDeliveries >= 1)) {
+    throw new RangeError(`A task's maxDeliveries must be a whole number from 1 up, but is ${inspect(maxDeliveries)}.`);
+  }
+  const backoff = options.backoff === undefined ? undefined : millis(options.backoff, "backoff");
+  // Calling an error's class returns an error, which would count as true for every failure.
+  if (retryOn !== undefined && (typeof retryOn !== "function" || isErrorClass(retryOn))) {
+    throw new TypeError("retryOn must be a function such as (error) => error instanceof TypeError.");
+  }
+  if (onDead !== undefined && typeof onDead !== "function") throw new TypeError("onDead must be a function.");
+  return { name, queue, handler, schema, timeLimit, maxDeliveries, backoff, retryOn, onDead };
+}
+
+function isErrorClass(value: object): boolean {
+  return value === Error || (value as { prototype?: unknown }).prototype instanceof Error;
 }
 
 /** The arguments of `send`. The input may be left out if an empty object would do. */

@@ -69,6 +69,12 @@ export function textOf(value: WireText | undefined): string | undefined {
   return typeof value === "object" ? value.base64 : value;
 }
 
+/** The headers of an event that its sender has chosen. */
+export function headersOf(event: WireEvent): Record<string, string> {
+  const own = Object.entries(event.headers ?? {}).filter(([name]) => !name.startsWith("keptlog-"));
+  return Object.fromEntries(own.map(([name, value]) => [name, textOf(value) ?? ""]));
+}
+
 /** An event's payload, or undefined if that is not JSON. A sender such as an SQS client does not declare its JSON. */
 export function payloadOf({ data, text }: WireEvent): unknown {
   return text === undefined ? data : tryParse(text);

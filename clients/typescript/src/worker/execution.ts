@@ -4,7 +4,7 @@ import { isObject, roundingIn, toJson } from "../json.js";
 import { validate } from "../schema.js";
 import type { RunningJob, TaskDefinition } from "../task.js";
 import { traced } from "../tracing.js";
-import { payloadOf, TASK_HEADER, textOf, uuidOf, type WireEvent } from "../wire.js";
+import { headersOf, payloadOf, TASK_HEADER, textOf, uuidOf, type WireEvent } from "../wire.js";
 import { JobContext } from "./context.js";
 import type { Interruption } from "./messages.js";
 import { failed, type Outcome, putOff, rejected, releaseFor, RETURNED, unwrapped } from "./outcome.js";
@@ -61,6 +61,8 @@ export class Execution {
       id: uuidOf(event),
       task: textOf(event.headers?.[TASK_HEADER]) ?? "",
       key: textOf(event.key),
+      headers: headersOf(event),
+      reason: undefined,
       deliveryCount: event.delivery_count ?? 1,
       lastDelivery,
       scheduledFor: scheduledFor === undefined ? undefined : new Date(scheduledFor),
