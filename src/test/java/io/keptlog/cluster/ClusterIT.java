@@ -34,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
 /** ZooKeeper, four bookies, AutoRecovery and two brokers as processes. The tests are ordered, because killed processes are not started again. */
-@Tag("long")
+@Tag("release")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Timeout(value = 600, unit = TimeUnit.SECONDS)
 class ClusterIT {

@@ -36,7 +36,7 @@ import org.yaml.snakeyaml.Yaml;
 /**
  * Starts BookKeeper's own server with the configuration in {@code docs/kubernetes-cluster.yaml}.
  */
-@Tag("long")
+@Tag("release")
 class DeploymentFilesIT {
     private static final String HOST = "127.0.0.1";
 

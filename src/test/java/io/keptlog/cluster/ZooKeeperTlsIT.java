@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A broker reaches ZooKeeper over TLS and logs in, with the settings of docs/reference/cluster.md. The bookie uses the other port. */
-@Tag("long")
+@Tag("release")
 class ZooKeeperTlsIT {
     @TempDir
     Path directory;

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A server whose standard output and standard error go to a reader that stops reading. */
-@Tag("long")
+@Tag("release")
 class BlockedLogIT {
     private static final Duration SOON = Duration.ofSeconds(60);
     private static final String LONG_NAME = "n".repeat(1_000);

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A version of Tomcat that has renamed a private field costs memory and one warning. */
-@Tag("long")
+@Tag("release")
 class ChangedTomcatIT {
     private static final String CHANGED = "org/apache/catalina/connector/OutputBuffer.class";
 

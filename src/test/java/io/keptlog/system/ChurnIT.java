@@ -35,7 +35,7 @@ import tools.jackson.databind.JsonNode;
  * Many threads create and delete the same names while others produce to them and poll them: every answer is a success or a client's
  * fault, what exists can be used, what is gone leaves no file, and a kill in the middle changes none of that.
  */
-@Tag("long")
+@Tag("release")
 class ChurnIT {
     private static final int THREADS = 32;
     private static final int NAMES = 4;

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** bin/keptlog makes a small jar with an ahead-of-time cache in the background, and uses them from then on. */
-@Tag("long")
+@Tag("release")
 class ClientCacheIT {
     private static final Duration MADE_WITHIN = Duration.ofMinutes(3);
 

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Reads of a broker whose ZooKeeper server is cut off from the others. */
-@Tag("long")
+@Tag("release")
 class CutOffFollowerIT {
     @TempDir
     Path directory;

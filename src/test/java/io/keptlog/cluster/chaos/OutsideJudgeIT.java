@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The judge's own tests, in Go: it accepts good histories, and rejects each of those that were broken on purpose. */
-@Tag("long")
+@Tag("release")
 class OutsideJudgeIT {
     @Test
     void theJudgeRejectsBrokenHistoriesOnly() {
