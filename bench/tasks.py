@@ -1,18 +1,16 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Measures a task library beside its peers on Redis: bench/tasks.py LANGUAGE [--seconds 1] [--rounds 3] [--warm-up 40]
+"""Measures a task library beside its peers on Redis: bench/tasks.py LANGUAGE [--tables times rates] [--sizes 1 0.2] [--rounds 3]
 
-Every job has 100 bytes and a small result. Keptlog syncs all of it, and each peer runs on a Redis with "appendfsync always" and on one with
-"everysec". The first table has one round on servers that have just started. Keptlog then gets a warm-up for its JIT compiler, and the second
-table has the medians of the further rounds, in which the sides take turns. A ratio compares Keptlog with the best peer of the same round.
+Keptlog syncs every job, acknowledgement and result. The table "times" has the work that applications do, such as jobs that wait or fail, beside
+the fastest peer on a Redis with "appendfsync always". Each of its loads gets a new queue, and runs once for each of the sizes. The table "rates"
+has jobs that return at once, beside all peers, and also on a Redis with "everysec".
 
-Each side is a program that gets its name as an argument, and a peer also gets REDIS_URL. It reads lines of the form "LOAD SECONDS", and answers
-each with one number:
+Each table is printed twice. "Cold" is one round on servers that have just started. Keptlog then gets a warm-up for its JIT compiler, and "warm"
+has the medians of the further rounds, in which the sides take turns. A ratio compares Keptlog with the best peer of the same round.
 
-    one        the jobs a second of one sender
-    many       the jobs a second of many senders at once
-    drain      the jobs a second of one worker process, on the backlog that the two earlier loads have left
-    latency    the median milliseconds from a send to its result
+Each side is a program that gets its name as an argument, and a peer also gets REDIS_URL. It reads lines of the form "LOAD AMOUNT", and answers
+each with one number. For "times", the amount is a number of jobs, and the answer is in milliseconds. For "rates", the amount is in seconds.
 
 Needs target/keptlog.jar, redis-server on the PATH, and an otherwise idle machine. KEPTLOG_TEST_COMMAND names another launcher than bin/keptlog.
 """
@@ -35,22 +33,30 @@ from typing import Any, NamedTuple
 TOP = Path(__file__).resolve().parent.parent
 # The server would take this variable for a misspelled setting.
 LAUNCHER = shlex.split(os.environ.pop("KEPTLOG_TEST_COMMAND", "")) or [str(TOP / "bin/keptlog")]
-LOADS = {"one": "one sender, jobs a second", "many": "{senders} senders, jobs a second", "drain": "one worker process drains a backlog, jobs a second",
-         "latency": "from a send to its result, ms"}
 SYNCS = ("always", "everysec")
 START_SECONDS = 120
 
-# The results of one measured program in one round, by the name of the load.
-Turn = dict[str, float]
+
+class Load(NamedTuple):
+    name: str
+    title: str
+    amount: float
+    # The ratio that Keptlog should reach against the best peer on "always", or a note.
+    aim: str = ""
+    is_rate: bool = False
+
+
+# The figures of one round, by the side's title and the load.
+Round = dict[str, dict[Load, float]]
 
 
 class Language(NamedTuple):
     # Installs what the measured programs need, and returns the command that starts one.
     install: Callable[[], list[str]]
+    # The first peer is the fastest, and the only one in the table "times".
     peers: tuple[str, ...]
+    times: tuple[Load, ...]
     senders: int
-    # For each load, the ratio that Keptlog should reach against the best peer on "always".
-    aims: tuple[str, str, str, str]
 
 
 def install_python() -> list[str]:
@@ -73,9 +79,42 @@ def install_typescript() -> list[str]:
 
 
 LANGUAGES = {
-    "python": Language(install_python, ("Celery", "Dramatiq"), 16, ("1.0", "1.5", "10", "at most 0.4")),
-    "typescript": Language(install_typescript, ("BullMQ",), 64, ("1.0", "1.2", "5", "at most 1.5")),
+    "python": Language(install_python, ("Dramatiq", "Celery"), (
+        Load("wait", "{} jobs that wait 50 ms, 200 at a time", 4_000, "0.55"),
+        Load("fail", "{} jobs that fail", 1_000, "0.4"),
+        Load("bulk", "send {} from one thread, with `send_many`", 5_000, "0.1"),
+        Load("results", "send {}, and read their results", 2_000, "0.3"),
+        Load("large", "send {} jobs of 100 KB, one by one", 200, "1.2"),
+    ), 16),
+    "typescript": Language(install_typescript, ("BullMQ",), (
+        Load("wait", "{} jobs that wait 50 ms, 500 at a time", 10_000, "0.85"),
+        Load("once", "the same {}, with `maxDeliveries: 1`", 10_000, "0.9"),
+        Load("limit", "the same {}, with a limit for keys that is never reached", 10_000, "0.9"),
+        Load("few", "{} jobs that wait 20 ms, 10 at a time", 1_000, "1.0"),
+        Load("queues", "{} jobs that wait 20 ms, in 50 queues, 200 at a time", 5_000),
+        Load("fail", "{} jobs that throw", 2_000, "0.7"),
+        Load("large", "{} jobs with results of 40 KB", 1_000, "0.8"),
+        Load("delayed", "send {} jobs with a delay of 200 ms, and run them", 10_000),
+        Load("bulk", "send {} at once", 30_000, "0.33"),
+        Load("results", "send {}, and await all their results", 2_000, "0.5"),
+        Load("statuses", "{} statuses by id, one after the other", 1_000, "1.5"),
+        Load("cancel", "cancel {} by id at once", 1_000, "1.0"),
+        Load("replace", "send {} replacing jobs, a hundred for each name, and run the survivors", 100_000, "0.5"),
+        Load("batches", "send and run {} jobs in batches of 1,000, each with a last job", 100_000, "0.5"),
+    ), 64),
 }
+
+
+def loads_of(table: str, language: Language, options: argparse.Namespace) -> list[Load]:
+    if table == "rates":
+        # The first two loads leave the backlog for the third.
+        return [Load("one", "one sender, jobs a second", options.seconds, is_rate=True),
+                Load("many", f"{language.senders} senders, jobs a second", options.seconds, is_rate=True),
+                Load("drain", "one worker process drains a backlog, jobs a second", options.seconds, is_rate=True),
+                Load("latency", "from a send to its result, ms", options.seconds)]
+    chosen = [load for load in language.times if load.name in (options.loads or [load.name])]
+    return [Load(load.name, load.title.format(f"{count:,}"), count, load.aim if size == 1 else "")
+            for size in options.sizes for load in chosen for count in [max(1, round(size * load.amount))]]
 
 
 def spawn(stack: contextlib.ExitStack, command: list[str], variables: dict[str, str], **options: Any) -> subprocess.Popen[str]:
@@ -110,7 +149,23 @@ def serve(stack: contextlib.ExitStack, home: Path, command: list[str], variables
     return port
 
 
-def start_sides(stack: contextlib.ExitStack, home: Path, language: Language) -> dict[str, subprocess.Popen[str]]:
+class Side:
+    """One measured program. Its log goes to a file, because the workers log each job that fails."""
+
+    def __init__(self, stack: contextlib.ExitStack, command: list[str], variables: dict[str, str], log: Path) -> None:
+        self.log = log
+        with log.open("w") as errors:
+            self.process = spawn(stack, command, variables, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors)
+
+    def measure(self, load: Load) -> float:
+        assert self.process.stdin and self.process.stdout
+        print(load.name, load.amount, file=self.process.stdin, flush=True)
+        if not (answer := self.process.stdout.readline()):
+            raise SystemExit(f"{self.process.args!r} has ended during the load '{load.name}'. Its log ends with:\n{self.log.read_text()[-2000:]}")
+        return float(answer)
+
+
+def start_sides(stack: contextlib.ExitStack, home: Path, language: Language) -> dict[str, Side]:
     command = language.install()
     port = serve(stack, home / "keptlog", [*LAUNCHER, "--server.address=127.0.0.1", "--server.port=PORT"],
                  {"KEPTLOG_ROOT_USERNAME": "root", "KEPTLOG_ROOT_PASSWORD": "root-pass-1"})
@@ -119,61 +174,64 @@ def start_sides(stack: contextlib.ExitStack, home: Path, language: Language) -> 
         port = serve(stack, home / sync, ["redis-server", "--bind", "127.0.0.1", "--port", "PORT", "--save", "", "--appendonly", "yes", "--appendfsync", sync], {})
         for database, peer in enumerate(language.peers):
             sides[f"{peer} `{sync}`"] = {"REDIS_URL": f"redis://127.0.0.1:{port}/{database}"}
-    return {title: spawn(stack, [*command, title.split()[0].lower()], variables, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-            for title, variables in sides.items()}
+    return {title: Side(stack, [*command, title.split()[0].lower()], variables, home / f"side-{number}.log")
+            for number, (title, variables) in enumerate(sides.items())}
 
 
-def turn(side: subprocess.Popen[str], seconds: float) -> Turn:
-    assert side.stdin and side.stdout
-    figures = {}
-    for load in LOADS:
-        print(load, seconds, file=side.stdin, flush=True)
-        if not (answer := side.stdout.readline()):
-            raise SystemExit(f"{side.args!r} has ended during the load '{load}'.")
-        figures[load] = float(answer)
-    return figures
+def play(sides: dict[str, Side], loads: list[Load]) -> Round:
+    # The peers go first, so that the later work of Keptlog's JIT compiler does not slow them down.
+    figures = {title: {load: sides[title].measure(load) for load in loads} for title in reversed(sides)}
+    return {title: figures[title] for title in sides}
 
 
 def number(value: float) -> str:
     return f"{value:,.0f}" if value >= 100 else f"{value:.1f}" if value >= 10 else f"{value:.2f}"
 
 
-def report(title: str, rounds: list[dict[str, Turn]], language: Language) -> None:
-    sides = sorted(rounds[0], key=lambda side: side != "Keptlog")
-    rows = [["load", *sides, *(f"ratio to `{sync}`" for sync in SYNCS), "aim"]]
+def report(title: str, rounds: list[Round]) -> None:
+    sides, loads = list(rounds[0]), list(rounds[0]["Keptlog"])
+    syncs = [sync for sync in SYNCS if any(sync in side for side in sides)]
+    rows = [["load", *sides, *(f"ratio to `{sync}`" for sync in syncs), "aim"]]
     rows.append(["---"] * len(rows[0]))
-    for (load, text), aim in zip(LOADS.items(), language.aims, strict=True):
-        row = [text.format(senders=language.senders), *(number(statistics.median(turns[side][load] for turns in rounds)) for side in sides)]
-        best = min if load == "latency" else max
-        for sync in SYNCS:
-            ratios = [turns["Keptlog"][load] / best(turns[side][load] for side in sides if sync in side) for turns in rounds]
+    for load in loads:
+        row = [load.title, *(number(statistics.median(figures[side][load] for figures in rounds)) for side in sides)]
+        best = max if load.is_rate else min
+        for sync in syncs:
+            ratios = [figures["Keptlog"][load] / best(figures[side][load] for side in sides if sync in side) for figures in rounds]
             row.append(number(statistics.median(ratios)) + (f" ({number(min(ratios))} to {number(max(ratios))})" if len(ratios) > 1 else ""))
-        rows.append([*row, aim])
+        rows.append([*row, load.aim])
     print(title, "", *(f"| {' | '.join(row)} |" for row in rows), "", sep="\n", flush=True)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("language", choices=LANGUAGES)
-    parser.add_argument("--seconds", type=float, default=1, help="for each load")
+    parser.add_argument("--tables", nargs="+", choices=("times", "rates"), default=["times", "rates"])
+    parser.add_argument("--loads", nargs="+", metavar="NAME", help="only these loads of the table 'times', such as wait or bulk")
+    parser.add_argument("--sizes", nargs="+", type=float, default=[1, 0.2], help="factors for the numbers of jobs in the table 'times'")
+    parser.add_argument("--seconds", type=float, default=1, help="for each load of the table 'rates'")
     parser.add_argument("--rounds", type=int, default=3, help="after the warm-up")
     parser.add_argument("--warm-up", type=float, default=40, help="in seconds")
     options = parser.parse_args()
     language = LANGUAGES[options.language]
+    if unknown := set(options.loads or ()) - {load.name for load in language.times}:
+        parser.error(f"There is no load {unknown.pop()}. The loads are {', '.join(load.name for load in language.times)}.")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     # The data lies below target, because /tmp may be in memory, where a sync costs nothing.
     (TOP / "target").mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory(dir=TOP / "target") as home, contextlib.ExitStack() as stack:
-        sides = start_sides(stack, Path(home), language)
-        # The peers go first, so that the JIT compiler's later work does not slow them down.
-        cold = {title: turn(sides[title], options.seconds) for title in reversed(sides)}
-        report("Cold:", [{title: cold[title] for title in sides}], language)
+        everybody = start_sides(stack, Path(home), language)
+        two = {title: everybody[title] for title in ("Keptlog", f"{language.peers[0]} `always`")}
+        tables = {table: (two if table == "times" else everybody, loads_of(table, language, options)) for table in options.tables}
+        for table, (sides, loads) in tables.items():
+            report(f"Cold {table}:", [play(sides, loads)])
         warm = time.monotonic() + options.warm_up
         while time.monotonic() < warm:
-            turn(sides["Keptlog"], 2 * options.seconds)
-        rounds = [{title: turn(side, options.seconds) for title, side in sides.items()} for _ in range(options.rounds)]
-        if rounds:
-            report("Warm:", rounds, language)
+            for _, loads in tables.values():
+                play({"Keptlog": everybody["Keptlog"]}, loads)
+        for table, (sides, loads) in tables.items():
+            if rounds := [play(sides, loads) for _ in range(options.rounds)]:
+                report(f"Warm {table}:", rounds)
     print(f"The machine's load average is {os.getloadavg()[0]:.1f}.")
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One side of `bench/tasks.py python`: keptlog, celery or dramatiq. Each worker is one process with 16 threads for handlers.
+"""One side of `bench/tasks.py python`: keptlog, celery or dramatiq. Each worker is one process with threads for handlers.
 
 Celery acknowledges late, as the other two do, and both peers store their results in Redis.
 """
@@ -12,64 +12,109 @@ import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 THREADS = 16
 # With its name, this makes 100 bytes of JSON.
 TEXT = "x" * 89
-# A worker imports this module too, and gets the side from the variable.
+LARGE_TEXT = "x" * 100_000
+# A worker imports this module too, and gets its part from these variables.
 SIDE = os.environ.get("BENCH_SIDE") or sys.argv[1]
+QUEUE, LOAD = os.environ.get("BENCH_QUEUE", "bench"), os.environ.get("BENCH_LOAD")
 BACKLOG, SECONDS = int(os.environ.get("BENCH_BACKLOG", "0")), float(os.environ.get("BENCH_SECONDS", "0"))
 
-counts = itertools.count(1)
+starts, ends, queue_numbers = itertools.count(1), itertools.count(1), itertools.count()
 first_job: list[float] = []
 
 
 def handle(text: str) -> int:
-    """Prints the worker's rate when the backlog is gone or the time is up."""
-    count, now = next(counts), time.monotonic()
-    if count == 1:
+    """Prints the number of tries and the seconds that they took, when the backlog is gone or the time is up."""
+    if next(starts) == 1:
+        first_job.append(time.monotonic())
+    if LOAD == "wait":
+        time.sleep(0.05)
+    count, now = next(ends), time.monotonic()
+    if len(first_job) == 1 and BACKLOG and (count >= BACKLOG or now - first_job[0] > SECONDS):
         first_job.append(now)
-    elif len(first_job) == 1 and BACKLOG and (count == BACKLOG or now - first_job[0] > SECONDS):
-        first_job.append(now)
-        os.write(1, f"rate {(count - 1) / (now - first_job[0])}\n".encode())
+        os.write(1, f"tries {count} {now - first_job[0]}\n".encode())
+    if LOAD == "fail":
+        raise ConnectionError("The job has failed.")
     return len(text)
 
 
-if SIDE == "keptlog":
-    import keptlog
+class Keptlog:
+    def __init__(self, name: str) -> None:
+        import keptlog
 
-    queue = keptlog.Queue("bench")
-    task: Any = queue.task(name="handle")(handle)
-    send, result = task.send, keptlog.Job.result
-    WORKER = ["keptlog", "tasks_python:queue", f"--concurrency={THREADS}", "--log-level=WARNING"]
-elif SIDE == "celery":
-    import celery
+        self.name, self.app = name, keptlog.Queue(name)
+        self.task: Any = self.app.task(name="handle")(handle)
+        self.send, self.result = self.task.send, keptlog.Job.result
 
-    app = celery.Celery(broker=os.environ["REDIS_URL"], backend=os.environ["REDIS_URL"])
-    app.conf.update(task_acks_late=True, broker_pool_limit=THREADS)
-    task = app.task(name="handle")(handle)
-    send, result = task.delay, celery.result.AsyncResult.get
-    WORKER = ["celery", "-q", "-A", "tasks_python:app", "worker", "--pool=threads", f"--concurrency={THREADS}", "--loglevel=ERROR",
-              "--without-mingle", "--without-gossip", "--without-heartbeat"]
-else:
-    import dramatiq.brokers.redis
-    import dramatiq.results.backends
+    def command(self, threads: int) -> list[str]:
+        return ["keptlog", "tasks_python:app", f"--concurrency={threads}", "--log-level=WARNING"]
 
-    broker = dramatiq.brokers.redis.RedisBroker(url=os.environ["REDIS_URL"])
-    broker.add_middleware(dramatiq.results.Results(backend=dramatiq.results.backends.RedisBackend(url=os.environ["REDIS_URL"])))
-    dramatiq.set_broker(broker)
-    task = dramatiq.actor(handle, actor_name="handle", store_results=True)
-    send, result = task.send, lambda message: message.get_result(block=True, timeout=60_000)
-    WORKER = ["dramatiq", "tasks_python", "--processes=1", f"--threads={THREADS}", "--skip-logging"]
+    def send_many(self, count: int) -> Any:
+        return self.app.send_many([self.task.prepare(TEXT) for _ in range(count)])
+
+    def results(self, sent: Any) -> list[int]:
+        return list(sent.results())
+
+
+class Peer:
+    """Neither peer has a bulk send, or waits for many results at once."""
+
+    send: Callable[[str], Any]
+    result: Callable[[Any], int]
+
+    def send_many(self, count: int) -> Any:
+        return [self.send(TEXT) for _ in range(count)]
+
+    def results(self, sent: Any) -> list[int]:
+        return [self.result(job) for job in sent]
+
+
+class Celery(Peer):
+    def __init__(self, name: str) -> None:
+        import celery
+
+        self.name, self.app = name, celery.Celery(broker=os.environ["REDIS_URL"], backend=os.environ["REDIS_URL"])
+        self.app.conf.update(task_acks_late=True, broker_pool_limit=THREADS, task_default_queue=name)
+        self.send, self.result = self.app.task(name="handle")(handle).delay, celery.result.AsyncResult.get
+
+    def command(self, threads: int) -> list[str]:
+        return ["celery", "-q", "-A", "tasks_python:app", "worker", "--pool=threads", f"--concurrency={threads}", "--loglevel=ERROR",
+                "--without-mingle", "--without-gossip", "--without-heartbeat"]
+
+
+class Dramatiq(Peer):
+    def __init__(self, name: str) -> None:
+        import dramatiq.brokers.redis
+        import dramatiq.results.backends
+
+        self.name, self.app = name, dramatiq.brokers.redis.RedisBroker(url=os.environ["REDIS_URL"])
+        backend = dramatiq.results.backends.RedisBackend(url=os.environ["REDIS_URL"])
+        self.app.add_middleware(dramatiq.results.Results(backend=backend))
+        dramatiq.set_broker(self.app)
+        self.send = dramatiq.actor(handle, actor_name="handle", queue_name=name, store_results=True).send
+        self.result = lambda message: message.get_result(backend=backend, block=True, timeout=60_000)
+
+    def command(self, threads: int) -> list[str]:
+        return ["dramatiq", "tasks_python", "--processes=1", f"--threads={threads}", "--skip-logging"]
+
+
+Queue = Keptlog | Celery | Dramatiq
+make_queue: Callable[[str], Queue] = Keptlog if SIDE == "keptlog" else Celery if SIDE == "celery" else Dramatiq
+shared = make_queue(QUEUE)
+app = shared.app
 
 
 @contextlib.contextmanager
-def worker(backlog: int, seconds: float) -> Iterator[subprocess.Popen[bytes]]:
-    variables = {"BENCH_SIDE": SIDE, "BENCH_BACKLOG": str(backlog), "BENCH_SECONDS": str(seconds), "C_FORCE_ROOT": "1", "PYTHONWARNINGS": "ignore"}
-    process = subprocess.Popen([sys.executable, "-m", *WORKER], cwd=os.path.dirname(__file__), env=os.environ | variables,
+def worker(queue: Queue, load: str = "", backlog: int = 0, seconds: float = 600, threads: int = THREADS) -> Iterator[subprocess.Popen[bytes]]:
+    variables = {"BENCH_SIDE": SIDE, "BENCH_QUEUE": queue.name, "BENCH_LOAD": load, "BENCH_BACKLOG": str(backlog), "BENCH_SECONDS": str(seconds),
+                 "C_FORCE_ROOT": "1", "PYTHONWARNINGS": "ignore"}
+    process = subprocess.Popen([sys.executable, "-m", *queue.command(threads)], cwd=os.path.dirname(__file__), env=os.environ | variables,
                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, bufsize=0, start_new_session=True)
     try:
         yield process
@@ -86,50 +131,82 @@ def worker(backlog: int, seconds: float) -> Iterator[subprocess.Popen[bytes]]:
             redis.Redis.from_url(os.environ["REDIS_URL"]).flushdb()
 
 
+def tries_of(process: subprocess.Popen[bytes]) -> tuple[int, float]:
+    """Returns what `handle` has printed."""
+    assert process.stdout
+    while select.select([process.stdout], [], [], 120)[0] and (line := process.stdout.readline()):
+        if line.startswith(b"tries "):
+            return int(line.split()[1]), float(line.split()[2])
+    raise SystemExit(f"The worker of {SIDE} has not reported its tries.")
+
+
+def timed(action: Callable[[], object]) -> float:
+    began = time.monotonic()
+    action()
+    return 1000 * (time.monotonic() - began)
+
+
+def time_of(load: str, count: int) -> float:
+    queue = make_queue(f"load-{next(queue_numbers)}")
+    # The first send connects, and creates Keptlog's queue.
+    first = queue.send(TEXT)
+    if load == "bulk":
+        return timed(lambda: queue.send_many(count))
+    if load == "large":
+        return timed(lambda: [queue.send(LARGE_TEXT) for _ in range(count)])
+    if load == "results":
+        with worker(queue):
+            queue.result(first)
+            return timed(lambda: queue.results(queue.send_many(count)))
+    queue.send_many(count - 1)
+    with worker(queue, load, count, threads=200 if load == "wait" else THREADS) as process:
+        return 1000 * tries_of(process)[1]
+
+
 def send_until(end: float) -> int:
     count = 0
     while time.monotonic() < end:
-        send(TEXT)
+        shared.send(TEXT)
         count += 1
     return count
 
 
 def drain(backlog: int, seconds: float) -> float:
     # Keptlog always finishes its backlog, because nothing flushes its queue.
-    with worker(backlog, 600 if SIDE == "keptlog" else seconds) as process:
-        assert process.stdout
-        while select.select([process.stdout], [], [], 120)[0] and (line := process.stdout.readline()):
-            if line.startswith(b"rate "):
-                return float(line.split()[1])
-    raise SystemExit(f"The worker of {SIDE} has not reported its rate.")
+    with worker(shared, backlog=backlog, seconds=600 if SIDE == "keptlog" else seconds) as process:
+        count, elapsed = tries_of(process)
+        return count / elapsed
 
 
 def latency(seconds: float) -> float:
-    with worker(0, 0):
-        result(send(TEXT))
-        times, end = [], time.monotonic() + seconds
-        while (began := time.monotonic()) < end:
-            assert result(send(TEXT)) == len(TEXT)
-            times.append(time.monotonic() - began)
-    return 1000 * statistics.median(times)
+    def trip() -> None:
+        assert shared.result(shared.send(TEXT)) == len(TEXT)
+
+    with worker(shared):
+        trip()
+        trips, end = [], time.monotonic() + seconds
+        while time.monotonic() < end:
+            trips.append(timed(trip))
+    return statistics.median(trips)
 
 
 def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
-    # The first send connects, and creates Keptlog's queue.
-    send(TEXT)
-    backlog = 1
+    backlog = 0
     for line in sys.stdin:
-        load, seconds = line.split()[0], float(line.split()[1])
+        load, amount = line.split()[0], float(line.split()[1])
         if load == "drain":
-            figure, backlog = drain(backlog, seconds), 0
+            figure, backlog = drain(backlog, amount), 0
         elif load == "latency":
-            figure = latency(seconds)
-        else:
+            figure = latency(amount)
+        elif load in ("one", "many"):
+            shared.send(TEXT)
             senders, began = 1 if load == "one" else THREADS, time.monotonic()
             with ThreadPoolExecutor(senders) as threads:
-                count = sum(threads.map(send_until, [began + seconds] * senders))
-            figure, backlog = count / (time.monotonic() - began), backlog + count
+                count = sum(threads.map(send_until, [began + amount] * senders))
+            figure, backlog = count / (time.monotonic() - began), backlog + count + 1
+        else:
+            figure = time_of(load, int(amount))
         print(figure, flush=True)
 
 
