@@ -181,6 +181,31 @@ public final class BatchBuilder implements AutoCloseable {
         LittleEndian.putInt(bytes, copy + RecordLayout.CRC, stamped);
     }
 
+    /**
+     * Gives the last message other attributes.
+     *
+     * @param position of its record, counted from the first one
+     */
+    public void replaceLastAttributes(int position, EventAttributes replacement) {
+        int last = HEAD_ROOM_BYTES + position;
+        if (record >= 0 || last + LittleEndian.getInt(bytes, last + RecordLayout.LENGTH) != end) {
+            throw new IllegalStateException("the last message does not begin at position " + position);
+        }
+        byte[] tail = replacement.encode();
+        int formAndLength = LittleEndian.getInt(bytes, last + RecordLayout.HEADERS_FORM);
+        end -= formAndLength >>> RecordLayout.ATTRIBUTES_LENGTH_SHIFT;
+        reserve(tail.length);
+        System.arraycopy(tail, 0, bytes, end, tail.length);
+        end += tail.length;
+        completedEnd = end;
+        LittleEndian.putInt(bytes, last + RecordLayout.LENGTH, end - last);
+        LittleEndian.putInt(
+                bytes,
+                last + RecordLayout.HEADERS_FORM,
+                (byte) formAndLength | tail.length << RecordLayout.ATTRIBUTES_LENGTH_SHIFT);
+        LittleEndian.putInt(bytes, last + RecordLayout.CRC, checksumOfLast(last));
+    }
+
     private int checksumOfLast(int start) {
         crc.reset();
         crc.update(bytes, start + RecordLayout.ID_LOW, end - start - RecordLayout.ID_LOW);

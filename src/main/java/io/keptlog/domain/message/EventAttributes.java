@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.message;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.common.base.Ascii;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import java.nio.BufferUnderflowException;
@@ -12,9 +12,6 @@ import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
-import java.util.Set;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,13 +21,15 @@ import org.jspecify.annotations.Nullable;
  * @param headers in the order in which they were sent; a name may occur several times
  * @param deliverAtMillis the Unix time before which no group hands the message out, or {@link #AT_ONCE}
  * @param routing null for everything that a client has sent. It does not count towards {@link #MAX_BYTES}
+ * @param jobOptions empty for a copy, which has a routing instead. They do not count towards {@link #MAX_BYTES} either
  */
 public record EventAttributes(
         byte @Nullable [] key,
         @Nullable String contentType,
         List<Header> headers,
         long deliverAtMillis,
-        @Nullable Routing routing) {
+        @Nullable Routing routing,
+        JobOptions jobOptions) {
     public static final long AT_ONCE = 0;
     /** For the key, the content type, and each name and value of a header. */
     public static final int VALUE_MAX_BYTES = 8 << 10;
@@ -52,7 +51,7 @@ public record EventAttributes(
 
     public EventAttributes(
             byte @Nullable [] key, @Nullable String contentType, List<Header> headers, long deliverAtMillis) {
-        this(key, contentType, headers, deliverAtMillis, null);
+        this(key, contentType, headers, deliverAtMillis, null, JobOptions.NONE);
     }
 
     /** @throws KeptlogException INVALID_KEY_VALUE_LENGTH, INVALID_HEADER_VALUE, TOO_BIG_USER_HEADERS */
@@ -61,7 +60,11 @@ public record EventAttributes(
             @Nullable String contentType,
             List<Header> headers,
             long deliverAtMillis,
-            @Nullable Routing routing) {
+            @Nullable Routing routing,
+            JobOptions jobOptions) {
+        if (routing != null && !jobOptions.isEmpty()) {
+            throw new KeptlogException(ErrorCode.INVALID_FORMAT, "The copy of a message cannot have job options.");
+        }
         if (key != null) {
             requireShort(key.length, "A key", ErrorCode.INVALID_KEY_VALUE_LENGTH, "key");
         }
@@ -77,6 +80,7 @@ public record EventAttributes(
         this.headers = List.copyOf(headers);
         this.deliverAtMillis = deliverAtMillis;
         this.routing = routing;
+        this.jobOptions = jobOptions;
     }
 
     private static long partsLength(List<Header> headers) {
@@ -111,45 +115,82 @@ public record EventAttributes(
     }
 
     /**
-     * With what a request says about all its events: its key replaces this one, and its headers are added where none has their name. The same object if
-     * that changes nothing.
+     * With what a request says about all its events: its key and its job options replace these, and its headers are added where none has their name.
+     * The same object if that changes nothing.
      */
     public EventAttributes with(EventAttributes shared) {
-        if (shared.key == null && shared.headers.isEmpty()) {
+        if (shared.key == null && shared.headers.isEmpty() && shared.jobOptions.isEmpty()) {
             return this;
         }
-        Set<String> own = headers.stream().map(EventAttributes::foldedName).collect(Collectors.toSet());
         List<Header> all = new ArrayList<>(headers);
-        shared.headers.stream()
-                .filter(header -> !own.contains(foldedName(header)))
-                .forEach(all::add);
-        return new EventAttributes(shared.key == null ? key : shared.key, contentType, all, deliverAtMillis);
+        for (Header header : shared.headers) {
+            if (!hasHeaderNamedLike(header)) {
+                all.add(header);
+            }
+        }
+        return new EventAttributes(
+                shared.key == null ? key : shared.key,
+                contentType,
+                all,
+                deliverAtMillis,
+                null,
+                jobOptions.with(shared.jobOptions));
     }
 
-    private static String foldedName(Header header) {
-        return new String(header.name, ISO_8859_1).toLowerCase(Locale.ROOT);
+    private boolean hasHeaderNamedLike(Header other) {
+        for (Header own : headers) {
+            if (equalIgnoringCase(own.name, other.name)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Compares the names of headers as HTTP does, without allocating anything. */
+    static boolean equalIgnoringCase(byte[] one, byte[] other) {
+        if (one.length != other.length) {
+            return false;
+        }
+        for (int i = 0; i < one.length; i++) {
+            if (Ascii.toLowerCase((char) one[i]) != Ascii.toLowerCase((char) other[i])) {
+                return false;
+            }
+        }
+        return true;
     }
 
     public EventAttributes withKey(byte @Nullable [] newKey) {
-        return new EventAttributes(newKey, contentType, headers, deliverAtMillis);
+        return new EventAttributes(newKey, contentType, headers, deliverAtMillis, null, jobOptions);
     }
 
     public EventAttributes withContentType(@Nullable String newContentType) {
-        return new EventAttributes(key, newContentType, headers, deliverAtMillis);
+        return new EventAttributes(key, newContentType, headers, deliverAtMillis, null, jobOptions);
     }
 
     public EventAttributes withDeliverAt(long millis) {
-        return new EventAttributes(key, contentType, headers, millis);
+        return new EventAttributes(key, contentType, headers, millis, null, jobOptions);
     }
 
+    /** Returns the attributes of a copy, which has no job options. */
     public EventAttributes withRouting(Routing newRouting) {
-        return new EventAttributes(key, contentType, headers, deliverAtMillis, newRouting);
+        return new EventAttributes(key, contentType, headers, deliverAtMillis, newRouting, JobOptions.NONE);
+    }
+
+    public EventAttributes withJobOptions(JobOptions options) {
+        return new EventAttributes(key, contentType, headers, deliverAtMillis, null, options);
+    }
+
+    /** Gives a job that has a name but no key its name as the key, so that all jobs of that name share a partition. */
+    public EventAttributes keyedByName() {
+        JobOptions.Name name = jobOptions.name();
+        return key == null && name != null ? withKey(name.bytes()) : this;
     }
 
     /** The bytes that these attributes add to a record. */
     public int storedLength() {
         return (int) storedLength(key, contentType, headers)
                 + RoutingCodec.storedLength(routing)
+                + JobOptionsCodec.storedLength(jobOptions)
                 + (deliverAtMillis == AT_ONCE ? 0 : RecordLayout.ATTRIBUTE_PREFIX_BYTES + Long.BYTES);
     }
 
@@ -176,6 +217,9 @@ public record EventAttributes(
         }
         if (routing != null) {
             RoutingCodec.write(routing, out);
+        }
+        if (!jobOptions.isEmpty()) {
+            put(out, RecordLayout.ATTRIBUTE_JOB_OPTIONS, JobOptionsCodec.value(jobOptions));
         }
         if (contentType != null) {
             put(out, RecordLayout.ATTRIBUTE_CONTENT_TYPE, utf8(contentType));
@@ -215,6 +259,7 @@ public record EventAttributes(
         EventAttributes parsed = parse(sent);
         if (parsed == null
                 || parsed.routing != null
+                || !parsed.jobOptions.isEmpty()
                 || parsed.deliverAtMillis < 0
                 || !Arrays.equals(parsed.encode(), sent)) {
             throw new KeptlogException(
@@ -239,6 +284,7 @@ public record EventAttributes(
         String contentType = null;
         long deliverAtMillis = AT_ONCE;
         Routing routing = null;
+        JobOptions jobOptions = JobOptions.NONE;
         var headers = new ArrayList<Header>();
         try {
             while (in.hasRemaining()) {
@@ -255,6 +301,11 @@ public record EventAttributes(
                 } else if (type == RecordLayout.ATTRIBUTE_HEADER_NAME
                         && in.get() == RecordLayout.ATTRIBUTE_HEADER_VALUE) {
                     headers.add(new Header(value, value(in)));
+                } else if (type == RecordLayout.ATTRIBUTE_JOB_OPTIONS) {
+                    jobOptions = JobOptionsCodec.read(value);
+                    if (jobOptions == null) {
+                        return null;
+                    }
                 } else {
                     routing = RoutingCodec.read(type, value);
                     if (routing == null) {
@@ -262,7 +313,7 @@ public record EventAttributes(
                     }
                 }
             }
-            return new EventAttributes(key, contentType, headers, deliverAtMillis, routing);
+            return new EventAttributes(key, contentType, headers, deliverAtMillis, routing, jobOptions);
         } catch (BufferUnderflowException cutOff) {
             return null;
         }

@@ -44,4 +44,13 @@ public record IdempotencyKey(long high, int low, long bodyHash, int windowSecond
         return new IdempotencyKey(
                 high, low, bodyHash ^ Hashing.sha256().hashBytes(task).asLong(), windowSeconds);
     }
+
+    /** Returns this key for a request that has job options outside its body, so that one with other options is no repeat. */
+    public IdempotencyKey withOptions(JobOptions options) {
+        // The rotation keeps the hashes of a task and of the options from cancelling each other.
+        return options.isEmpty()
+                ? this
+                : new IdempotencyKey(high, low, Long.rotateLeft(bodyHash, 1), windowSeconds)
+                        .withTask(JobOptionsCodec.value(options));
+    }
 }

@@ -25,7 +25,12 @@ public final class PublishedId {
         headers.add(new EventAttributes.Header(NAME, id.toString().getBytes(UTF_8)));
         try {
             return new EventAttributes(
-                    event.key(), event.contentType(), headers, event.deliverAtMillis(), event.routing());
+                    event.key(),
+                    event.contentType(),
+                    headers,
+                    event.deliverAtMillis(),
+                    event.routing(),
+                    event.jobOptions());
         } catch (KeptlogException noRoom) {
             return event;
         }

@@ -25,7 +25,7 @@ import java.nio.ByteOrder;
  * <p>Attributes are the key, the time of delivery, the content type and the headers of an event ({@link EventAttributes}). Each is a type (u8), a length (u16) and its
  * bytes. The key comes first and the time (u64, Unix milliseconds) next, so that both are found without a search. A header's value follows its
  * name. Records from before format 2 have no attributes, and those from before format 3 have no time. From format 6 on, a
- * {@link Routing} can follow the time.
+ * {@link Routing} can follow the time. From format 10 on, {@link JobOptions} can stand in its place.
  */
 public final class RecordLayout {
     private RecordLayout() {}
@@ -51,6 +51,7 @@ public final class RecordLayout {
     static final int ATTRIBUTE_DELIVER_AT = 5;
     static final int ATTRIBUTE_ORIGIN = 6;
     static final int ATTRIBUTE_RECIPIENT = 7;
+    static final int ATTRIBUTE_JOB_OPTIONS = 8;
 
     public static final int FORM_NONE = 0;
     public static final int FORM_LIST = 1;

@@ -150,10 +150,39 @@ public final class RecordReader {
 
     /** False if the message has another {@link Routing.Recipient} than this group. Allocates nothing. */
     public boolean isFor(int groupId) {
-        long at =
-                behind(behind(next - attributesLength, RecordLayout.ATTRIBUTE_KEY), RecordLayout.ATTRIBUTE_DELIVER_AT);
+        long at = behindKeyAndTime();
         return valueLength(at, RecordLayout.ATTRIBUTE_RECIPIENT) != Integer.BYTES
                 || records.get(RecordLayout.U32, at + RecordLayout.ATTRIBUTE_PREFIX_BYTES) == groupId;
+    }
+
+    /** Returns {@link JobOptions#NONE}, and allocates nothing, if the message has no options. */
+    public JobOptions jobOptions() {
+        long at = behindKeyAndTime();
+        int length = valueLength(at, RecordLayout.ATTRIBUTE_JOB_OPTIONS);
+        if (length < 0) {
+            return JobOptions.NONE;
+        }
+        JobOptions options = JobOptionsCodec.read(copy(at + RecordLayout.ATTRIBUTE_PREFIX_BYTES, length));
+        if (options == null) {
+            throw damaged();
+        }
+        return options;
+    }
+
+    /**
+     * Returns the Unix time in milliseconds from which the job must not begin, or {@link Long#MAX_VALUE}. A job is due at
+     * its time of delivery, but not before it was stored.
+     */
+    public long expiresAtMillis() {
+        JobOptions options = jobOptions();
+        return options.expires()
+                ? Math.max(deliverAtMillis(), Math.ceilDiv(timestampMicros(), 1_000)) + options.expiresMillis()
+                : Long.MAX_VALUE;
+    }
+
+    /** Returns the position of the attribute that only the server writes, if the message has one. */
+    private long behindKeyAndTime() {
+        return behind(behind(next - attributesLength, RecordLayout.ATTRIBUTE_KEY), RecordLayout.ATTRIBUTE_DELIVER_AT);
     }
 
     /** Steps over an attribute of this type, if one begins at the position. */

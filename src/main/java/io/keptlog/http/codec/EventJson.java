@@ -9,6 +9,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.EventAttributes.Header;
+import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.text.TextStart;
 import io.keptlog.service.read.EventPage.PartitionGap;
@@ -33,7 +34,8 @@ import tools.jackson.databind.json.JsonMapper;
  * Writes stored messages in the JSON form of an event, each on one line:
  *
  * <pre>
- * {"partition_id", "offset", "id", "time", "deliver_at"?, "key"?, "content_type"?, "headers", "other_headers"?, "data" | "text" | "base64"}
+ * {"partition_id", "offset", "id", "time", "deliver_at"?, "job_options"?, "key"?, "content_type"?, "headers", "other_headers"?,
+ *  "data" | "text" | "base64"}
  * </pre>
  *
  * A key or a header's value that is not UTF-8 is {@code {"base64": …}}. {@code other_headers} lists as {@code {"name", "value"}} what an object cannot
@@ -123,6 +125,9 @@ final class EventJson {
         if (attributes.deliverAtMillis() != EventAttributes.AT_ONCE) {
             time("deliver_at", attributes.deliverAtMillis());
         }
+        if (!attributes.jobOptions().isEmpty()) {
+            jobOptions(attributes.jobOptions());
+        }
         byte[] key = attributes.key();
         if (key != null) {
             out.put(",\"key\":");
@@ -134,6 +139,23 @@ final class EventJson {
             value(contentType.getBytes(UTF_8));
         }
         headers(Iterables.concat(message.userHeadersAsText(), attributes.headers()));
+    }
+
+    /** The options share a member that a send ignores, so that an event loses them when it is sent again. */
+    private void jobOptions(JobOptions options) throws IOException {
+        out.put(",\"job_options\":");
+        String separator = "{";
+        if (options.expires()) {
+            out.put(separator + "\"expires\":\"" + options.expiresText() + "\"");
+            separator = ",";
+        }
+        JobOptions.Name name = options.name();
+        if (name != null) {
+            out.put(separator + "\"" + name.mode().wireName() + "\":");
+            value(name.bytes());
+            separator = ",";
+        }
+        out.put(options.isLast() ? separator + "\"batch_jobs\":" + options.batchJobs() + "}" : "}");
     }
 
     void gap(PartitionGap gap) throws IOException {

@@ -11,6 +11,7 @@ import io.keptlog.domain.text.TextLines;
 import io.keptlog.domain.text.TextStart;
 import io.keptlog.http.codec.EventForm.Split;
 import io.keptlog.http.codec.MessageIds.RandomIds;
+import io.keptlog.service.send.DeliveryTime;
 import io.keptlog.service.send.EventSink;
 import io.keptlog.service.send.TaskPayloads;
 import java.util.Objects;
@@ -178,8 +179,20 @@ final class EventSplitter {
                         place,
                         id,
                         form.shared(),
-                        this::addParsed)
+                        this::addWithTime)
                 .parse();
+    }
+
+    private void addWithTime(
+            EventAttributes attributes, @Nullable DeliveryTime time, byte[] payload, int from, int length) {
+        if (time instanceof DeliveryTime.After delay) {
+            sink.nextIsDelayed(delay);
+        }
+        addParsed(
+                time instanceof DeliveryTime.At at ? attributes.withDeliverAt(at.millis()) : attributes,
+                payload,
+                from,
+                length);
     }
 
     /** A body in the {@link BinaryForm}. */
@@ -281,12 +294,6 @@ final class EventSplitter {
         }
         if (form.keyFrom() == null) {
             return attributes;
-        }
-        if (form.atomic() && events > 0) {
-            throw new KeptlogException(
-                    ErrorCode.BAD_REQUEST,
-                    "A request with an idempotency key and key_from must be a single event, because it goes to one partition.",
-                    "key_from");
         }
         if (key == null && !form.keyIsOptional()) {
             throw new KeptlogException(

@@ -8,6 +8,8 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.EventAttributes.Header;
+import io.keptlog.domain.message.JobOptions;
+import io.keptlog.domain.message.TaskName;
 import io.keptlog.service.send.DeliveryTime;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -17,6 +19,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -42,12 +45,18 @@ final class EventsParser {
     private byte @Nullable [] key;
     private @Nullable String contentType;
     private @Nullable ByteBuffer payload;
-    private long deliverAtMillis;
+    private @Nullable String task;
+    private @Nullable String deliverAt;
+    private @Nullable String deliverAfter;
+    private @Nullable String expires;
+    private @Nullable String unique;
+    private @Nullable String replace;
 
     private enum Member {
         BASE64,
         DATA,
         TEXT,
+        TASK,
         KEY,
         CONTENT_TYPE,
         OTHER_HEADERS,
@@ -57,18 +66,24 @@ final class EventsParser {
         OFFSET,
         TIME,
         DELIVER_AT,
+        DELIVER_AFTER,
+        EXPIRES,
+        UNIQUE,
+        REPLACE,
+        JOB_OPTIONS,
         DELIVERY_COUNT;
 
         private final String name = name().toLowerCase(Locale.ROOT);
     }
 
     interface Receiver {
-        void event(EventAttributes attributes, byte[] payload, int from, int length);
+        /** @param time the event's own time of delivery, which is not among its attributes yet */
+        void event(EventAttributes attributes, @Nullable DeliveryTime time, byte[] payload, int from, int length);
     }
 
     /**
      * @param id is set to each event's id before the receiver gets the event
-     * @param shared the request's key replaces that of each event; its headers are added where an event has none of their name
+     * @param shared the request's key and job options replace those of each event; its headers are added where an event has none of their name
      */
     EventsParser(JsonScanner json, Place place, MessageIds id, EventAttributes shared, Receiver receiver) {
         this.json = json;
@@ -120,7 +135,12 @@ final class EventsParser {
         key = null;
         contentType = null;
         payload = null;
-        deliverAtMillis = EventAttributes.AT_ONCE;
+        task = null;
+        deliverAt = null;
+        deliverAfter = null;
+        expires = null;
+        unique = null;
+        replace = null;
         for (boolean more = json.beginObject(); more; more = json.nextMember()) {
             Member member = member();
             place.member(member.name);
@@ -131,7 +151,9 @@ final class EventsParser {
         if (payload == null) {
             throw place.refuse(ErrorCode.INVALID_COMMAND, "An event needs one of data, text and base64.");
         }
-        receiver.event(attributes(), payload.array(), payload.arrayOffset() + payload.position(), payload.remaining());
+        DeliveryTime time = ofMember(() -> DeliveryTime.of(deliverAt, deliverAfter));
+        receiver.event(
+                attributes(), time, payload.array(), payload.arrayOffset() + payload.position(), payload.remaining());
     }
 
     private Member member() {
@@ -143,7 +165,8 @@ final class EventsParser {
         place.member(name());
         throw place.refuse(
                 ErrorCode.INVALID_COMMAND,
-                "Unknown member. An event has one of data, text and base64, and may have id, key, deliver_at, content_type, headers and other_headers.");
+                "Unknown member. An event has one of data, text and base64, and may have id, task, key, deliver_at, deliver_after,"
+                        + " expires, unique, replace, content_type, headers and other_headers.");
     }
 
     private void read(Member member) {
@@ -152,7 +175,7 @@ final class EventsParser {
             return;
         }
         switch (member) {
-            case PARTITION_ID, OFFSET, TIME, DELIVERY_COUNT -> json.skipValue();
+            case PARTITION_ID, OFFSET, TIME, DELIVERY_COUNT, JOB_OPTIONS -> json.skipValue();
             case DATA -> {
                 int start = json.position();
                 json.skipValue();
@@ -162,11 +185,13 @@ final class EventsParser {
             case BASE64 -> payload(ByteBuffer.wrap(base64()));
             case ID -> id();
             case KEY -> key = value();
-            case CONTENT_TYPE -> contentType = new String(string(), UTF_8);
-            case DELIVER_AT -> {
-                String time = new String(string(), UTF_8);
-                deliverAtMillis = here(() -> DeliveryTime.parseMillis(time));
-            }
+            case CONTENT_TYPE -> contentType = utf8();
+            case TASK -> task = utf8();
+            case DELIVER_AT -> deliverAt = utf8();
+            case DELIVER_AFTER -> deliverAfter = utf8();
+            case EXPIRES -> expires = utf8();
+            case UNIQUE -> unique = utf8();
+            case REPLACE -> replace = utf8();
             case HEADERS -> headers();
             case OTHER_HEADERS -> otherHeaders();
         }
@@ -225,7 +250,37 @@ final class EventsParser {
     private EventAttributes attributes() {
         String type = contentType == null && seen.contains(Member.DATA) ? ContentTypes.JSON : contentType;
         byte[] own = shared.key() == null ? key : null;
-        return here(() -> new EventAttributes(own, type, headers, deliverAtMillis).with(shared));
+        String ownTask = task;
+        if (ownTask != null) {
+            taskHeader(ofMember(() -> TaskName.header(TaskName.checked(ownTask, Member.TASK.name))));
+        }
+        JobOptions options = ofMember(() -> JobOptions.parse(expires, unique, replace));
+        return here(() -> new EventAttributes(own, type, headers, EventAttributes.AT_ONCE, null, options).with(shared));
+    }
+
+    private void taskHeader(Header wanted) {
+        for (Header header : headers) {
+            if (TaskName.isHeader(header)) {
+                if (Arrays.equals(header.value(), wanted.value())) {
+                    return;
+                }
+                place.member(Member.TASK.name);
+                throw place.refuse(
+                        ErrorCode.BAD_REQUEST,
+                        "'task' and the header " + TaskName.HEADER + " differ. Send only one of them.");
+            }
+        }
+        headers.add(wanted);
+    }
+
+    /** Names the member of the present event that an error has as its field. */
+    private <T extends @Nullable Object> T ofMember(Supplier<T> checked) {
+        try {
+            return checked.get();
+        } catch (KeptlogException e) {
+            place.member(Objects.requireNonNullElse(e.field(), ""));
+            throw place.refuse(e.code(), e.reason());
+        }
     }
 
     /** Names the present member in an error. */
@@ -258,6 +313,10 @@ final class EventsParser {
         int start = json.position();
         json.skipValue();
         return Arrays.copyOfRange(json.body(), start, json.position());
+    }
+
+    private String utf8() {
+        return new String(string(), UTF_8);
     }
 
     private byte[] string() {

@@ -12,6 +12,8 @@ import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.EventAttributes.Header;
+import io.keptlog.domain.message.JobOptions;
+import io.keptlog.domain.message.JobOptions.Mode;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.TaskName;
 import io.keptlog.http.ResourceAccess.Topic;
@@ -66,7 +68,11 @@ public class SendEventsHandler {
                     "ack",
                     WriteHeaders.FOLLOWS,
                     DeliveryTime.AT,
-                    DeliveryTime.AFTER),
+                    DeliveryTime.AFTER,
+                    JobOptions.EXPIRES,
+                    Mode.UNIQUE.wireName(),
+                    Mode.REPLACE.wireName(),
+                    JobOptions.LAST),
             List.of(
                     KEY,
                     TASK,
@@ -138,7 +144,9 @@ public class SendEventsHandler {
                 idempotencyKey,
                 time,
                 null,
-                storedTask(form.shared().headers()));
+                storedTask(form.shared().headers()),
+                form.shared().jobOptions(),
+                WireValues.flag(parameter(request, JobOptions.LAST), JobOptions.LAST));
         store(send, form, CallerCheck.current()::ifOld, count -> {}, request, response);
     }
 
@@ -184,7 +192,9 @@ public class SendEventsHandler {
                 id,
                 null,
                 inbox,
-                null);
+                null,
+                JobOptions.NONE,
+                false);
         // Checking an inbox's secret is cheap, so do it before every batch. A revoked inbox then stores nothing more.
         store(send, form, CallerCheck.current()::now, withoutKey, request, response);
     }
@@ -279,7 +289,12 @@ public class SendEventsHandler {
         if (messageId != null && split != Split.NONE) {
             throw refusal(MESSAGE_ID, MESSAGE_ID + " is the id of a single event, so the body must not be split.");
         }
-        var shared = new EventAttributes(key, contentType, headers(request, rules));
+        JobOptions options = JobOptions.parse(
+                parameter(request, JobOptions.EXPIRES),
+                parameter(request, Mode.UNIQUE.wireName()),
+                parameter(request, Mode.REPLACE.wireName()));
+        var shared =
+                new EventAttributes(key, contentType, headers(request, rules), EventAttributes.AT_ONCE, null, options);
         return new EventForm(
                 split,
                 shared,

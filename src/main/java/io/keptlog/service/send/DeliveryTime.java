@@ -75,7 +75,7 @@ public sealed interface DeliveryTime {
                 .map(DeliveryTime::roundedUp)
                 .orElseThrow(() -> new KeptlogException(
                         ErrorCode.INVALID_FORMAT,
-                        "'deliver_at' must be a time with its zone, such as 2026-12-26T08:00:00Z. For a duration, use the parameter 'deliver_after'.",
+                        "'deliver_at' must be a time with its zone, such as 2026-12-26T08:00:00Z. For a duration, use 'deliver_after'.",
                         AT));
     }
 

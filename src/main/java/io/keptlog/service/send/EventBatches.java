@@ -14,14 +14,18 @@ import io.keptlog.domain.claims.DeadLetterHeaders;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.IdempotencyKey;
+import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.RecordLayout;
+import io.keptlog.service.FormatGate;
 import io.keptlog.service.Micros;
 import io.keptlog.service.send.EventSendService.SendRequest;
 import io.keptlog.service.send.ProduceService.Content;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.service.send.ProduceService.Receipt;
+import io.keptlog.storage.Format;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -39,8 +43,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class EventBatches implements EventSink, AutoCloseable {
     private static final int NO_KEY = -1;
-    /** So many partitions of a cluster are written at a time, each by a virtual thread. */
-    private static final int PARALLEL_MAX = 64;
 
     private final TopicEntry topic;
     private final SendRequest request;
@@ -48,7 +50,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
     private final IntFunction<BatchBuilder> builders;
     private final LongConsumer memory;
     private final InstantSource clock;
-    private final TimeCheck timeCheck;
+    private final FormatGate format;
     /** For each collected event its partition in the high half and its position in the low half, so that sorting keeps the order. */
     private long[] places = new long[1];
 
@@ -82,13 +84,15 @@ public final class EventBatches implements EventSink, AutoCloseable {
     /** The id of the first event. */
     private @Nullable UUID firstId;
 
-    /** The request's time of delivery for the batch that is being collected; null before its first event. */
-    private @Nullable Long deliverAtMillis;
+    /** The time from which the delays of the batch that is being collected count; null until an event needs it. */
+    private @Nullable Instant now;
 
-    /** Throws if an event must not be stored with its own time of delivery. */
-    interface TimeCheck {
-        void require(long millis, String field);
-    }
+    private DeliveryTime.@Nullable After delayOfNext;
+    /** Which events of a request with an idempotency key have a delay of their own. */
+    private final BitSet delayed = new BitSet(0);
+
+    /** Whether a request with an idempotency key has events with different keys, which choose their partitions. */
+    private boolean hasSeveralKeys;
 
     EventBatches(
             TopicEntry topic,
@@ -97,14 +101,14 @@ public final class EventBatches implements EventSink, AutoCloseable {
             IntFunction<BatchBuilder> builders,
             LongConsumer memory,
             InstantSource clock,
-            TimeCheck timeCheck) {
+            FormatGate format) {
         this.topic = topic;
         this.request = request;
         this.appends = appends;
         this.builders = builders;
         this.memory = memory;
         this.clock = clock;
-        this.timeCheck = timeCheck;
+        this.format = format;
     }
 
     @Override
@@ -138,6 +142,14 @@ public final class EventBatches implements EventSink, AutoCloseable {
     }
 
     @Override
+    public void nextIsDelayed(DeliveryTime.After delay) {
+        delayOfNext = delay;
+        if (randomIds != null) {
+            delayed.set((int) added);
+        }
+    }
+
+    @Override
     public void nextOnce(byte[] eventId) {
         idOfNext = eventId;
     }
@@ -158,14 +170,13 @@ public final class EventBatches implements EventSink, AutoCloseable {
         if (request.task() != null) {
             idempotencyKey = idempotencyKey.withTask(request.task());
         }
+        idempotencyKey =
+                idempotencyKey.withOptions(request.last() ? request.jobOptions().asLastOf(0) : request.jobOptions());
     }
 
     @Override
     public void add(EventAttributes sent, byte[] payload, int from, int length, long idHigh, long idLow) {
-        if (sent.deliverAtMillis() != EventAttributes.AT_ONCE && request.deliveryTime() == null) {
-            timeCheck.require(sent.deliverAtMillis(), "events[" + added + "]." + DeliveryTime.AT);
-        }
-        EventAttributes next = withRequestsTime(sent);
+        EventAttributes next = withTime(sent).keyedByName();
         boolean changed = !next.equals(attributes);
         int bytes = RecordLayout.HEADER_BYTES + length + (changed ? next.storedLength() : attributesBytes);
         if (collected == null) {
@@ -177,12 +188,17 @@ public final class EventBatches implements EventSink, AutoCloseable {
                         && (long) builder.bodyLength() + bytes > request.size().bytes())) {
             requireSeveralBatchesAllowed();
             flush(builder);
-            next = withRequestsTime(sent);
+            next = withTime(sent).keyedByName();
             changed = !next.equals(attributes);
         }
+        delayOfNext = null;
         int index = builder.count();
+        if (request.last()) {
+            JobBatchRules.requireMember(index, next.jobOptions());
+        }
         if (changed) {
-            requireOneKey(next, index);
+            noteKey(next, index);
+            requireFormat(next.jobOptions());
             requireNoLetterForOtherGroups(next);
             attributesAreEncoded = false;
             attributes = next;
@@ -222,16 +238,33 @@ public final class EventBatches implements EventSink, AutoCloseable {
         builder.end(idHigh, idLow, originMicros);
     }
 
+    /** Applies the request's time of delivery, or else the event's own delay. */
+    private EventAttributes withTime(EventAttributes sent) {
+        DeliveryTime ofRequest = request.deliveryTime();
+        if (ofRequest != null) {
+            return sent.withDeliverAt(ofRequest.millis(now()));
+        }
+        DeliveryTime delay = delayOfNext;
+        long millis = delay == null ? sent.deliverAtMillis() : delay.millis(now());
+        if (millis != EventAttributes.AT_ONCE) {
+            DeliveryTime.requireWithinReach(
+                    millis, now(), "events[" + added + "]." + (delay == null ? DeliveryTime.AT : DeliveryTime.AFTER));
+        }
+        return delay == null ? sent : sent.withDeliverAt(millis);
+    }
+
     /** A body of lines may be endless, so a delay counts anew for each batch. */
-    private EventAttributes withRequestsTime(EventAttributes sent) {
-        DeliveryTime time = request.deliveryTime();
-        if (time == null) {
-            return sent;
+    private Instant now() {
+        if (now == null) {
+            now = clock.instant();
         }
-        if (deliverAtMillis == null) {
-            deliverAtMillis = time.millis(clock.instant());
+        return now;
+    }
+
+    private void requireFormat(JobOptions options) {
+        if (!options.isEmpty()) {
+            format.require(Format.MANAGE_JOBS, "Jobs with 'expires', 'unique', 'replace' or 'last'");
         }
-        return sent.withDeliverAt(deliverAtMillis);
     }
 
     private boolean eachKeyChooses() {
@@ -259,14 +292,18 @@ public final class EventBatches implements EventSink, AutoCloseable {
         }
     }
 
-    private void requireOneKey(EventAttributes next, int index) {
-        if (idempotencyKey != null && index > 0 && eachKeyChooses() && !Arrays.equals(next.key(), attributes.key())) {
+    private void noteKey(EventAttributes next, int index) {
+        if (idempotencyKey == null || index == 0 || !eachKeyChooses() || Arrays.equals(next.key(), attributes.key())) {
+            return;
+        }
+        if (fence != null) {
             throw new KeptlogException(
                     ErrorCode.BAD_REQUEST,
-                    "A request with an idempotency key goes to one partition, but these events have different keys. Name a"
-                            + " partition, or send one request for each key.",
+                    "With split=batches, each batch goes to one partition, but these events have different keys. Name a"
+                            + " partition, or send one batch for each key.",
                     "events[" + index + "].key");
         }
+        hasSeveralKeys = true;
     }
 
     private void requireNoLetterForOtherGroups(EventAttributes next) {
@@ -283,12 +320,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
     private void flush(BatchBuilder builder) {
         MessageBatch all = builder.build();
         if (idempotencyKey != null) {
-            byte[] routingKey = Objects.requireNonNullElse(attributes.key(), id);
-            Partitioning wanted = eachKeyChooses() ? new Partitioning.MessagesKey(routingKey) : request.partitioning();
-            RetracedEvents retraced = randomIds == null
-                    ? null
-                    : new RetracedEvents(request.deliveryTime() != null, request.task() != null, randomIds);
-            appends.appendOnce(topic, wanted, all.once(idempotencyKey, fence), Micros.now(clock), retraced);
+            appendOnce(all.once(idempotencyKey, fence), Objects.requireNonNull(id));
         } else if (spansPartitions) {
             appends.split(() -> appendByPartition(all));
         } else if (partitionAt(0) == NO_KEY) {
@@ -297,8 +329,27 @@ public final class EventBatches implements EventSink, AutoCloseable {
             appends.append(partitionAt(0), all);
         }
         spansPartitions = false;
-        deliverAtMillis = null;
+        now = null;
         builder.reset();
+    }
+
+    private void appendOnce(MessageBatch all, byte[] sentKey) {
+        RetracedEvents retraced = randomIds == null
+                ? null
+                : new RetracedEvents(
+                        index -> request.deliveryTime() != null || delayed.get(index),
+                        request.task() != null,
+                        randomIds::get);
+        if (hasSeveralKeys && topic.partitions().size() > 1) {
+            memory.accept(all.bodyLength());
+            ofOnePartition = builders.apply(0);
+            var shares = new PartitionShares(appends, all, sentKey, retraced, ofOnePartition);
+            appends.split(() -> shares.store(topic, Micros.now(clock), request.last()));
+            return;
+        }
+        byte[] routingKey = Objects.requireNonNullElse(attributes.key(), sentKey);
+        Partitioning wanted = eachKeyChooses() ? new Partitioning.MessagesKey(routingKey) : request.partitioning();
+        appends.appendOnce(topic, wanted, all, Micros.now(clock), retraced);
     }
 
     private void appendByPartition(MessageBatch all) {
@@ -322,13 +373,13 @@ public final class EventBatches implements EventSink, AutoCloseable {
             if (i + 1 == all.count() || partitionAt(i + 1) != partitionAt(i)) {
                 MessageBatch batch = ofOnePartition.build();
                 if (parallel) {
-                    shares.add(new PartitionAppends.Share(partitionAt(i), batch.copy()));
+                    shares.add(new PartitionAppends.Share(partitionAt(i), batch.copy(), null));
                 } else {
                     appends.append(partitionAt(i), batch);
                 }
                 ofOnePartition.reset();
             }
-            if (parallel && (shares.size() == PARALLEL_MAX || i + 1 == all.count())) {
+            if (parallel && (shares.size() == PartitionAppends.PARALLEL_MAX || i + 1 == all.count())) {
                 appends.appendAll(shares);
                 shares.clear();
             }
@@ -342,7 +393,14 @@ public final class EventBatches implements EventSink, AutoCloseable {
 
     /** Appends the events that are left. */
     public void finish() {
-        if (collected != null && collected.count() > 0) {
+        int count = collected == null ? 0 : collected.count();
+        if (request.last()) {
+            JobOptions ofLast = JobBatchRules.optionsOfLast(count, attributes.jobOptions());
+            requireFormat(ofLast);
+            Objects.requireNonNull(collected)
+                    .replaceLastAttributes((int) places[count - 1], attributes.withJobOptions(ofLast));
+        }
+        if (collected != null && count > 0) {
             flush(collected);
         }
     }

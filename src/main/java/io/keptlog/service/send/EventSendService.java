@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.send;
 
+import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.JobOptions;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
+import io.keptlog.service.FormatGate;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.storage.Catalog;
 import java.time.Instant;
@@ -35,10 +39,12 @@ public final class EventSendService {
      *
      * @param partitioning BALANCED lets each event's key choose; the events without one share a partition
      * @param size where one batch ends and the next begins
-     * @param idempotencyKey if there is one, all events must fit into one batch for one partition
+     * @param idempotencyKey if there is one, all events must fit into one batch, of which each partition stores its share once
      * @param deliveryTime replaces the events' own
      * @param inbox the name of the inbox that has received the events. Its ids are its own, and a repeat may have another body
      * @param task the value of the task's header, if the request gives it to all events. A repeat must have the same
+     * @param jobOptions those that the request gives to all events, which a repeat must have too
+     * @param last whether the last event waits for all others. It needs an idempotency key
      */
     public record SendRequest(
             Identifier stream,
@@ -49,7 +55,19 @@ public final class EventSendService {
             byte @Nullable [] idempotencyKey,
             @Nullable DeliveryTime deliveryTime,
             @Nullable String inbox,
-            byte @Nullable [] task) {
+            byte @Nullable [] task,
+            JobOptions jobOptions,
+            boolean last) {
+        /** @throws KeptlogException BAD_REQUEST */
+        public SendRequest {
+            if (last && idempotencyKey == null) {
+                throw new KeptlogException(
+                        ErrorCode.BAD_REQUEST,
+                        "'last' needs the header Idempotency-Key, which makes the request one atomic batch.",
+                        JobOptions.LAST);
+            }
+        }
+
         public SendRequest(
                 Identifier stream,
                 Identifier topic,
@@ -57,7 +75,7 @@ public final class EventSendService {
                 WriteOptions options,
                 BatchSize size,
                 byte @Nullable [] idempotencyKey) {
-            this(stream, topic, partitioning, options, size, idempotencyKey, null, null, null);
+            this(stream, topic, partitioning, options, size, idempotencyKey, null, null, null, JobOptions.NONE, false);
         }
     }
 
@@ -127,6 +145,6 @@ public final class EventSendService {
                 builders,
                 memory,
                 clock,
-                (millis, field) -> DeliveryTime.requireWithinReach(millis, clock.instant(), field));
+                new FormatGate(catalog));
     }
 }

@@ -23,5 +23,8 @@ public interface EventSink {
     /** The server has drawn the next event's id, so a repeat has another. */
     default void nextIdIsRandom() {}
 
+    /** The next event has this delay, and its attributes have no time of delivery. */
+    default void nextIsDelayed(DeliveryTime.After delay) {}
+
     void add(EventAttributes attributes, byte[] payload, int from, int length, long idHigh, long idLow);
 }

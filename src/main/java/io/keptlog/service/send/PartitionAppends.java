@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.send;
 
+import com.google.common.collect.Lists;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
@@ -33,6 +34,9 @@ import org.jspecify.annotations.Nullable;
 
 /** The appends of one request to the partitions of a topic. Their durability is awaited once, after the last of them. Not thread-safe. */
 public final class PartitionAppends {
+    /** So many partitions of a cluster are written at a time, each by a virtual thread. */
+    static final int PARALLEL_MAX = 64;
+
     private final ProduceService produce;
     private final Identifier stream;
     private final Identifier topic;
@@ -80,10 +84,12 @@ public final class PartitionAppends {
     }
 
     public Pending append(int partition, MessageBatch batch) {
+        return add(send(partition, batch), batch);
+    }
+
+    private Pending send(int partition, MessageBatch batch) {
         Written before = written.get(partition);
-        return add(
-                send(before == null ? null : before.last.route(), new Partitioning.PartitionId(partition), batch),
-                batch);
+        return send(before == null ? null : before.last.route(), new Partitioning.PartitionId(partition), batch);
     }
 
     /** Whether {@link #appendAll} is allowed, and faster than one append after the other. */
@@ -100,7 +106,42 @@ public final class PartitionAppends {
         beforeSplit = null;
     }
 
-    record Share(int partition, MessageBatch batch) {}
+    /** @param retraced see {@link #appendOnce} */
+    record Share(int partition, MessageBatch batch, @Nullable RetracedEvents retraced) {}
+
+    /** Appends to different partitions, in parallel if that is faster. */
+    void appendEach(TopicEntry entry, List<Share> shares) {
+        if (shares.size() > 1 && prefersParallel(entry)) {
+            Lists.partition(shares, PARALLEL_MAX).forEach(this::appendAll);
+            return;
+        }
+        for (Share share : shares) {
+            beforeAppend.run();
+            add(send(share), share.batch);
+        }
+    }
+
+    /** Returns whether a partition has a batch with the idempotency key of this one. */
+    boolean hasKey(int partition, MessageBatch probe) {
+        return finds(partition, probe.at(MessageBatch.FIND_ANY_BODY));
+    }
+
+    /** Keeps delayed requests from storing this idempotency key in a partition. Returns false if the key is there. */
+    boolean block(int partition, MessageBatch probe) {
+        return !finds(partition, probe.at(IdempotencyKey.ONLY_LOOK));
+    }
+
+    private boolean finds(int partition, MessageBatch look) {
+        try {
+            return sendNow(null, new Partitioning.PartitionId(partition), look).duplicate();
+        } catch (KeptlogException e) {
+            return switch (e.code()) {
+                case OFFSET_MISMATCH -> false;
+                case IDEMPOTENCY_KEY_REUSED -> true;
+                default -> throw e;
+            };
+        }
+    }
 
     private record Outcome(Share share, @Nullable Pending pending, @Nullable RuntimeException failure) {}
 
@@ -128,18 +169,23 @@ public final class PartitionAppends {
         }
     }
 
-    /** Changes nothing in this object, so it can run on any thread. */
     private Outcome attempt(Share share) {
         try {
-            Written before = written.get(share.partition);
-            Pending pending = sendChecked(
-                    before == null ? null : before.last.route(),
-                    new Partitioning.PartitionId(share.partition),
-                    share.batch);
-            return new Outcome(share, pending, null);
+            return new Outcome(share, send(share), null);
         } catch (RuntimeException e) {
             return new Outcome(share, null, e);
         }
+    }
+
+    /** Changes nothing in this object, so it can run on any thread. */
+    private Pending send(Share share) {
+        Written before = written.get(share.partition);
+        var where = new Partitioning.PartitionId(share.partition);
+        return orRetraced(
+                where,
+                share.batch,
+                share.retraced,
+                () -> sendChecked(before == null ? null : before.last.route(), where, share.batch));
     }
 
     /** The request's own partition. */
@@ -164,25 +210,24 @@ public final class PartitionAppends {
             @Nullable RetracedEvents retraced) {
         if (!(partitioning instanceof Partitioning.MessagesKey routing)
                 || topic.partitions().isEmpty()) {
-            return orRetraced(partitioning, batch, retraced, () -> add(send(null, partitioning, batch), batch));
+            return add(orRetraced(partitioning, batch, retraced, () -> send(null, partitioning, batch)), batch);
         }
         int hash = ConsumerKey.hash(routing.key());
         int present = Integer.remainderUnsigned(hash, topic.partitions().size());
         for (int earlier : earlierPartitions(topic, hash, present, nowMicros)) {
             try {
                 var there = new Partitioning.PartitionId(earlier);
-                return orRetraced(
-                        there,
-                        batch,
-                        retraced,
-                        () -> add(send(null, there, batch.at(IdempotencyKey.ONLY_LOOK)), batch));
+                return add(
+                        orRetraced(there, batch, retraced, () -> send(null, there, batch.at(IdempotencyKey.ONLY_LOOK))),
+                        batch);
             } catch (KeptlogException e) {
                 if (e.code() != ErrorCode.OFFSET_MISMATCH) {
                     throw e;
                 }
             }
         }
-        return orRetraced(new Partitioning.PartitionId(present), batch, retraced, () -> append(present, batch));
+        return add(
+                orRetraced(new Partitioning.PartitionId(present), batch, retraced, () -> send(present, batch)), batch);
     }
 
     private Pending orRetraced(
@@ -196,27 +241,41 @@ public final class PartitionAppends {
             if (first == null) {
                 throw e;
             }
-            return add(first, batch);
+            return first;
         }
     }
 
-    /** Where a hash led while the topic had fewer partitions, within its window. Partitions that were added together have the same time. */
+    /** Where a hash led while the topic had fewer partitions, within its window. */
     private static Set<Integer> earlierPartitions(TopicEntry topic, int hash, int present, long nowMicros) {
-        long since = nowMicros
-                - TimeUnit.SECONDS.toMicros(
-                        (long) IdempotencyWindow.seconds(topic.options()) + Limits.CLOCKS_APART_MAX_SECONDS);
-        List<PartitionEntry> all = topic.partitions();
-        if (all.getLast().createdAtMicros() == all.getFirst().createdAtMicros()) {
+        List<Integer> counts = earlierCounts(topic, nowMicros);
+        if (counts.isEmpty()) {
             return Set.of();
         }
         Set<Integer> earlier = new LinkedHashSet<>();
-        for (int count = all.size() - 1; count > 0 && all.get(count).createdAtMicros() >= since; count--) {
-            if (all.get(count).createdAtMicros() != all.get(count - 1).createdAtMicros()) {
-                earlier.add(Integer.remainderUnsigned(hash, count));
-            }
-        }
+        counts.forEach(count -> earlier.add(Integer.remainderUnsigned(hash, count)));
         earlier.remove(present);
         return earlier;
+    }
+
+    /**
+     * Returns the smaller numbers of partitions that the topic had within its window, the latest first. Partitions that
+     * were added together have the same time.
+     */
+    static List<Integer> earlierCounts(TopicEntry topic, long nowMicros) {
+        List<PartitionEntry> all = topic.partitions();
+        if (all.getLast().createdAtMicros() == all.getFirst().createdAtMicros()) {
+            return List.of();
+        }
+        long since = nowMicros
+                - TimeUnit.SECONDS.toMicros(
+                        (long) IdempotencyWindow.seconds(topic.options()) + Limits.CLOCKS_APART_MAX_SECONDS);
+        List<Integer> counts = new ArrayList<>();
+        for (int count = all.size() - 1; count > 0 && all.get(count).createdAtMicros() >= since; count--) {
+            if (all.get(count).createdAtMicros() != all.get(count - 1).createdAtMicros()) {
+                counts.add(count);
+            }
+        }
+        return counts;
     }
 
     /** @param route of an earlier batch; null lets the partitioning choose */

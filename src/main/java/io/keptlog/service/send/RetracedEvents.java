@@ -13,10 +13,10 @@ import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.storage.PartitionLog;
 import java.util.Arrays;
-import java.util.BitSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
@@ -36,21 +36,27 @@ final class RetracedEvents {
 
     private static final long READ_BYTES = 1 << 20;
 
-    private final boolean timeIsOfRequest;
+    private final IntPredicate hasOtherTime;
     private final boolean taskIsOfRequest;
-    private final BitSet randomIds;
+    private final IntPredicate hasRandomId;
 
     /**
-     * The arguments name what is no part of the body. The time and the random ids may therefore differ too.
+     * The arguments name what is no part of the body. Such times and the random ids may therefore differ too.
      *
-     * @param timeIsOfRequest whether the request sets the time of delivery
+     * @param hasOtherTime says whether the time of delivery of the event at an index comes from the request or a delay
      * @param taskIsOfRequest whether the request sets the task
-     * @param randomIds the indexes of the events whose ids the server has drawn
+     * @param hasRandomId says whether the server has drawn the id of the event at an index
      */
-    RetracedEvents(boolean timeIsOfRequest, boolean taskIsOfRequest, BitSet randomIds) {
+    RetracedEvents(IntPredicate hasOtherTime, boolean taskIsOfRequest, IntPredicate hasRandomId) {
         this.taskIsOfRequest = taskIsOfRequest;
-        this.timeIsOfRequest = timeIsOfRequest;
-        this.randomIds = randomIds;
+        this.hasOtherTime = hasOtherTime;
+        this.hasRandomId = hasRandomId;
+    }
+
+    /** Returns the comparison for a batch that has only the events with these indexes. */
+    RetracedEvents of(int[] indexes) {
+        return new RetracedEvents(
+                index -> hasOtherTime.test(indexes[index]), taskIsOfRequest, index -> hasRandomId.test(indexes[index]));
     }
 
     /**
@@ -96,10 +102,11 @@ final class RetracedEvents {
         EventAttributes first = stored.attributes();
         EventAttributes second = sent.attributes();
         return RepeatedMessages.payload(stored).mismatch(RepeatedMessages.payload(sent)) < 0
-                && (randomIds.get(index) || (stored.idHigh() == sent.idHigh() && stored.idLow() == sent.idLow()))
+                && (hasRandomId.test(index) || (stored.idHigh() == sent.idHigh() && stored.idLow() == sent.idLow()))
                 && Arrays.equals(first.key(), second.key())
                 && Objects.equals(first.contentType(), second.contentType())
-                && (timeIsOfRequest || first.deliverAtMillis() == second.deliverAtMillis())
+                && (hasOtherTime.test(index) || first.deliverAtMillis() == second.deliverAtMillis())
+                && first.jobOptions().equals(second.jobOptions())
                 && headers(stored, name -> !isTrace(name)).equals(headers(sent, name -> !isTrace(name)));
     }
 

@@ -4,6 +4,7 @@ package io.keptlog.storage.tools;
 import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.IdempotencyKey;
+import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.ScheduleStamp;
@@ -219,6 +220,8 @@ public final class Dumper {
                     .toArray(ValueLayout.JAVA_BYTE);
             EventAttributes attributes = reader.attributes();
             byte[] key = attributes.key();
+            JobOptions job = attributes.jobOptions();
+            JobOptions.Name name = job.name();
             sink.accept(Line.of("message")
                     .with("offset", reader.offset())
                     .with("id", String.format(Locale.ROOT, "%016x%016x", reader.idHigh(), reader.idLow()))
@@ -232,6 +235,9 @@ public final class Dumper {
                                     ? null
                                     : Instant.ofEpochMilli(attributes.deliverAtMillis())
                                             .toString())
+                    .withUnlessNull(JobOptions.EXPIRES, job.expiresText())
+                    .withUnlessNull(name == null ? "name" : name.mode().wireName(), name == null ? null : name.text())
+                    .withUnlessNull("batch_jobs", job.isLast() ? Integer.valueOf(job.batchJobs()) : null)
                     .withUnlessNull("content_type", attributes.contentType())
                     .withUnlessNull(
                             "event_headers",

@@ -41,7 +41,7 @@ class ParallelAppendsTest {
         var appends = new PartitionAppends(produce, null, null, Partitioning.BALANCED, options, () -> {});
         var batch = new MessageBatch(new byte[200], 0, 200, 1, 0, null, MessageBatch.ANY_OFFSET);
         var shares = IntStream.range(0, 4)
-                .mapToObj(partition -> new PartitionAppends.Share(partition, batch))
+                .mapToObj(partition -> new PartitionAppends.Share(partition, batch, null))
                 .toList();
 
         var failure =
