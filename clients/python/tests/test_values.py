@@ -4,6 +4,7 @@
 import collections
 import dataclasses
 import enum
+import functools
 import json
 import os
 import random
@@ -128,10 +129,32 @@ class Page(BaseModel, Generic[T]):
     number: int = 1
 
 
+class Square(BaseModel, extra="forbid"):
+    side: int
+
+    @pydantic.computed_field(alias="Area")
+    @property
+    def area(self) -> int:
+        return self.side**2
+
+
+class Ticket(BaseModel):
+    @pydantic.computed_field
+    @functools.cached_property
+    def code(self) -> str:
+        return uuid.uuid4().hex
+
+
 def with_owner():
     model = Private()
     model._owner = "anna"
     return model
+
+
+def with_code():
+    ticket = Ticket()
+    assert ticket.code
+    return ticket
 
 
 def with_changed_default():
@@ -197,6 +220,10 @@ def exactly(value):
         (dict[tuple[int, str] | None, dict[bool, int]], {(1, "a"): {True: 1}, None: {}}),
         (dict[Literal[1, 2], Literal[Colour.RED]], {1: Colour.RED}),
         (Decimal, Decimal("NaN")),
+        (pydantic.AwareDatetime, VIENNA),
+        (list[pydantic.NaiveDatetime | pydantic.PastDate], [datetime(2026, 1, 2), date(2026, 1, 2)]),
+        (Square, Square(side=3)),
+        (dict[str, list[float | None]], {"NaN": [1, 1.0, 1e16, -0.0, True, None, 10**30]}),
     ],
 )
 def test_the_value_arrives(hint, value, caplog):
@@ -223,6 +250,9 @@ def test_the_value_arrives(hint, value, caplog):
         (time, VIENNA.timetz(), "without its time zone"),
         (Any, {7: "pear", "7": "plum"}, "keys of one type"),
         (Any, [iter([1])], "Make a list"),
+        (Ticket, with_code(), "code: the computed field"),
+        (list[float], [float("inf")], "not JSON compliant"),
+        (Any, {"a": [float("nan")]}, "not JSON compliant"),
     ],
 )
 def test_a_value_that_would_lose_data_is_refused_as_argument_and_as_result(hint, value, advice):
@@ -261,6 +291,8 @@ def test_a_value_that_only_changes_its_type_is_refused_as_argument_but_kept_as_r
         (dict[str, int], collections.Counter("a"), {"a": 1}),
         (Any, (Point(1), Dog("Rex")), [[1, None], {"name": "Rex", "breed": "pug"}]),
         (dict, {"m": LoosePatch(age=1)}, {"m": {"kind": "loose", "name": None, "age": 1}}),
+        (Any, [Square(side=3)], [{"side": 3, "Area": 9}]),
+        (Any, pydantic.RootModel[list[Square]]([Square(side=3)]), [{"side": 3, "Area": 9}]),
         (datetime, VIENNA.astimezone(ZoneInfo("UTC")), VIENNA.astimezone(UTC)),
     ],
 )
@@ -315,6 +347,26 @@ def test_a_zone_arrives_under_each_name_that_a_model_accepts(key):
     assert exactly(arrived["value"].start_at) == exactly(VIENNA)
 
 
+@pytest.mark.parametrize(
+    ("hint", "value", "advice"),
+    [
+        (pydantic.AwareDatetime, datetime(2026, 1, 2), "needs a time zone"),
+        (pydantic.NaiveDatetime, VIENNA, "must have no time zone"),
+        (timedelta, timedelta(1), "make it a field of a Pydantic model"),
+        (pydantic.HttpUrl, pydantic.HttpUrl("https://example.com"), "make it a field of a Pydantic model"),
+    ],
+)
+def test_the_advice_fits_a_value_that_has_exactly_its_annotation(hint, value, advice):
+    with pytest.raises(TypeError, match=advice):
+        signature_of(hint).encode_arguments([value], {})
+
+
+def test_a_model_that_was_sent_as_plain_json_fits_its_annotation_despite_computed_fields():
+    written = json.loads(signature_of(Any).encode_arguments([Square(side=3)], {}))
+
+    assert signature_of(Square).decode_arguments(written) == {"value": Square(side=3)}
+
+
 def test_an_unknown_zone_does_not_fit():
     with pytest.raises(TypeError, match="does not know the zone Europe/Atlantis"):
         signature_of(datetime).decode_arguments({"value": "2026-10-24T09:00:00+02:00[Europe/Atlantis]"})
@@ -322,7 +374,7 @@ def test_an_unknown_zone_does_not_fit():
 
 def test_a_value_that_contains_itself_is_refused():
     value = []
-    value.append(value)
+    value += [value, value]
 
     with pytest.raises(TypeError, match="contains itself"):
         signature_of(Any).encode_arguments([value], {})

@@ -10,6 +10,7 @@ import datetime
 import decimal
 import enum
 import functools
+import itertools
 import json
 import marshal
 import math
@@ -36,6 +37,10 @@ _SCALARS: dict[Any, Any] = {
     int: int | bool,
     float: Annotated[float | int | bool, pydantic.Field(union_mode="smart")],
 }
+_JSON_TYPES = _JSON_SCALARS | {list, dict}
+# A value that contains itself would have no end, and no job can have more members than this.
+_MEMBERS_MAX = 1 << 20
+_DEPTH_MAX = 100
 _NO_HINTS = Hints()
 
 
@@ -66,6 +71,11 @@ class Codec:
         checked = _checked_part(self._hint)
         return None if checked is Any else pydantic.TypeAdapter(checked)
 
+    @functools.cached_property
+    def _names_only_json(self) -> bool:
+        """Whether reading only checks a value, and neither converts it nor runs the user's code."""
+        return _names_only_json(self._hint)
+
     def dump(self, value: Any) -> Any:
         """Returns the value in JSON's types, or raises TypeError if it would not arrive unchanged."""
         if type(value) in _JSON_SCALARS and (self._hint is type(value) or self._hint is Any):
@@ -77,6 +87,11 @@ class Codec:
 
     def try_out(self, value: Any) -> tuple[Any, Change | None]:
         """Returns the value in JSON's types with its worst change. It raises TypeError if the value cannot be JSON."""
+        if self._names_only_json and type(value) is not float and _is_json(value):
+            try:
+                return self.load(value), None
+            except TypeError as error:
+                return value, Change(str(error), False)
         try:
             written = _write(value, self.hints, omits_defaults=False)
             change = self._worst_change(value, written)
@@ -90,9 +105,11 @@ class Codec:
             raise TypeError("the value contains itself, or is nested too deeply") from None
 
     def load(self, value: Any) -> Any:
-        if self._adapter is None:
+        if self._adapter is None or (type(value) is self._hint and self._hint in _JSON_SCALARS):
             return value
         try:
+            if self._names_only_json:
+                return self._adapter.validate_python(value, strict=True)
             # The strict mode accepts a text for a date, or an array for a set, only if it comes as JSON.
             return self._adapter.validate_json(json.dumps(value), strict=True)
         except pydantic.ValidationError as error:
@@ -130,6 +147,17 @@ def to_json(value: object, what: str, max_bytes: int) -> bytes:
     return encoded
 
 
+def written_to_json(written: Any, what: str, max_bytes: int) -> bytes:
+    """Like `to_json`, but several times as fast, for a value that has only JSON's types."""
+    with contextlib.suppress(pydantic_core.PydanticSerializationError):
+        encoded = pydantic_core.to_json(written)
+        # Pydantic cannot refuse NaN and infinity. The other encoder decides on those, and words every refusal.
+        has_no_float = type(written) is dict and set(map(type, written.values())) <= _JSON_SCALARS - {float}
+        if len(encoded) <= max_bytes and (has_no_float or (b"NaN" not in encoded and b"Infinity" not in encoded)):
+            return encoded
+    return to_json(written, what, max_bytes)
+
+
 def convert_members(members: Mapping[str, Any], converters: Mapping[str, Converter], rest: Converter) -> dict[str, Any]:
     converted = {}
     for name, value in members.items():
@@ -150,6 +178,24 @@ _field_codecs: Callable[[Any], dict[str, Codec]] = functools.lru_cache(1_024)(
 
 
 # Writing
+
+
+def _is_json(value: Any) -> bool:
+    """Says whether a value has exactly JSON's types. It checks a whole level at a time, which leaves most work to C."""
+    level, room = [value], _MEMBERS_MAX
+    for _ in range(_DEPTH_MAX):
+        kinds = set(map(type, level))
+        if kinds <= _JSON_SCALARS:
+            return True
+        if not kinds <= _JSON_TYPES:
+            return False
+        dicts = [one for one in level if type(one) is dict] if dict in kinds else []
+        lists = [one for one in level if type(one) is list] if list in kinds else []
+        room -= sum(map(len, dicts)) + sum(map(len, lists))
+        if room < 0 or not set(map(type, itertools.chain.from_iterable(dicts))) <= {str}:
+            return False
+        level = list(itertools.chain.from_iterable(itertools.chain(map(dict.values, dicts), lists)))
+    return False
 
 
 def _write(value: Any, hints: Hints, omits_defaults: bool = False) -> Any:
@@ -196,8 +242,7 @@ def _write_fields(value: Any, hints: Hints, omits_defaults: bool) -> Any:
             raise TypeError(f"the {kind.__name__} would arrive as {bases[0].__name__}, and lose fields. {advice}")
         is_annotated = True
     if isinstance(value, pydantic.BaseModel):
-        written = _models.write(value)
-        return _models.mark(value, written, omits_defaults) if is_annotated else written
+        return _models.mark(value, _models.write(value), omits_defaults) if is_annotated else _models.write_plain(value)
     codecs = _field_codecs(kind)
     return {
         name: _write(member, codecs[name].hints if is_annotated else _NO_HINTS, omits_defaults)
@@ -224,6 +269,15 @@ def _in_order(items: Any) -> Any:
 
 
 # Reading
+
+
+def _names_only_json(hint: Any) -> bool:
+    kind, parameters = origin(hint), typing.get_args(hint)
+    if kind is dict and parameters and parameters[0] not in (str, Any):
+        return False
+    if kind in (list, dict, typing.Union, types.UnionType):
+        return all(map(_names_only_json, parameters))
+    return hint in (Any, *_JSON_SCALARS)
 
 
 def _checked_part(hint: Any) -> Any:
@@ -255,18 +309,23 @@ def _checked_part(hint: Any) -> Any:
         return _read_by(functools.partial(_read_named_tuple, kind))
     # freezegun replaces the classes of times, so an annotation need not be the very class that this module sees.
     if kind is decimal.Decimal or issubclass(kind, datetime.date | datetime.time):
-        return Annotated[str, pydantic.AfterValidator(functools.partial(_parsed, kind))]
+        return Annotated[str, pydantic.AfterValidator(functools.partial(_parsed, kind, hint))]
     return kind if issubclass(kind, enum.Enum) else _SCALARS.get(kind, Any)
 
 
-def _parsed(kind: Any, text: str) -> Any:
+def _parsed(kind: Any, hint: Any, text: str) -> Any:
     """Pydantic would take a text of digits for a Unix time and a number for a Decimal, and refuse an infinite one."""
     try:
-        return kind(text) if kind is decimal.Decimal else _times.parse(kind, text)
+        value: Any = kind(text) if kind is decimal.Decimal else _times.parse(kind, text)
     except (ValueError, OverflowError, decimal.InvalidOperation):
         zoned = _times.ZONED.fullmatch(text)
         unknown = f", or this machine does not know the zone {zoned[2]}" if zoned else ""
         raise ValueError(f"the text is not a valid {kind.__name__}{unknown}") from None
+    if hint is pydantic.AwareDatetime and value.tzinfo is None:
+        raise ValueError("the datetime needs a time zone")
+    if hint is pydantic.NaiveDatetime and value.tzinfo is not None:
+        raise ValueError("the datetime must have no time zone")
+    return value
 
 
 def _read_key(codec: Codec, text: str) -> Any:
@@ -339,7 +398,7 @@ def _union(members: tuple[Any, ...]) -> Any:
 
 
 def _is_class(hint: Any, base: type) -> bool:
-    return isinstance(hint, type) and issubclass(hint, base)
+    return isinstance(hint, type) and issubclass(origin(hint), base)
 
 
 def _dataclass_reader(kind: Any) -> Converter:
@@ -456,7 +515,7 @@ def _changes_of_fields(sent: Any, arrived: Any) -> Iterator[Change]:
                 yield from (change.within(name) for change in _changes(member, theirs.get(name), hints))
         if is_model:
             yield from _changes_of_state(sent, arrived)
-    elif is_model and not has_fields(type(arrived)) and arrived == _models.write(sent):
+    elif is_model and not has_fields(type(arrived)) and _models.is_written_in(sent, arrived):
         for name in _models.dropped_fields(sent, arrived):
             yield Change(f"{name}: the model's JSON leaves this field out. Send it as an argument of its own", True)
     elif not is_model and isinstance(arrived, dict):
@@ -473,6 +532,10 @@ def _changes_of_state(sent: pydantic.BaseModel, arrived: pydantic.BaseModel) -> 
     if not isinstance(sent, pydantic.RootModel):
         for name in sorted(sent.model_fields_set ^ arrived.model_fields_set):
             yield Change(f"{name}: the model's JSON does not keep whether this field is set. Send a dataclass", True)
+    # The handler computes such fields again. Only a cached one has a value of its own, which could get lost.
+    for name in type(sent).model_computed_fields:
+        if name in vars(sent) and vars(sent)[name] != getattr(arrived, name):
+            yield Change(f"{name}: the computed field would arrive with another value. Make it a plain field", True)
     for name, member in (sent.__pydantic_private__ or {}).items():
         # What a factory has made, and objects such as locks and clients, belong to one process.
         has_factory = getattr(sent.__private_attributes__.get(name), "default_factory", None)
@@ -489,7 +552,9 @@ def _replacement(sent: Any, arrived: Any) -> Change:
     if type(sent) is type(arrived):
         advice = "Check that no alias, exclusion, validator or __post_init__ changes it when it is read again"
         return Change(f"a value of the type {name} would arrive changed. {advice}", True)
-    if not has_fields(type(sent)) or not has_fields(type(arrived)):
+    if _checked_part(type(sent)) is Any:
+        advice = "Convert it, or make it a field of a Pydantic model"
+    elif not has_fields(type(sent)) or not has_fields(type(arrived)):
         advice = "Convert it, or annotate exactly its type"
     elif isinstance(sent, type(arrived)):
         advice = "Name the subclass in the annotation, and tell the classes apart with a Literal field"

@@ -2,6 +2,7 @@
 """What annotations say about a value and its members."""
 
 import dataclasses
+import datetime
 import functools
 import inspect
 import sys
@@ -19,6 +20,12 @@ CONTAINERS: dict[Any, Any] = {
     **dict.fromkeys((dict, abc.Mapping, abc.MutableMapping), dict),
     frozenset: frozenset,
     tuple: tuple,
+}
+# These annotations are classes without instances. Past and future are not checked, because a job may wait for long.
+_PYDANTIC_TIMES: dict[Any, type] = {
+    **dict.fromkeys((pydantic.PastDate, pydantic.FutureDate), datetime.date),
+    **dict.fromkeys((pydantic.PastDatetime, pydantic.FutureDatetime), datetime.datetime),
+    **dict.fromkeys((pydantic.AwareDatetime, pydantic.NaiveDatetime), datetime.datetime),
 }
 
 
@@ -84,7 +91,7 @@ def field_hints(kind: Any) -> dict[str, Any]:
 
 
 def origin(hint: Any) -> Any:
-    return typing.get_origin(hint) or hint
+    return typing.get_origin(hint) or (_PYDANTIC_TIMES.get(hint, hint) if type(hint) is type else hint)
 
 
 def is_named_tuple(kind: Any) -> bool:

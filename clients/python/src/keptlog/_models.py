@@ -29,6 +29,16 @@ def write(model: pydantic.BaseModel) -> Any:
     return written
 
 
+def write_plain(model: pydantic.BaseModel) -> Any:
+    """Returns the JSON with the computed fields, for a reader that has no model with which to compute them."""
+    return _completed(write(model), model.model_dump(mode="json", by_alias=True, warnings=False))
+
+
+def is_written_in(model: pydantic.BaseModel, plain: Any) -> bool:
+    """Ignores the computed fields, which may have another value each time."""
+    return bool(_completed(write(model), plain) == plain)
+
+
 def generic_origin(kind: Any) -> Any:
     """Returns Page for Page[int]. Pydantic makes a class for each, but counts their instances as equal."""
     return getattr(kind, "__pydantic_generic_metadata__", {}).get("origin") or kind
@@ -74,6 +84,11 @@ def mark(value: Any, written: Any, omits_defaults: bool) -> Any:
 
 def read(kind: type[pydantic.BaseModel], written: Any) -> Any:
     """The model's own configuration says how strict it is. A strict one takes a text for a date only from JSON."""
+    if isinstance(written, dict) and (computed := kind.model_computed_fields):
+        # A sender without the annotation has written these, and the model may forbid unknown members.
+        keys = {field.alias or name for name, field in computed.items()}
+        keys -= {key for name, field in kind.model_fields.items() for key in (name, field.alias)}
+        written = {key: member for key, member in written.items() if key not in keys}
     text = json.dumps(written)
     if UNSET not in text and not (']"' in text and _times.ZONED.search(text)):
         return kind.model_validate_json(text)
@@ -95,6 +110,14 @@ def dropped_fields(value: Any, written: Any) -> Iterator[str]:
     if isinstance(written, dict | list):
         for _, member, key in _members(value, written):
             yield from dropped_fields(member, written[key])
+
+
+def _completed(written: Any, full: Any) -> Any:
+    if isinstance(written, dict) and isinstance(full, dict):
+        return full | {key: _completed(member, full.get(key)) for key, member in written.items()}
+    if isinstance(written, list) and isinstance(full, list) and len(written) == len(full):
+        return list(map(_completed, written, full))
+    return written
 
 
 def _unmarked(written: Any) -> Any:

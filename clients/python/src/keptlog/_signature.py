@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 
-from ._codec import PLAIN, Codec, Converter, convert_members, to_json, unexpected
+from ._codec import PLAIN, Codec, Converter, convert_members, unexpected, written_to_json
 from ._hints import resolve
 from ._transport import log
 
@@ -64,7 +64,7 @@ class Signature:
             raise TypeError(f"The result would not arrive as it was returned: {change.text}")
         if change:
             log.warning("The result of %s does not fit its annotation, but is kept: %s", self._name, change.text)
-        return to_json(written, "The result", RESULT_MAX_BYTES)
+        return written_to_json(written, "The result", RESULT_MAX_BYTES)
 
     def decode_result(self, result: Any) -> Any:
         try:
@@ -97,7 +97,7 @@ def encode_plain_arguments(task: str, arguments: Mapping[str, Any]) -> bytes:
 
 def _payload(task: str, members: dict[str, Any]) -> bytes:
     # The server recognises a repeat by its bytes, which must not depend on the order of keyword arguments.
-    return to_json(dict(sorted(members.items())), f"The arguments of {task}", ARGUMENTS_MAX_BYTES)
+    return written_to_json(dict(sorted(members.items())), f"The arguments of {task}", ARGUMENTS_MAX_BYTES)
 
 
 def _signature_of(function: Callable[..., Any]) -> inspect.Signature:
