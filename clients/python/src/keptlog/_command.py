@@ -5,7 +5,7 @@ import argparse
 import importlib
 import sys
 
-from ._queue import Queue
+from ._queue import Queue, worker_started
 from ._worker import add_arguments, is_child, python_command, supervise, work_as_child
 
 # The child imports the user's modules before the library, as a script would, so that gevent can patch in time. For a
@@ -44,7 +44,8 @@ def main() -> None:
 
 def work_on(queues: list[Queue], log_level: str) -> None:
     """Runs the handlers of these queues in a child of the supervisor."""
-    work_as_child([queue._for_worker() for queue in queues], [queue._client for queue in queues], log_level)
+    with worker_started(queues):
+        work_as_child([queue._for_worker() for queue in queues], [queue._client for queue in queues], log_level)
 
 
 def _module_in(name: str) -> str:

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """A queue with its tasks."""
 
+import contextlib
 import os
 import re
 import threading
 import uuid
-from collections.abc import Callable, Coroutine, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, ParamSpec, Protocol, TypeVar, Unpack, overload
 
 from ._async import in_thread
@@ -15,9 +16,10 @@ from ._job import Job
 from ._latest import Latest
 from ._options import QueueOptions, SendOptions, check_names, option_text
 from ._remote import RemoteQueue
+from ._schedules import Schedule
 from ._signature import encode_plain_arguments
 from ._task import Task
-from ._worker import CONCURRENCY, SHUTDOWN_TIMEOUT, Schedule, WorkerQueue, work_in_threads
+from ._worker import CONCURRENCY, SHUTDOWN_TIMEOUT, WorkerQueue, work_in_threads
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -55,6 +57,8 @@ class Queue:
         self._options = {option: option_text(option, value) for option, value in options.items()}
         self._tasks: dict[str, Task[..., Any, Any]] = {}
         self._schedules: dict[str, Schedule] = {}
+        self._workers: list[object] = []
+        """Has an entry for each worker of this process that runs the queue's jobs."""
         self._remotes: Latest[RemoteQueue] = Latest()
 
     def __repr__(self) -> str:
@@ -142,4 +146,18 @@ def work(
     It returns after `stop` is set. Without `stop`, a worker in the main thread returns after SIGTERM or Ctrl-C. Running
     jobs get `shutdown_timeout` to finish, and the rest go back to their queue without counting.
     """
-    work_in_threads([queue._for_worker() for queue in queues], concurrency, stop, shutdown_timeout)
+    with worker_started(queues):
+        work_in_threads([queue._for_worker() for queue in queues], concurrency, stop, shutdown_timeout)
+
+
+@contextlib.contextmanager
+def worker_started(queues: Sequence[Queue]) -> Iterator[None]:
+    """Makes `Task.schedule` raise meanwhile, because only a worker's start reads the declared schedules."""
+    worker = object()
+    for queue in queues:
+        queue._workers.append(worker)
+    try:
+        yield
+    finally:
+        for queue in queues:
+            queue._workers.remove(worker)

@@ -70,6 +70,15 @@ class RemoteQueue:
         """Makes the next call of `layout` ask the server again."""
         self._layout = None
 
+    def lacks(self, what: str, refusal: RequestFailed) -> RequestFailed:
+        """Returns the error with which a worker refuses to start."""
+        return RequestFailed(
+            f"The queue {self.name} lacks {what}, which the code declares and this user may not set. "
+            f"Declare it in a definitions file, or give the user the permission. {refusal}",
+            refusal.status,
+            refusal.code,
+        )
+
     def send(self, task: str, arguments: bytes, options: SendOptions) -> Receipt:
         if not _tracing.is_configured():
             return self._send(task, arguments, options)

@@ -11,8 +11,8 @@ from ._async import in_thread
 from ._durations import Duration, seconds, to_wire
 from ._job import Job
 from ._options import SendOptions, check_names
+from ._schedules import Schedule
 from ._signature import Signature
-from ._worker import Schedule
 
 if TYPE_CHECKING:
     from ._queue import Queue
@@ -80,6 +80,8 @@ class Task(Generic[P, R, C]):
         arguments: Mapping[str, Any] | None = None,
     ) -> None:
         """Declares a recurring job. A worker's start sets the schedule on the server, which then makes the jobs."""
+        if self.queue._workers:
+            raise RuntimeError(f"A worker has started, so it is too late to declare {name!r}. Call set_schedule.")
         if (cron is None) == (every is None):
             raise ValueError(f"The schedule {name!r} needs either cron or every.")
         if name in self.queue._schedules:

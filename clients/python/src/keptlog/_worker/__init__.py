@@ -17,7 +17,7 @@ No module here imports `Queue` or `Task`.
 
 from ._child import is_child, work_as_child
 from ._outcomes import Misfit
-from ._queues import Schedule, WorkerQueue
+from ._queues import WorkerQueue
 from ._shutdown import SHUTDOWN_TIMEOUT
 from ._supervisor import add_arguments, become_supervisor, python_command, supervise
 from ._threads import CONCURRENCY, drain, work_in_threads
@@ -26,7 +26,6 @@ __all__ = [
     "CONCURRENCY",
     "SHUTDOWN_TIMEOUT",
     "Misfit",
-    "Schedule",
     "WorkerQueue",
     "add_arguments",
     "become_supervisor",

@@ -8,27 +8,17 @@ import os
 import socket
 import threading
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any
 from urllib.parse import quote
 
 from .._http import Reply, Request
 from .._remote import RemoteQueue
+from .._schedules import Schedule
 from .._transport import REQUEST_SECONDS, product
 
 _worker_numbers = itertools.count(1)
 _in_use: list["WorkerQueue"] = []
 _in_use_lock = threading.Lock()
-
-
-class Schedule(NamedTuple):
-    """The members have the names that they have on the server."""
-
-    task: str
-    cron: str | None
-    every: str | None
-    zone: str
-    key: str | None
-    payload: str
 
 
 @dataclasses.dataclass(frozen=True, eq=False)

@@ -28,11 +28,12 @@ from .._durations import seconds
 from .._errors import KeptlogError, RequestFailed
 from .._http import Endpoint, Reply, Request
 from .._remote import RemoteQueue
+from .._schedules import Schedule
 from .._transport import REQUEST_SECONDS, Transport, log
 from ._channel import ALIVE, ANSWER, ASK, LOG, READY, Channel, pack, unpack
 from ._child import EXIT_SECONDS, LOG_FORMAT, SOCKETS_VARIABLE
 from ._consumer import Consumer
-from ._queues import Schedule, WorkerQueue
+from ._queues import WorkerQueue
 from ._setup import set_up_all
 from ._shutdown import SHUTDOWN_TIMEOUT, Shutdown, handling_signals
 from ._threads import CONCURRENCY
