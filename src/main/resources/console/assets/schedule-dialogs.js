@@ -44,6 +44,13 @@ export function editSchedule(at, old, taken, refresh) {
           text('key'),
           'Keeps the runs from overlapping in a FIFO queue or a group that orders by key, and in a standard queue with max_in_flight_per_key=1.',
         ),
+        field('Expires', text('expires'), 'A job that has not begun after this time is skipped, such as 10m.'),
+        h(
+          'label',
+          {class: 'check'},
+          h('input', {type: 'checkbox', name: 'unique', checked: old?.unique === true}),
+          h('span', {}, 'Skip a job while an earlier one still waits'),
+        ),
         field('Headers', headersBox, 'One on each line, such as team=office.'),
         field(
           'Content type',
@@ -59,9 +66,10 @@ export function editSchedule(at, old, taken, refresh) {
         const own = at + path`/${old?.name ?? values.name}`;
         const body = {
           ...Object.fromEntries(
-            ['cron', 'zone', 'every', 'content_type'].map((name) => [name, values[name].trim() || null]),
+            ['cron', 'zone', 'every', 'content_type', 'expires'].map((name) => [name, values[name].trim() || null]),
           ),
           task: values.task.trim() || undefined,
+          unique: Boolean(values.unique),
           key: values.key || null,
           payload: old && payloadBox.value === shownPayload ? old.payload : payloadBox.value,
           headers: old && headersBox.value === shownHeaders ? old.headers : parseHeaders(headersBox.value),

@@ -22,6 +22,8 @@ import {spaced} from './words.js';
  * @property {?string} key
  * @property {Record<string, string>} headers
  * @property {?string} content_type
+ * @property {?string} expires
+ * @property {boolean} unique
  * @property {boolean} paused
  * @property {?string} declared_by
  * @property {boolean} dropped

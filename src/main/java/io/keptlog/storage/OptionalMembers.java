@@ -65,6 +65,8 @@ final class OptionalMembers {
         add(ScheduleEntry.class, "declarer", Declarer.NONE);
         add(ScheduleEntry.class, "dropped", false);
         add(ScheduleEntry.Settings.class, "task", null);
+        add(ScheduleEntry.Settings.class, "expiresMillis", 0L);
+        add(ScheduleEntry.Settings.class, "unique", false);
         add(StoredUser.class, "accessKeys", Map.of());
         add(StoredUser.class, "identities", List.of());
         add(AccessKeyEntry.class, "chosenSecret", null);

@@ -78,6 +78,7 @@ public final class ScheduleCommand {
                             "Schedule: " + safe(schedule.path("name")) + ", " + when(schedule),
                             "Task:     " + safe(schedule.path("task")),
                             "Payload:  " + safe(schedule.path("payload")),
+                            "Jobs:     " + jobOptions(schedule),
                             "State:    " + state(schedule),
                             "Last job: " + lastJob(schedule),
                             "Missed:   " + schedule.path("missed").asString("?"),
@@ -89,6 +90,13 @@ public final class ScheduleCommand {
         return schedule.path("cron").isString()
                 ? safe(schedule.path("cron")) + " (" + schedule.path("zone").asString() + ")"
                 : "every " + safe(schedule.path("every"));
+    }
+
+    private static String jobOptions(JsonNode schedule) {
+        return (schedule.path("unique").asBoolean(false) ? "unique, " : "")
+                + (schedule.path("expires").isString()
+                        ? "expire after " + safe(schedule.path("expires"))
+                        : "never expire");
     }
 
     private static String state(JsonNode schedule) {
@@ -148,6 +156,15 @@ public final class ScheduleCommand {
                 description = "Default: application/json for valid JSON, and otherwise text/plain.")
         private @Nullable String contentType;
 
+        @Option(
+                names = "--expires",
+                paramLabel = "DURATION",
+                description = "Skips a job that has not begun this long after it was made.")
+        private @Nullable String expires;
+
+        @Option(names = "--unique", description = "Skips a job while an earlier one of this schedule still waits.")
+        private boolean unique;
+
         @Option(names = "--paused", description = "Makes no jobs until the schedule is resumed.")
         private boolean paused;
 
@@ -162,6 +179,8 @@ public final class ScheduleCommand {
                     .put("task", task)
                     .put("key", key)
                     .put("content_type", contentType)
+                    .put("expires", expires)
+                    .put("unique", unique)
                     .put("paused", paused ? Boolean.TRUE : null);
             headers.forEach(body.putObject("headers")::put);
             put(client, body);

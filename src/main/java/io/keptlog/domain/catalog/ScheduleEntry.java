@@ -2,6 +2,7 @@
 package io.keptlog.domain.catalog;
 
 import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.ScheduleStamp;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -63,6 +64,8 @@ public record ScheduleEntry(
      * @param cron the cron expression, or null if the schedule has an interval
      * @param everyMillis the interval, or 0 if the schedule has a cron expression
      * @param task the name of the task that each job calls, or null if the jobs name no task
+     * @param expiresMillis see {@link JobOptions#expiresMillis}
+     * @param unique whether each job is unique, with the schedule's name as its name
      */
     public record Settings(
             @Nullable String cron,
@@ -73,13 +76,23 @@ public record ScheduleEntry(
             @Nullable String key,
             SortedMap<String, String> headers,
             @Nullable String contentType,
-            boolean paused) {
+            boolean paused,
+            long expiresMillis,
+            boolean unique) {
         public Settings {
             headers = Collections.unmodifiableSortedMap(new TreeMap<>(headers));
         }
 
         public Settings withPaused(boolean isPaused) {
-            return new Settings(cron, everyMillis, zone, task, payload, key, headers, contentType, isPaused);
+            return new Settings(
+                    cron, everyMillis, zone, task, payload, key, headers, contentType, isPaused, expiresMillis, unique);
+        }
+
+        /** Returns the options of the jobs of the schedule that has this name. */
+        public JobOptions jobOptions(String name) {
+            return JobOptions.NONE
+                    .withExpires(expiresMillis)
+                    .withName(unique ? new JobOptions.Name(name, JobOptions.Mode.UNIQUE) : null);
         }
     }
 
@@ -152,12 +165,12 @@ public record ScheduleEntry(
                 : this;
     }
 
-    /** Returns this schedule assigned to the partition of its key, or to partition 0 if it has no key. */
+    /** Returns this schedule assigned to the partition of its jobs' key, or to partition 0 if they have no key. */
     ScheduleEntry inPartitionOfKey(int partitions, long nowMillis) {
         if (partitions == 0) {
             return this;
         }
-        String key = settings.key();
+        String key = settings.key() == null && settings.unique() ? name : settings.key();
         int wanted = key == null
                 ? 0
                 : Integer.remainderUnsigned(ConsumerKey.hash(key.getBytes(StandardCharsets.UTF_8)), partitions);

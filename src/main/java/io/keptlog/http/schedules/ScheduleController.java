@@ -44,7 +44,18 @@ import tools.jackson.databind.json.JsonMapper;
 @RequestMapping(ApiPaths.TOPIC + "/schedules")
 class ScheduleController {
     private static final List<String> MEMBERS = List.of(
-            "cron", "every", "zone", "task", "payload", "key", "headers", "content_type", "paused", "declared_by");
+            "cron",
+            "every",
+            "zone",
+            "task",
+            "payload",
+            "key",
+            "headers",
+            "content_type",
+            "expires",
+            "unique",
+            "paused",
+            "declared_by");
 
     private final ScheduleService schedules;
     private final ResourceAccess resources;
@@ -199,6 +210,16 @@ class ScheduleController {
             @Nullable
                     @Schema(
                             description =
+                                    "A job that has not begun this long after it was made is skipped, such as 10m.")
+                    String expires,
+            @Nullable
+                    @Schema(
+                            description =
+                                    "A job is skipped while an earlier one still waits. Its name is the schedule's, which is also its key if it has none.")
+                    Boolean unique,
+            @Nullable
+                    @Schema(
+                            description =
                                     "Without it, a paused schedule stays paused. Paused times don't count as missed.")
                     Boolean paused,
             @Nullable
@@ -213,7 +234,18 @@ class ScheduleController {
                 throw new KeptlogException(
                         ErrorCode.BAD_REQUEST, "The value of a header must be a string, not null.", "headers");
             }
-            return new ScheduleRules.Written(cron, every, zone, task, payload, key, given, contentType, paused);
+            return new ScheduleRules.Written(
+                    cron,
+                    every,
+                    zone,
+                    task,
+                    payload,
+                    key,
+                    given,
+                    contentType,
+                    paused,
+                    expires,
+                    Boolean.TRUE.equals(unique));
         }
     }
 
@@ -236,6 +268,8 @@ class ScheduleController {
             @Nullable String key,
             Map<String, String> headers,
             @Nullable String contentType,
+            @Nullable String expires,
+            boolean unique,
             boolean paused,
             @Nullable @Schema(description = "Who has last declared it: file or code. It is null if neither has.")
                     String declaredBy,
@@ -262,6 +296,8 @@ class ScheduleController {
                     settings.key(),
                     settings.headers(),
                     settings.contentType(),
+                    ScheduleRules.expires(settings),
+                    settings.unique(),
                     settings.paused(),
                     declarer == Declarer.NONE ? null : WireValues.word(declarer),
                     view.entry().dropped(),

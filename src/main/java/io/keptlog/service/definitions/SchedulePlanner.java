@@ -32,10 +32,14 @@ public final class SchedulePlanner {
     private static final String KEY = "key";
     private static final String CONTENT_TYPE = "content_type";
     private static final String PAUSED = "paused";
+    private static final String EXPIRES = "expires";
+    private static final String UNIQUE = "unique";
     private static final String HEADERS = "headers";
 
     static final Shape SHAPE = new Shape.Members()
-            .and(List.of(CRON, EVERY, ZONE, TASK, PAYLOAD, KEY, CONTENT_TYPE, PAUSED), Shape.Value.TEXT)
+            .and(
+                    List.of(CRON, EVERY, ZONE, TASK, PAYLOAD, KEY, CONTENT_TYPE, EXPIRES, UNIQUE, PAUSED),
+                    Shape.Value.TEXT)
             .and(HEADERS, new Shape.Named(Shape.Value.TEXT));
 
     private final ScheduleRules rules;
@@ -183,16 +187,18 @@ public final class SchedulePlanner {
                 texts.get(KEY),
                 declared.has(HEADERS) ? declared.get(HEADERS).texts() : headers,
                 texts.get(CONTENT_TYPE),
-                paused(declared));
+                flag(declared, PAUSED),
+                texts.get(EXPIRES),
+                Objects.requireNonNullElse(flag(declared, UNIQUE), present.containsKey(UNIQUE)));
     }
 
-    /** Returns null if the file does not say whether the schedule is paused. */
-    private static @Nullable Boolean paused(Entry declared) {
-        String text = declared.text(PAUSED);
+    /** Returns null if the file does not have this member. */
+    private static @Nullable Boolean flag(Entry declared, String member) {
+        String text = declared.text(member);
         return text == null
                 ? null
                 : Flags.parse(text.isEmpty() ? "false" : text)
-                        .orElseThrow(() -> declared.get(PAUSED).invalid("'paused' must be true or false."));
+                        .orElseThrow(() -> declared.get(member).invalid("'" + member + "' must be true or false."));
     }
 
     private static Map<String, String> texts(Settings settings) {
@@ -204,6 +210,8 @@ public final class SchedulePlanner {
                 PAYLOAD, settings.payload(),
                 KEY, Strings.nullToEmpty(settings.key()),
                 CONTENT_TYPE, Strings.nullToEmpty(settings.contentType()),
+                EXPIRES, Strings.nullToEmpty(ScheduleRules.expires(settings)),
+                UNIQUE, settings.unique() ? "true" : "",
                 PAUSED, settings.paused() ? "true" : ""));
         texts.values().removeIf(String::isEmpty);
         return texts;

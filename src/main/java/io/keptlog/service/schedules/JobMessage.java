@@ -50,7 +50,9 @@ final class JobMessage {
         byte[] payload = schedule.settings().payload().getBytes(UTF_8);
         UUID id = TimedIds.next(Instant.ofEpochMilli(nowMillis), topic.id());
         try (var batch = new BatchBuilder(BufferPool.UNPOOLED, payload.length)) {
-            batch.attributes(attributes(schedule.name(), schedule.settings(), timeMillis));
+            batch.attributes(attributes(schedule.name(), schedule.settings(), timeMillis)
+                    .withJobOptions(schedule.settings().jobOptions(schedule.name()))
+                    .keyedByName());
             batch.begin();
             batch.payload(payload, 0, payload.length);
             batch.end(

@@ -10,6 +10,7 @@ import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.ScheduleEntry.Settings;
 import io.keptlog.domain.catalog.ScheduleEntry.TimeAndCount;
 import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.ScheduleStamp;
 import io.keptlog.domain.message.TaskName;
 import io.keptlog.service.CatalogLookup;
@@ -76,7 +77,9 @@ public final class ScheduleRules {
             @Nullable String key,
             Map<String, String> headers,
             @Nullable String contentType,
-            @Nullable Boolean paused) {}
+            @Nullable Boolean paused,
+            @Nullable String expires,
+            boolean unique) {}
 
     /**
      * Returns the catalog entry that results when a user sets a schedule. Declaring a dropped schedule lifts its pause.
@@ -170,7 +173,12 @@ public final class ScheduleRules {
                 written.key,
                 new TreeMap<>(written.headers),
                 written.contentType,
-                paused);
+                paused,
+                written.expires == null ? JobOptions.NEVER : JobOptions.parseExpires(written.expires),
+                written.unique);
+        if (written.expires != null || written.unique) {
+            format.require(Format.MANAGE_JOBS, "Schedules with 'expires' or 'unique'");
+        }
         requireSendable(settings);
         if (cron != null && new CronTimetable(cron, zone).next(clock.millis()).isEmpty()) {
             throw invalid("'cron' never fires, because none of its months has such a day.", "cron");
@@ -219,6 +227,11 @@ public final class ScheduleRules {
         return settings.cron() != null
                 ? null
                 : Quantities.writtenMicros(TimeUnit.MILLISECONDS.toMicros(settings.everyMillis()));
+    }
+
+    /** Returns the expiry as text that {@link #set} accepts, or null if the schedule's jobs never expire. */
+    public static @Nullable String expires(Settings settings) {
+        return JobOptions.NONE.withExpires(settings.expiresMillis()).expiresText();
     }
 
     private static void requireSendable(Settings settings) {

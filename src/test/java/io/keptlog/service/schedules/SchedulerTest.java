@@ -87,13 +87,14 @@ class SchedulerTest {
                         id(0),
                         id(0),
                         "tick",
-                        new ScheduleRules.Written(null, every, null, null, "x", key, Map.of(), null, paused),
+                        new ScheduleRules.Written(
+                                null, every, null, null, "x", key, Map.of(), null, paused, null, false),
                         Declarer.NONE,
                         UserEntry.ROOT_ID);
     }
 
     private void setCron(String cron, String zone) {
-        var written = new ScheduleRules.Written(cron, null, zone, null, "x", null, Map.of(), null, false);
+        var written = new ScheduleRules.Written(cron, null, zone, null, "x", null, Map.of(), null, false, null, false);
         service().set(id(0), id(0), "tick", written, Declarer.NONE, UserEntry.ROOT_ID);
     }
 
@@ -293,7 +294,7 @@ class SchedulerTest {
         server.passes(Duration.between(server.clock.instant(), first.toInstant()));
         ScheduleEntry schedule = topic().schedules().get("tick");
         var formerRules = new ScheduleEntry.Settings(
-                cron, 0, first.getOffset().getId(), null, "x", null, new TreeMap<>(), null, false);
+                cron, 0, first.getOffset().getId(), null, "x", null, new TreeMap<>(), null, false, 0, false);
         long time = server.clock.millis();
         MessageBatch job = JobMessage.of(
                 topic(), new ScheduleEntry("tick", formerRules, 0, schedule.since(), null, 0, List.of()), time, time);
@@ -328,7 +329,7 @@ class SchedulerTest {
     void theRulesOfJavaStandInForAJobThatIsGone() {
         var zone = ZoneId.of("Africa/Casablanca");
         var settings = new ScheduleEntry.Settings(
-                "0 12 * * *", 0, zone.getId(), null, "x", null, new TreeMap<>(), null, false);
+                "0 12 * * *", 0, zone.getId(), null, "x", null, new TreeMap<>(), null, false, 0, false);
         long byJava =
                 ZonedDateTime.of(2026, 11, 30, 12, 0, 0, 0, zone).toInstant().toEpochMilli();
 
@@ -364,7 +365,8 @@ class SchedulerTest {
     @Test
     void aPassOverManySchedulesLetsOtherThreadsUseItsCarrier() {
         int schedules = 50;
-        var leapDay = new ScheduleRules.Written("0 0 29 2 *", null, null, null, "x", null, Map.of(), null, false);
+        var leapDay = new ScheduleRules.Written(
+                "0 0 29 2 *", null, null, null, "x", null, Map.of(), null, false, null, false);
         for (int i = 0; i < schedules; i++) {
             service().set(id(0), id(0), "leap" + i, leapDay, Declarer.NONE, UserEntry.ROOT_ID);
         }
@@ -423,7 +425,8 @@ class SchedulerTest {
     void aClusterStoresNoDeclarerUntilAllItsBrokersAreUpgraded() {
         var cluster = new UpgradingCatalog(server.catalogStore);
         var rules = new ScheduleRules(new FormatGate(cluster), server.clock);
-        var written = new ScheduleRules.Written("@daily", null, null, null, "x", null, Map.of(), null, null);
+        var written =
+                new ScheduleRules.Written("@daily", null, null, null, "x", null, Map.of(), null, null, null, false);
         for (boolean upgrading : List.of(true, false)) {
             cluster.upgrading(upgrading);
             ScheduleEntry entry = rules.set(cluster.state(), topic(), "a", written, Declarer.CODE, UserEntry.ROOT_ID);
@@ -440,8 +443,8 @@ class SchedulerTest {
     void aStoredStepBeyondItsFieldRunsOnAndCanKeepItsExpression() {
         setCron("0 * * * *", "UTC");
         ScheduleEntry old = Objects.requireNonNull(topic().schedules().get("tick"));
-        var settings =
-                new ScheduleEntry.Settings("*/90 * * * *", 0, "UTC", null, "y", null, new TreeMap<>(), null, false);
+        var settings = new ScheduleEntry.Settings(
+                "*/90 * * * *", 0, "UTC", null, "y", null, new TreeMap<>(), null, false, 0, false);
         server.catalogStore.change(state -> new CatalogChange.ScheduleSaved(
                 0,
                 0,
@@ -462,7 +465,7 @@ class SchedulerTest {
         // Earlier releases stored this for 15M.
         Duration every = Duration.ofMinutes(657_504);
         var settings = new ScheduleEntry.Settings(
-                null, every.toMillis(), "UTC", null, "x", null, new TreeMap<>(), null, false);
+                null, every.toMillis(), "UTC", null, "x", null, new TreeMap<>(), null, false, 0, false);
         server.catalogStore.change(state -> new CatalogChange.ScheduleSaved(
                 0,
                 0,

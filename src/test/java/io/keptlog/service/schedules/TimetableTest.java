@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class TimetableTest {
     private static Timetable cron(String text, String zone) {
-        return Timetable.of(new Settings(text, 0, zone, null, "x", null, new TreeMap<>(), null, false));
+        return Timetable.of(new Settings(text, 0, zone, null, "x", null, new TreeMap<>(), null, false, 0, false));
     }
 
     private static long millis(String time) {
