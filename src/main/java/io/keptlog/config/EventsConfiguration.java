@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.config;
 
+import io.keptlog.service.groups.CancelledRepeats;
 import io.keptlog.domain.ServiceObserver;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.http.codec.EventCodec;
@@ -22,7 +23,7 @@ import org.springframework.context.annotation.Import;
 
 /** The services and codecs behind {@code …/events}. */
 @Configuration(proxyBeanMethods = false)
-@Import({EventSendService.class, EventWriter.class, RecordsWriter.class})
+@Import({EventSendService.class, CancelledRepeats.class, EventWriter.class, RecordsWriter.class})
 class EventsConfiguration {
     @Bean
     EventReadService eventReadService(

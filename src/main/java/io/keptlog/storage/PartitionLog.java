@@ -172,8 +172,14 @@ public interface PartitionLog {
      * @param endOffset exclusive
      * @param duplicate the batch was sent before, by its producer or with its idempotency key; the offsets are those of the stored messages
      * @param syncTarget of the log that holds the batch
+     * @param timeMicros the append time, or 0 if it is unknown, as for a duplicate
      */
-    record Appended(long baseOffset, long endOffset, long epoch, boolean duplicate, SyncTarget syncTarget) {
+    record Appended(
+            long baseOffset, long endOffset, long epoch, boolean duplicate, SyncTarget syncTarget, long timeMicros) {
+        public Appended(long baseOffset, long endOffset, long epoch, boolean duplicate, SyncTarget syncTarget) {
+            this(baseOffset, endOffset, epoch, duplicate, syncTarget, 0);
+        }
+
         /** See {@link SyncTarget#awaitReplicated}. */
         public Evidence awaitReplicated(Deadline deadline) {
             return syncTarget.awaitReplicated(endOffset, deadline);

@@ -145,17 +145,9 @@ class IdempotencyKeyTest extends EventsFixture {
     }
 
     @Test
-    void aRequestThatIsNotOneBatchForOnePartitionIsRefusedAndLeavesNoTrace() {
-        once("?key_from=/a", "k", "{\"a\":1}\n{\"a\":1}").refused(400).has("/field", "key_from");
+    void aRequestThatIsNotOneBatchIsRefusedAndLeavesNoTrace() {
         once("", "k", "a\n".repeat(1_000_001)).refused(413);
         once("", "k", "a\n".repeat(900_000)).refused(413);
-        send(
-                        "",
-                        ENVELOPE,
-                        Client.json("{'events': [{'key': 'a', 'text': ''}, {'key': 'b', 'text': ''}]}"),
-                        "Idempotency-Key",
-                        "k")
-                .refused(400);
         send(
                         "?key=a",
                         "",
@@ -170,7 +162,7 @@ class IdempotencyKeyTest extends EventsFixture {
                         "0")
                 .refused(400);
         once("", "", "a").refused(400);
-        once("?key_from=/a", "k", "{\"a\":1}").expect(201).has("/confirmations/0/base_offset", 0);
+        once("?key_from=/a", "k", "{\"a\":1}\n{\"a\":2}").expect(201).has("/confirmations/0/base_offset", 0);
     }
 
     @Test

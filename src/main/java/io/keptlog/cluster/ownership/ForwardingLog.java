@@ -169,7 +169,8 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
                     stored.endOffset(),
                     stored.epoch(),
                     stored.duplicate(),
-                    new ForwardedAppend(stored.evidence()));
+                    new ForwardedAppend(stored.evidence()),
+ stored.timeMicros());
         });
     }
 

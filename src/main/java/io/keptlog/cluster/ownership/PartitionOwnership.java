@@ -133,7 +133,8 @@ public final class PartitionOwnership {
                 stored.endOffset(),
                 stored.epoch(),
                 stored.duplicate(),
-                new LeasedAppend(stored.syncTarget(), brokers, session));
+                new LeasedAppend(stored.syncTarget(), brokers, session),
+ stored.timeMicros());
     }
 
     private CompletableFuture<OwnedPartition> open(String name, PartitionSpec spec) {

@@ -164,6 +164,7 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
                 .setDuplicate(appended.duplicate())
                 .setEvidence(PeerCodec.evidence(appended.awaitReplicated(deadline)))
                 .setPersistedEnd(appended.syncTarget().persistedEnd())
+                .setTimeMicros(appended.timeMicros())
                 .build();
     }
 

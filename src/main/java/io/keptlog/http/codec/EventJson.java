@@ -17,14 +17,10 @@ import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
-import java.time.Instant;
-import java.time.ZoneOffset;
-import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -42,9 +38,6 @@ import tools.jackson.databind.json.JsonMapper;
  * hold: a name that is repeated or not UTF-8. For one reply; not thread-safe.
  */
 final class EventJson {
-    private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern(
-                    "uuuu-MM-dd'T'HH:mm:ss.SSS'Z'", Locale.ROOT)
-            .withZone(ZoneOffset.UTC);
     /** By byte; null for those that stand for themselves. */
     private static final byte[][] ESCAPES = new byte[0x100][];
 
@@ -111,7 +104,7 @@ final class EventJson {
 
     /** Adds a member to an open event. */
     void time(String name, long millis) throws IOException {
-        out.put(",\"" + name + "\":\"" + TIME.format(Instant.ofEpochMilli(millis)) + "\"");
+        out.put(",\"" + name + "\":\"" + EventTime.text(millis) + "\"");
     }
 
     private void describe(int partitionId, long offset, RecordReader message, EventAttributes attributes)
@@ -171,7 +164,7 @@ final class EventJson {
         long millis = TimeUnit.MICROSECONDS.toMillis(micros);
         if (millis != timeMillis) {
             timeMillis = millis;
-            time = TIME.format(Instant.ofEpochMilli(millis));
+            time = EventTime.text(millis);
         }
         return time;
     }

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.send;
 
+import java.util.function.Consumer;
+import java.util.concurrent.TimeUnit;
+import io.keptlog.http.codec.EventTime;
+import io.keptlog.service.send.EventBatches.StoredEvent;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.keptlog.domain.Durability;
@@ -31,7 +35,8 @@ import tools.jackson.databind.util.RawValue;
 /** Writes the reply to a request that has sent messages or events, after the archive has them if the request asks for that. */
 @Component
 public final class Confirmations {
-    private static final int REPLY_CHARS = 320;
+    private static final int REPLY_CHARS = 384;
+    private static final int EVENT_CHARS = 52;
 
     private final ArchiveService archive;
 
@@ -112,11 +117,25 @@ public final class Confirmations {
     }
 
     /**
+     * Describes the single events of a request.
+     *
+     * @param events null unless the request has asked for its ids
+     * @param cancelled the indexes of the repeated events whose jobs are cancelled
+     */
+    record Listing(@Nullable List<StoredEvent> events, List<Integer> cancelled) {
+        static final Listing NONE = new Listing(null, List.of());
+    }
+
+    /**
      * @param receipts one for each partition
      * @param storedLines null when the body was not split into lines
      */
     void replyStored(
-            HttpServletResponse response, List<Receipt> receipts, WriteOptions options, @Nullable Long storedLines)
+            HttpServletResponse response,
+            List<Receipt> receipts,
+            WriteOptions options,
+            @Nullable Long storedLines,
+            Listing listing)
             throws IOException {
         awaitArchive(receipts, options, storedLines);
         requireCompared(receipts, options, storedLines);
@@ -127,6 +146,12 @@ public final class Confirmations {
         }
         if (storedLines != null) {
             json.append(",\"stored_lines\":").append(storedLines.longValue());
+        }
+        if (listing.events != null) {
+            appendEvents(json, listing.events);
+        }
+        if (!listing.cancelled.isEmpty()) {
+            appendArray(json, "cancelled", listing.cancelled, json::append);
         }
         byte[] body = json.append('}').toString().getBytes(US_ASCII);
         boolean duplicate = !receipts.isEmpty();
@@ -141,6 +166,28 @@ public final class Confirmations {
         response.setContentType(MediaType.APPLICATION_JSON_VALUE);
         response.setContentLength(body.length);
         response.getOutputStream().write(body);
+    }
+
+    private static void appendEvents(StringBuilder json, List<StoredEvent> events) {
+        json.ensureCapacity(json.length() + events.size() * EVENT_CHARS);
+        appendArray(json, "message_ids", events, event -> {
+            if (event.id() == null) {
+                json.append("null");
+            } else {
+                json.append('"').append(event.id()).append('"');
+            }
+        });
+        appendArray(json, "partition_ids", events, event -> json.append(event.partitionId()));
+        appendArray(json, "offsets", events, event -> json.append(event.offset()));
+    }
+
+    private static <T> void appendArray(StringBuilder json, String name, List<T> values, Consumer<T> appender) {
+        json.append(",\"").append(name).append("\":[");
+        for (int i = 0; i < values.size(); i++) {
+            json.append(i == 0 ? "" : ",");
+            appender.accept(values.get(i));
+        }
+        json.append(']');
     }
 
     /** The same error, which also lists what was stored. */
@@ -205,6 +252,11 @@ public final class Confirmations {
             json.append(",\"entry_id\":").append(evidence.entryId().longValue());
         }
         appendMessageId(json, receipt);
+        if (receipt.timeMicros() != 0) {
+            json.append(",\"time\":\"")
+                    .append(EventTime.text(TimeUnit.MICROSECONDS.toMillis(receipt.timeMicros())))
+                    .append('"');
+        }
         json.append('}');
     }
 

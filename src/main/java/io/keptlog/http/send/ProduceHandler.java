@@ -93,7 +93,7 @@ class ProduceHandler {
             } else {
                 Receipt receipt =
                         produce.produce(at.stream(), at.topic(), body.partitioning(), batch, options.wanted());
-                confirmations.replyStored(response, List.of(receipt), options, null);
+                confirmations.replyStored(response, List.of(receipt), options, null, Confirmations.Listing.NONE);
             }
         }
     }
@@ -108,7 +108,7 @@ class ProduceHandler {
         if (stored.failure() != null) {
             throw stored.failure();
         } else if (options.waits()) {
-            confirmations.replyStored(response, stored.receipts(), options, lines);
+            confirmations.replyStored(response, stored.receipts(), options, lines, Confirmations.Listing.NONE);
         } else {
             Confirmations.replyAccepted(response, stored.content());
         }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.send;
 
+import io.keptlog.domain.Identifier;
+import io.keptlog.service.groups.CancelledRepeats;
+import io.keptlog.http.send.Confirmations.Listing;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -72,7 +75,9 @@ public class SendEventsHandler {
                     JobOptions.EXPIRES,
                     Mode.UNIQUE.wireName(),
                     Mode.REPLACE.wireName(),
-                    JobOptions.LAST),
+                    JobOptions.LAST,
+                    SendRequest.IDS,
+                    CancelledRepeats.GROUP),
             List.of(
                     KEY,
                     TASK,
@@ -94,13 +99,15 @@ public class SendEventsHandler {
 
     private final EventCodec codec;
     private final EventSendService events;
+    private final CancelledRepeats repeats;
     private final Confirmations confirmations;
     private final BatchSize ofWholeBody;
     private final BatchSize ofAtomicBody;
 
-    SendEventsHandler(EventCodec codec, EventSendService events, Confirmations confirmations, HttpSettings settings) {
+    SendEventsHandler(EventCodec codec, EventSendService events, CancelledRepeats repeats, Confirmations confirmations, HttpSettings settings) {
         this.codec = codec;
         this.events = events;
+        this.repeats = repeats;
         this.confirmations = confirmations;
         this.ofWholeBody = batchSize(BATCH_PER_BODY * settings.requestBodyBytes());
         this.ofAtomicBody = atomicBatchSize(settings);
@@ -146,8 +153,18 @@ public class SendEventsHandler {
                 null,
                 storedTask(form.shared().headers()),
                 form.shared().jobOptions(),
-                WireValues.flag(parameter(request, JobOptions.LAST), JobOptions.LAST));
-        store(send, form, CallerCheck.current()::ifOld, count -> {}, request, response);
+                WireValues.flag(parameter(request, JobOptions.LAST), JobOptions.LAST),
+                WireValues.flag(parameter(request, SendRequest.IDS), SendRequest.IDS));
+        store(send, form, group(request, send, form), CallerCheck.current()::ifOld, count -> {}, request, response);
+    }
+
+    /** Returns the group of which a repeat wants to know whether it has cancelled the jobs. */
+    private static @Nullable Identifier group(HttpServletRequest request, SendRequest send, EventForm form) {
+        String group = parameter(request, CancelledRepeats.GROUP);
+        if (group != null && form.split() != Split.NONE && !send.listsEvents()) {
+            throw refusal(CancelledRepeats.GROUP, "'group' needs a body that is a single event, or ids=true.");
+        }
+        return group == null ? null : Identifier.parse(group, CancelledRepeats.GROUP);
     }
 
     /**
@@ -194,9 +211,10 @@ public class SendEventsHandler {
                 inbox,
                 null,
                 JobOptions.NONE,
+                false,
                 false);
         // Checking an inbox's secret is cheap, so do it before every batch. A revoked inbox then stores nothing more.
-        store(send, form, CallerCheck.current()::now, withoutKey, request, response);
+        store(send, form, null, CallerCheck.current()::now, withoutKey, request, response);
     }
 
     public static boolean hasBody(HttpServletRequest request) {
@@ -214,6 +232,7 @@ public class SendEventsHandler {
     private void store(
             SendRequest send,
             EventForm form,
+            @Nullable Identifier group,
             Runnable check,
             LongConsumer withoutKey,
             HttpServletRequest request,
@@ -240,7 +259,11 @@ public class SendEventsHandler {
             withoutKey.accept(doubts.withoutKey());
             warn(response, doubts, stored.events());
             if (options.waits()) {
-                confirmations.replyStored(response, stored.receipts(), options, lines);
+                List<Integer> cancelled = group == null
+                        ? List.of()
+                        : repeats.cancelled(send.stream(), send.topic(), group, stored.listed());
+                var listing = new Listing(send.listsEvents() ? stored.listed() : null, cancelled);
+                confirmations.replyStored(response, stored.receipts(), options, lines, listing);
             } else {
                 Confirmations.replyAccepted(response, stored.content());
             }

@@ -42,6 +42,13 @@ import org.jspecify.annotations.Nullable;
  * not grow with their number. Not thread-safe.
  */
 public final class EventBatches implements EventSink, AutoCloseable {
+    /** A receipt lists at most this many events. */
+    public static final int LISTED_MAX = 100_000;
+    /** About what an event takes in that list and in the reply. */
+    private static final long LISTED_BYTES = 256;
+
+    private static final int RESERVED_AT_ONCE = 256;
+
     private static final int NO_KEY = -1;
 
     private final TopicEntry topic;
@@ -81,8 +88,12 @@ public final class EventBatches implements EventSink, AutoCloseable {
 
     private long added;
 
-    /** The id of the first event. */
-    private @Nullable UUID firstId;
+    /** The id of the first event, and those of all others if the request lists them. */
+    private final List<UUID> ids = new ArrayList<>(1);
+    /** The partition of each event, if a request with an idempotency key may have several. */
+    private int @Nullable [] partitions;
+
+    private boolean finished;
 
     /** The time from which the delays of the batch that is being collected count; null until an event needs it. */
     private @Nullable Instant now;
@@ -218,13 +229,26 @@ public final class EventBatches implements EventSink, AutoCloseable {
         } else {
             encode(builder, payload, from, length, idHigh, idLow);
         }
-        if (added++ == 0) {
-            firstId = new UUID(idHigh, idLow);
+        if (added++ == 0 || request.listsEvents()) {
+            list(new UUID(idHigh, idLow));
         }
         if (idOfNext != null) {
             identify(idOfNext, payload, from, length);
             idOfNext = null;
             flush(builder);
+        }
+    }
+
+    private void list(UUID eventId) {
+        if (ids.size() == LISTED_MAX) {
+            throw new KeptlogException(
+                    ErrorCode.PAYLOAD_TOO_LARGE,
+                    "With 'ids', a request can have at most " + LISTED_MAX + " events. Send fewer events at once.",
+                    SendRequest.IDS);
+        }
+        ids.add(eventId);
+        if (ids.size() % RESERVED_AT_ONCE == 0) {
+            memory.accept(RESERVED_AT_ONCE * LISTED_BYTES);
         }
     }
 
@@ -344,7 +368,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
             memory.accept(all.bodyLength());
             ofOnePartition = builders.apply(0);
             var shares = new PartitionShares(appends, all, sentKey, retraced, ofOnePartition);
-            appends.split(() -> shares.store(topic, Micros.now(clock), request.last()));
+            appends.split(() -> partitions = shares.store(topic, Micros.now(clock), request.last()));
             return;
         }
         byte[] routingKey = Objects.requireNonNullElse(attributes.key(), sentKey);
@@ -403,16 +427,18 @@ public final class EventBatches implements EventSink, AutoCloseable {
         if (collected != null && count > 0) {
             flush(collected);
         }
+        finished = true;
     }
 
     /**
      * Waits until what was appended is as durable as requested. Call it once, also after a failure. If the request had a
-     * single event, its receipt has the event's id.
+     * single event or lists its events, the result has their ids and their time.
      */
     public Stored await() {
         Stored stored = appends.await();
-        return added == 1 && stored.receipts().size() == 1
-                ? appends.withMessageId(stored, Objects.requireNonNull(firstId))
+        boolean listed = added == 1 || (request.listsEvents() && finished);
+        return listed && stored.failure() == null && !stored.receipts().isEmpty()
+                ? appends.withEvents(stored, ids, partitions)
                 : stored;
     }
 
@@ -423,8 +449,20 @@ public final class EventBatches implements EventSink, AutoCloseable {
      * @param events how many were appended, up to the first that may be missing
      * @param content how repeated messages of an idempotent producer compare with the stored ones
      * @param failure why a partition that was written has no receipt
+     * @param listed the events in the order of the request, if it has a single one or lists them; otherwise empty
      */
-    public record Stored(List<Receipt> receipts, long events, Content content, @Nullable KeptlogException failure) {}
+    public record Stored(
+            List<Receipt> receipts,
+            long events,
+            Content content,
+            @Nullable KeptlogException failure,
+            List<StoredEvent> listed) {}
+
+    /**
+     * @param id null if the event is a repeat, and the stored one is gone
+     * @param isRepeat whether an earlier request has stored the event
+     */
+    public record StoredEvent(@Nullable UUID id, int partitionId, long offset, boolean isRepeat) {}
 
     @Override
     public void close() {

@@ -45,6 +45,7 @@ public final class EventSendService {
      * @param task the value of the task's header, if the request gives it to all events. A repeat must have the same
      * @param jobOptions those that the request gives to all events, which a repeat must have too
      * @param last whether the last event waits for all others. It needs an idempotency key
+     * @param listsEvents whether the receipt has the id and the position of each event. It needs such a key too
      */
     public record SendRequest(
             Identifier stream,
@@ -57,14 +58,22 @@ public final class EventSendService {
             @Nullable String inbox,
             byte @Nullable [] task,
             JobOptions jobOptions,
-            boolean last) {
+            boolean last,
+            boolean listsEvents) {
+        public static final String IDS = "ids";
+
         /** @throws KeptlogException BAD_REQUEST */
         public SendRequest {
-            if (last && idempotencyKey == null) {
+            if ((last || listsEvents) && idempotencyKey == null) {
+                String field = last ? JobOptions.LAST : IDS;
                 throw new KeptlogException(
                         ErrorCode.BAD_REQUEST,
-                        "'last' needs the header Idempotency-Key, which makes the request one atomic batch.",
-                        JobOptions.LAST);
+                        "'" + field + "' needs the header Idempotency-Key, which makes the request one batch.",
+                        field);
+            }
+            if (listsEvents && !options.waits()) {
+                throw new KeptlogException(
+                        ErrorCode.BAD_REQUEST, "'ids' cannot be combined with ack=none, which has no receipt.", IDS);
             }
         }
 
@@ -75,7 +84,7 @@ public final class EventSendService {
                 WriteOptions options,
                 BatchSize size,
                 byte @Nullable [] idempotencyKey) {
-            this(stream, topic, partitioning, options, size, idempotencyKey, null, null, null, JobOptions.NONE, false);
+            this(stream, topic, partitioning, options, size, idempotencyKey, null, null, null, JobOptions.NONE, false, false);
         }
     }
 

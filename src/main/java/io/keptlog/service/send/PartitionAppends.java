@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.send;
 
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import io.keptlog.service.send.EventBatches.StoredEvent;
 import com.google.common.collect.Lists;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
@@ -338,27 +342,67 @@ public final class PartitionAppends {
                 }
             }
         }
-        return new Stored(receipts, beforeSplit == null ? events : beforeSplit, content, failure);
+        return new Stored(receipts, beforeSplit == null ? events : beforeSplit, content, failure, List.of());
     }
 
     /**
-     * Adds the event's id to the only receipt of a request that had a single event.
+     * Adds the id and the position of each event to what was stored. Call it only if each partition has got one batch.
      *
-     * @param sentId the id that the event had in this request. A repeat gets that of the stored event instead
+     * @param sentIds the ids that the events had in this request. A repeat gets those of the stored events instead
+     * @param partitions the partition of each event, or null if all share one
      */
-    Stored withMessageId(Stored stored, UUID sentId) {
-        Receipt receipt = stored.receipts().getFirst();
+    Stored withEvents(Stored stored, List<UUID> sentIds, int @Nullable [] partitions) {
+        Map<Integer, Placing> placings = new HashMap<>();
         try {
-            UUID id =
-                    receipt.duplicate() ? produce.storedId(written.firstEntry().getValue().last) : sentId;
-            return new Stored(List.of(receipt.withMessageId(id)), stored.events(), stored.content(), null);
+            written.forEach((partition, one) -> placings.put(partition, new Placing(one.last)));
         } catch (KeptlogException e) {
             // A receipt without an id would tell the sender that its event is gone.
             var failure = new KeptlogException(
                     ErrorCode.PRODUCE_TIMEOUT,
                     "The event was stored by an earlier request, but its id cannot be read now. Repeat the request. The cause: "
                             + e.reason());
-            return new Stored(stored.receipts(), stored.events(), stored.content(), failure);
+            return new Stored(stored.receipts(), stored.events(), stored.content(), failure, List.of());
+        }
+        List<StoredEvent> listed = new ArrayList<>(sentIds.size());
+        for (int i = 0; i < sentIds.size(); i++) {
+            int partition = partitions == null ? written.firstKey() : partitions[i];
+            listed.add(Objects.requireNonNull(placings.get(partition)).next(sentIds.get(i)));
+        }
+        UUID onlyId = listed.size() == 1 ? listed.getFirst().id() : null;
+        List<Receipt> receipts = new ArrayList<>(placings.size());
+        for (Receipt receipt : stored.receipts()) {
+            Placing placing = Objects.requireNonNull(placings.get(receipt.partition().partitionId()));
+            receipts.add(receipt.with(onlyId, placing.timeMicros));
+        }
+        return new Stored(receipts, stored.events(), stored.content(), null, listed);
+    }
+
+    /** Gives the events of one partition's batch their offsets and ids, one after the other. */
+    private final class Placing {
+        private final Pending batch;
+        /** The ids of a repeated batch, by offset. */
+        private final Map<Long, UUID> storedIds = new HashMap<>();
+
+        private long timeMicros;
+        private long offset;
+
+        Placing(Pending batch) {
+            this.batch = batch;
+            this.offset = batch.baseOffset();
+            this.timeMicros = batch.appended().timeMicros();
+            // For an idempotent producer, the log may know only a longer range, which also has other messages.
+            boolean exact = options.producer() == null || batch.appended().endOffset() == offset + 1;
+            if (batch.duplicate() && exact) {
+                produce.forEachRepeated(batch, event -> {
+                    storedIds.put(event.offset(), new UUID(event.idHigh(), event.idLow()));
+                    timeMicros = event.timestampMicros();
+                });
+            }
+        }
+
+        StoredEvent next(UUID sentId) {
+            UUID id = batch.duplicate() ? storedIds.get(offset) : sentId;
+            return new StoredEvent(id, batch.route().partition().ref().partitionId(), offset++, batch.duplicate());
         }
     }
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.send;
 
+import java.util.function.Consumer;
+import io.keptlog.domain.message.RecordReader;
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import io.keptlog.domain.ConsumerKey;
@@ -351,26 +353,25 @@ public final class ProduceService {
     }
 
     /**
-     * Reads the id of the message that a request with a single message has repeated. Call it after {@link #await}.
+     * Visits the stored messages that a request has repeated, except those that are deleted or damaged. Call it after
+     * {@link #await}.
      *
-     * @return null if that message is deleted or damaged, or if the log only knows a longer range that contains it
      * @throws KeptlogException the partition cannot be read now
      */
-    @Nullable
-    UUID storedId(Pending repeat) {
-        long offset = repeat.baseOffset();
-        if (repeat.appended().endOffset() != offset + 1) {
-            return null;
-        }
+    void forEachRepeated(Pending repeat, Consumer<RecordReader> visitor) {
         try {
             PartitionLog log =
                     openLogs.require(repeat.route().partition(), writeDeadline(), ErrorCode.PARTITION_READ_TIMEOUT);
-            return RepeatedMessages.idAt(offset, log, () -> openLogs.carryLog(catalog, log.spec()));
+            RepeatedMessages.forEachStored(
+                    repeat.baseOffset(),
+                    repeat.appended().endOffset(),
+                    log,
+                    () -> openLogs.carryLog(catalog, log.spec()),
+                    visitor);
         } catch (KeptlogException e) {
-            if (e.code() == ErrorCode.PARTITION_DAMAGED || e.code() == ErrorCode.PARTITION_NOT_FOUND) {
-                return null;
+            if (e.code() != ErrorCode.PARTITION_DAMAGED && e.code() != ErrorCode.PARTITION_NOT_FOUND) {
+                throw e;
             }
-            throw e;
         }
     }
 
@@ -411,7 +412,8 @@ public final class ProduceService {
                 pending.appended().syncTarget().persistedEnd(),
                 pending.duplicate(),
                 pending.content(),
-                null);
+                null,
+                0);
     }
 
     /**
@@ -423,6 +425,7 @@ public final class ProduceService {
      * @param persistedEndOffset everything in the partition before this offset was on stable storage when the receipt was made
      * @param duplicate whether the messages had already been stored; the offsets are those of the stored messages
      * @param messageId the id of a single event; null for other requests, and for a repeat whose event is gone
+     * @param timeMicros the append time, if the request has a single event or lists its events; otherwise 0
      */
     public record Receipt(
             PartitionRef partition,
@@ -435,7 +438,8 @@ public final class ProduceService {
             long persistedEndOffset,
             boolean duplicate,
             Content content,
-            @Nullable UUID messageId) {
+            @Nullable UUID messageId,
+ long timeMicros) {
         /**
          * The receipt for a request of several batches, made from that of the last one.
          *
@@ -454,10 +458,11 @@ public final class ProduceService {
                     persistedEndOffset,
                     allDuplicates,
                     content,
-                    messageId);
+                    messageId,
+                    timeMicros);
         }
 
-        Receipt withMessageId(@Nullable UUID id) {
+        Receipt with(@Nullable UUID id, long appendMicros) {
             return new Receipt(
                     partition,
                     incarnation,
@@ -469,7 +474,8 @@ public final class ProduceService {
                     persistedEndOffset,
                     duplicate,
                     content,
-                    id);
+                    id,
+                    appendMicros);
         }
     }
 

@@ -13,8 +13,8 @@ import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.carry.CarryLog;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
-import java.util.UUID;
-import java.util.concurrent.atomic.AtomicReference;
+import java.util.BitSet;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -76,27 +76,36 @@ final class RepeatedMessages {
     }
 
     /**
-     * Returns the id of the message at an offset, or null if it is deleted.
+     * Visits the messages between two offsets that are not deleted, in no certain order.
      *
+     * @param endOffset exclusive; everything before it must be visible
      * @param carried supplies the log that keeps waiting jobs after retention, or null if the partition has none
      * @throws io.keptlog.domain.KeptlogException what a read throws
      */
-    static @Nullable UUID idAt(long offset, PartitionLog log, Supplier<@Nullable CarryLog> carried) {
-        try (Slice slice = log.read(offset, 1, READ_BYTES, Visibility.TOPIC)) {
-            for (RecordRun run : slice.runs()) {
-                var stored = new RecordReader(run);
-                if (stored.next() && stored.offset() == offset) {
-                    return new UUID(stored.idHigh(), stored.idLow());
+    static void forEachStored(
+            long baseOffset,
+            long endOffset,
+            PartitionLog log,
+            Supplier<@Nullable CarryLog> carried,
+            Consumer<RecordReader> visitor) {
+        var seen = new BitSet();
+        for (long next = baseOffset; next < endOffset; ) {
+            int count = (int) Math.min(endOffset - next, Limits.POLL_COUNT_MAX);
+            try (Slice slice = log.read(next, count, READ_BYTES, Visibility.TOPIC)) {
+                for (RecordRun run : slice.runs()) {
+                    var stored = new RecordReader(run);
+                    while (stored.next() && stored.offset() < endOffset) {
+                        seen.set((int) (stored.offset() - baseOffset));
+                        visitor.accept(stored);
+                    }
                 }
+                next = slice.nextOffset() > next ? slice.nextOffset() : endOffset;
             }
         }
-        CarryLog carry = carried.get();
-        var id = new AtomicReference<UUID>();
-        for (long next = offset; carry != null && next <= offset; ) {
-            next = carry.readSome(
-                    offset, offset + 1, found -> found == offset, job -> id.set(new UUID(job.idHigh(), job.idLow())));
+        CarryLog carry = seen.cardinality() < endOffset - baseOffset ? carried.get() : null;
+        for (long next = baseOffset; carry != null && next < endOffset; ) {
+            next = carry.readSome(next, endOffset, offset -> !seen.get((int) (offset - baseOffset)), visitor::accept);
         }
-        return id.get();
     }
 
     static RecordReader reader(MessageBatch batch) {

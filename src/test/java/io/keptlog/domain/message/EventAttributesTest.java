@@ -83,6 +83,29 @@ class EventAttributesTest {
     }
 
     @Test
+    void onlyTheServerWritesJobOptionsAndACopyLosesThem() {
+        var named = JobOptions.NONE.withName(new JobOptions.Name("größe", JobOptions.Mode.REPLACE));
+        var others = new EventAttributes(new byte[] {8}, "text/plain", List.of(header("a", "b")), 5_000);
+        for (JobOptions options : List.of(named, named.withExpires(70), JobOptions.NONE.asLastOf(0))) {
+            for (EventAttributes rest : List.of(EventAttributes.NONE, others)) {
+                EventAttributes all = rest.withJobOptions(options);
+                var builder = new BatchBuilder(new BufferPool(), 0);
+                builder.begin();
+                builder.end(0, 1, 0);
+                builder.replaceLastAttributes(0, all);
+
+                RecordReader reader = first(builder);
+                assertThat(StoredMessage.crcMatches(reader)).isTrue();
+                assertThat(reader.jobOptions()).isEqualTo(options);
+                assertThat(reader.attributes().encode()).isEqualTo(all.encode());
+                assertThat(reader.isFor(3)).isTrue();
+                Refusal.expect(ErrorCode.INVALID_FORMAT, () -> EventAttributes.ofSent(all.encode(), 0, all.storedLength()));
+                assertThat(all.withRouting(new Routing.Recipient(1)).jobOptions()).isEqualTo(JobOptions.NONE);
+            }
+        }
+    }
+
+    @Test
     void longerValuesAreRefused() {
         byte[] most = new byte[EventAttributes.VALUE_MAX_BYTES];
         Refusal.expect(
