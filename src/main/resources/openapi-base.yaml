@@ -384,9 +384,15 @@ paths:
         - {name: follows, in: query, description: "The idempotent producer's previous request is still under way. This one waits up to 1 s for it, and is stored only behind it. Needs partition_id. With split=batches, it instead lets a producer have several batches with idempotency keys, which are stored in their order.", schema: {type: boolean}}
         - {name: deliver_at, in: query, description: "No group gets the events before this RFC 3339 time, at most 366 days ahead.", schema: {type: string}}
         - {name: deliver_after, in: query, description: "The same as a duration from now, such as 15m.", schema: {type: string}}
+        - {name: expires, in: query, description: "A job that has not begun this long after it was due is skipped. A duration such as 10m, up to 366 days.", schema: {type: string}}
+        - {name: unique, in: query, description: "A name of 1 to 255 bytes. The job is skipped if one of the same task and name still waits. Without a key, the name is also the key.", schema: {type: string}}
+        - {name: replace, in: query, description: "The same, but the older job is skipped.", schema: {type: string}}
+        - {name: last, in: query, description: "The last event waits until all others have ended, of which there can be 10,000. Needs Idempotency-Key and a single partition.", schema: {type: boolean}}
+        - {name: ids, in: query, description: "The receipt lists each event's id, partition and offset. Needs Idempotency-Key, and at most 100,000 events.", schema: {type: boolean}}
+        - {name: group, in: query, description: "The receipt of a repeat lists the jobs that are cancelled in this group. Needs a single event, or ids.", schema: {type: string}}
         - name: Idempotency-Key
           in: header
-          description: Within the topic's idempotency_window, the same key with the same body and task stores nothing and gets the first receipt. Trace headers may differ. X-Idempotency-Key works too.
+          description: Within the topic's idempotency_window, the same key with the same body, task and job options stores nothing and gets the first receipt. Trace headers may differ. X-Idempotency-Key works too.
           schema: {type: string}
         - {name: Keptlog-Key, in: header, description: The same as key., schema: {type: string}}
         - {name: Keptlog-Task, in: header, description: "The same as task, in UTF-8.", schema: {type: string}}
@@ -987,13 +993,26 @@ components:
         cursor: {type: string, description: Continues behind this reply.}
     Event:
       type: object
-      description: It has exactly one of data, text and base64. When it is sent, partition_id, offset and time are ignored.
+      description: It has exactly one of data, text and base64. When it is sent, partition_id, offset, time and job_options are ignored.
       properties:
         partition_id: {type: integer, format: int32, example: 0}
         offset: {type: integer, format: int64, example: 7}
         id: {type: string, example: "42", description: The message id as a decimal number.}
         time: {type: string, format: date-time, description: Time of the append.}
         deliver_at: {type: string, format: date-time, description: No group gets the event before this time.}
+        task: {type: string, description: "The name of the task that the event calls. A read shows it as the header keptlog-task."}
+        deliver_after: {type: string, description: "Only in a send: a duration from now, in place of deliver_at."}
+        expires: {type: string, description: "Only in a send: like the parameter of this name."}
+        unique: {type: string, description: "Only in a send: like the parameter of this name."}
+        replace: {type: string, description: "Only in a send: like the parameter of this name."}
+        job_options:
+          type: object
+          description: The options with which the job was sent. A copy of the event has none.
+          properties:
+            expires: {type: string, example: 10m}
+            unique: {type: string, example: doc-7}
+            replace: {type: string}
+            batch_jobs: {type: integer, format: int32, description: "Only for the last job of a batch: the number of its other jobs, which have the offsets before it."}
         key: {$ref: "#/components/schemas/EventValue"}
         content_type: {type: string, example: application/json}
         headers: {type: object}
@@ -1128,6 +1147,13 @@ components:
       properties:
         confirmations: {type: array, items: {$ref: "#/components/schemas/Confirmation"}}
         message_id: {type: [string, "null"], format: uuid, description: "Only for a request with a single event: the same id as in its confirmation."}
+        message_ids:
+          type: array
+          description: "Only with ids: each event's id, in the order of the request. A repeat has null for an event that is gone."
+          items: {type: [string, "null"], format: uuid}
+        partition_ids: {type: array, description: "Only with ids: each event's partition.", items: {type: integer, format: int32}}
+        offsets: {type: array, description: "Only with ids: each event's offset.", items: {type: integer, format: int64}}
+        cancelled: {type: array, description: "Only for a repeat with group: the indexes of the events whose jobs were cancelled, if there are any.", items: {type: integer, format: int32}}
         stored_lines:
           type: [integer, "null"]
           format: int64
@@ -1173,6 +1199,7 @@ components:
           type: [string, "null"]
           format: uuid
           description: Only for a request with a single event. A repeat has the id of the stored event, or none if that event is gone.
+        time: {type: string, format: date-time, description: "Only for a single event or with ids: the time of the append. A repeat lacks it if its events are gone."}
         ledger_id: {type: [integer, "null"], format: int64, description: Only in a cluster.}
         entry_id: {type: [integer, "null"], format: int64, description: Only in a cluster.}
   responses:

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.config;
 
-import io.keptlog.service.groups.CancelledRepeats;
 import io.keptlog.domain.ServiceObserver;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.http.codec.EventCodec;
@@ -10,6 +9,7 @@ import io.keptlog.http.codec.RecordsWriter;
 import io.keptlog.metrics.IdempotencyMeters;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.WaitingClients;
+import io.keptlog.service.groups.CancelledRepeats;
 import io.keptlog.service.read.EventReadService;
 import io.keptlog.service.send.EventSendService;
 import io.keptlog.settings.KeptlogProperties;

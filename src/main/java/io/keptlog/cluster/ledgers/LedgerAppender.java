@@ -215,7 +215,13 @@ final class LedgerAppender implements AddEntryCallback {
                     }
                 }
                 long baseOffset = frame.baseOffset() + submission.messagesBefore();
-                return new Appended(baseOffset, baseOffset + wanted.count(), epoch, false, log.apply(frame.position()), frame.header().appendTimeMicros());
+                return new Appended(
+                        baseOffset,
+                        baseOffset + wanted.count(),
+                        epoch,
+                        false,
+                        log.apply(frame.position()),
+                        frame.header().appendTimeMicros());
             }
             if (batch.idempotencyKey() != null && old.isDuplicate() && isLost.test(old.baseOffset())) {
                 lost = old;

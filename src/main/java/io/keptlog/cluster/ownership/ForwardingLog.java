@@ -170,7 +170,7 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
                     stored.epoch(),
                     stored.duplicate(),
                     new ForwardedAppend(stored.evidence()),
- stored.timeMicros());
+                    stored.timeMicros());
         });
     }
 

@@ -134,7 +134,7 @@ public final class PartitionOwnership {
                 stored.epoch(),
                 stored.duplicate(),
                 new LeasedAppend(stored.syncTarget(), brokers, session),
- stored.timeMicros());
+                stored.timeMicros());
     }
 
     private CompletableFuture<OwnedPartition> open(String name, PartitionSpec spec) {

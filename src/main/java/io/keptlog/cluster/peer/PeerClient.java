@@ -207,7 +207,13 @@ public final class PeerClient implements AutoCloseable {
 
     /** The owner's answer to an append, after the ack quorum has confirmed it. */
     public record Stored(
-            long baseOffset, long endOffset, long epoch, boolean duplicate, Evidence evidence, long persistedEnd, long timeMicros) {}
+            long baseOffset,
+            long endOffset,
+            long epoch,
+            boolean duplicate,
+            Evidence evidence,
+            long persistedEnd,
+            long timeMicros) {}
 
     /** @param lookupRevision an owner with a newer catalog refuses; see {@link PeerService#isNewerCatalog} */
     public Stored append(
@@ -223,7 +229,7 @@ public final class PeerClient implements AutoCloseable {
                 reply.getDuplicate(),
                 PeerCodec.evidence(reply.getEvidence()),
                 reply.getPersistedEnd(),
- reply.getTimeMicros());
+                reply.getTimeMicros());
     }
 
     /** Waits until everything before the offset is confirmed by the ack quorum. */

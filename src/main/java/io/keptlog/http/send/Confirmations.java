@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.send;
 
-import java.util.function.Consumer;
-import java.util.concurrent.TimeUnit;
-import io.keptlog.http.codec.EventTime;
-import io.keptlog.service.send.EventBatches.StoredEvent;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.keptlog.domain.Durability;
@@ -14,9 +10,11 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.http.WireValues;
+import io.keptlog.http.codec.EventTime;
 import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.send.EventBatches.Stored;
+import io.keptlog.service.send.EventBatches.StoredEvent;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.send.ProduceService.Content;
 import io.keptlog.service.send.ProduceService.Receipt;
@@ -26,6 +24,8 @@ import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.MediaType;

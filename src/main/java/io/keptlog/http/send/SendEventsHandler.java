@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.send;
 
-import io.keptlog.domain.Identifier;
-import io.keptlog.service.groups.CancelledRepeats;
-import io.keptlog.http.send.Confirmations.Listing;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.base.Utf8;
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.StoredCompression;
@@ -30,6 +28,8 @@ import io.keptlog.http.edge.MessageBody;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.http.headers.Warning;
+import io.keptlog.http.send.Confirmations.Listing;
+import io.keptlog.service.groups.CancelledRepeats;
 import io.keptlog.service.send.DeliveryTime;
 import io.keptlog.service.send.EventBatches;
 import io.keptlog.service.send.EventBatches.Stored;
@@ -104,7 +104,12 @@ public class SendEventsHandler {
     private final BatchSize ofWholeBody;
     private final BatchSize ofAtomicBody;
 
-    SendEventsHandler(EventCodec codec, EventSendService events, CancelledRepeats repeats, Confirmations confirmations, HttpSettings settings) {
+    SendEventsHandler(
+            EventCodec codec,
+            EventSendService events,
+            CancelledRepeats repeats,
+            Confirmations confirmations,
+            HttpSettings settings) {
         this.codec = codec;
         this.events = events;
         this.repeats = repeats;

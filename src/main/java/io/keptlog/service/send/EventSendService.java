@@ -84,7 +84,19 @@ public final class EventSendService {
                 WriteOptions options,
                 BatchSize size,
                 byte @Nullable [] idempotencyKey) {
-            this(stream, topic, partitioning, options, size, idempotencyKey, null, null, null, JobOptions.NONE, false, false);
+            this(
+                    stream,
+                    topic,
+                    partitioning,
+                    options,
+                    size,
+                    idempotencyKey,
+                    null,
+                    null,
+                    null,
+                    JobOptions.NONE,
+                    false,
+                    false);
         }
     }
 

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.send;
 
-import java.util.HashMap;
-import java.util.Map;
-import java.util.Objects;
-import io.keptlog.service.send.EventBatches.StoredEvent;
 import com.google.common.collect.Lists;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
@@ -19,6 +15,7 @@ import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.send.EventBatches.Stored;
+import io.keptlog.service.send.EventBatches.StoredEvent;
 import io.keptlog.service.send.ProduceService.Content;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.service.send.ProduceService.Pending;
@@ -26,8 +23,11 @@ import io.keptlog.service.send.ProduceService.Receipt;
 import io.keptlog.service.send.ProduceService.Route;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -371,7 +371,8 @@ public final class PartitionAppends {
         UUID onlyId = listed.size() == 1 ? listed.getFirst().id() : null;
         List<Receipt> receipts = new ArrayList<>(placings.size());
         for (Receipt receipt : stored.receipts()) {
-            Placing placing = Objects.requireNonNull(placings.get(receipt.partition().partitionId()));
+            Placing placing =
+                    Objects.requireNonNull(placings.get(receipt.partition().partitionId()));
             receipts.add(receipt.with(onlyId, placing.timeMicros));
         }
         return new Stored(receipts, stored.events(), stored.content(), null, listed);

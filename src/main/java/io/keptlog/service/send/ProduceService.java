@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.send;
 
-import java.util.function.Consumer;
-import io.keptlog.domain.message.RecordReader;
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import io.keptlog.domain.ConsumerKey;
@@ -19,6 +17,7 @@ import io.keptlog.domain.ServiceObserver;
 import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.RecordReader;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
@@ -32,6 +31,7 @@ import java.time.Duration;
 import java.util.Locale;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -439,7 +439,7 @@ public final class ProduceService {
             boolean duplicate,
             Content content,
             @Nullable UUID messageId,
- long timeMicros) {
+            long timeMicros) {
         /**
          * The receipt for a request of several batches, made from that of the last one.
          *

@@ -216,7 +216,8 @@ final class LogAppender implements SyncTarget {
         producers.appended(after);
         space.written(after);
         requestSyncs(after);
-        return new Appended(header.baseOffset(), header.endOffset(), header.epoch(), false, this, header.appendTimeMicros());
+        return new Appended(
+                header.baseOffset(), header.endOffset(), header.epoch(), false, this, header.appendTimeMicros());
     }
 
     private void requestSyncs(Tail tail) {

@@ -99,8 +99,10 @@ class EventAttributesTest {
                 assertThat(reader.jobOptions()).isEqualTo(options);
                 assertThat(reader.attributes().encode()).isEqualTo(all.encode());
                 assertThat(reader.isFor(3)).isTrue();
-                Refusal.expect(ErrorCode.INVALID_FORMAT, () -> EventAttributes.ofSent(all.encode(), 0, all.storedLength()));
-                assertThat(all.withRouting(new Routing.Recipient(1)).jobOptions()).isEqualTo(JobOptions.NONE);
+                Refusal.expect(
+                        ErrorCode.INVALID_FORMAT, () -> EventAttributes.ofSent(all.encode(), 0, all.storedLength()));
+                assertThat(all.withRouting(new Routing.Recipient(1)).jobOptions())
+                        .isEqualTo(JobOptions.NONE);
             }
         }
     }

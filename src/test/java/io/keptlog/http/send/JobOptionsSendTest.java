@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.send;
 
-import java.util.ArrayList;
-import java.math.BigInteger;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.http.ServerTest;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
+import java.math.BigInteger;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -78,7 +78,8 @@ class JobOptionsSendTest {
                 .has("/events/1/headers/keptlog-task", "usual")
                 .has("/events/1/key", "acme")
                 .has("/events/3/key", "all");
-        assertThat(read.at("/events").valueStream().map(event -> event.path("job_options").toString()))
+        assertThat(read.at("/events").valueStream().map(event -> event.path("job_options")
+                        .toString()))
                 .containsExactly(
                         "{\"expires\":\"90s\",\"unique\":\"größe\"}",
                         "{\"replace\":\"b\"}",
