@@ -3,6 +3,7 @@ package io.keptlog.claims;
 
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions.Order;
+import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.ResultLoss;
 import io.keptlog.storage.results.ResultIndex;
@@ -206,6 +207,15 @@ sealed interface Change {
 
     /** Replaces the group's last loss of results. It exists only from {@link io.keptlog.storage.Format#MANAGE_JOBS} on. */
     record ResultsLost(ResultLoss loss) implements Change {}
+
+    /**
+     * Some last jobs begin to wait for their batches, and others stop. Last jobs exist only from
+     * {@link io.keptlog.storage.Format#MANAGE_JOBS} on, and so do this change and the next one.
+     */
+    record Holds(OffsetRanges held, OffsetRanges freed, long wallMillis) implements Derived {}
+
+    /** The last jobs note this end for the unfinished jobs of their batches among these offsets. Their {@link Finished} follows. */
+    record EndsInBatches(OffsetRanges offsets, JobEnd end) implements Change {}
 
     /** These running jobs are cancelled. Each ends as skipped when it stops running, unless its worker finishes it. */
     record Cancelled(OffsetRanges offsets) implements Change {}

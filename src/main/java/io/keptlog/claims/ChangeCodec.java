@@ -73,6 +73,8 @@ import java.util.TreeMap;
  * 35 dropped    offsets
  * 36 lost       the time of the last loss of results, and the number of its {@link ResultLoss.Cause}
  * 37 chained    the order: 0 key, 1 partition, 2 none
+ * 45 holds      the offsets of the last jobs that are held, those of the ones that are freed, time
+ * 46 batch ends offsets, the number of their {@link JobEnd}
  * </pre>
  */
 final class ChangeCodec {
@@ -110,6 +112,8 @@ final class ChangeCodec {
     private static final int RESULTS_DROPPED_RANGES = 35;
     private static final int RESULTS_LOST = 36;
     private static final int CHAINED = 37;
+    private static final int HOLDS = 45;
+    private static final int ENDS_IN_BATCHES = 46;
     private static final int BUFFER_BYTES = 128;
     private static final List<Order> ORDERS = List.of(Order.KEY, Order.PARTITION, Order.NONE);
     private static final List<Status> STATUSES = List.of(Status.ENDED, Status.OPEN, Status.PREFETCHED);
@@ -278,6 +282,17 @@ final class ChangeCodec {
                 out.writeUInt32NoTag(RESULTS_LOST);
                 out.writeUInt64NoTag(c.loss().millis());
                 out.writeUInt32NoTag(CAUSES.indexOf(c.loss().cause()));
+            }
+            case Change.Holds c -> {
+                out.writeUInt32NoTag(HOLDS);
+                write(out, c.held());
+                write(out, c.freed());
+                out.writeUInt64NoTag(c.wallMillis());
+            }
+            case Change.EndsInBatches c -> {
+                out.writeUInt32NoTag(ENDS_IN_BATCHES);
+                write(out, c.offsets());
+                out.writeUInt32NoTag(c.end().stored());
             }
             case Change.Cancelled c -> {
                 out.writeUInt32NoTag(CANCELLED);
@@ -516,6 +531,8 @@ final class ChangeCodec {
             case RESULTS_DROPPED_RANGES -> new Change.ResultsDropped(offsets(in));
             case RESULTS_LOST -> new Change.ResultsLost(new ResultLoss(in.readUInt64(), CAUSES.get(in.readUInt32())));
             case STAY_SKIPPED -> new Change.StaySkipped(in.readUInt64(), offsets(in));
+            case HOLDS -> new Change.Holds(offsets(in), offsets(in), in.readUInt64());
+            case ENDS_IN_BATCHES -> new Change.EndsInBatches(offsets(in), JobEnd.ofStored(in.readUInt32()));
             case CANCELLED -> new Change.Cancelled(offsets(in));
             case KEYS_DELIVERED -> keysDelivered(in);
             case DELIVERED -> new Change.Delivered(in.readUInt64(), in.readUInt64(), in.readUInt64());

@@ -153,6 +153,12 @@ final class ClaimMachine {
         state.claims.forgetOld(now.millis());
         progress.forgetStopped(window);
         queue.reviveIfUnlimited(options);
+        checkBatches();
+    }
+
+    /** Brings the last jobs up to date with their batches. See {@link BatchHolds} for when this must be called. */
+    void checkBatches() {
+        window.holds.check(changes);
     }
 
     private void ageDeliveries(long clockSetByMillis) {
@@ -294,6 +300,7 @@ final class ClaimMachine {
     }
 
     Window.Pick pick(Window.PickRequest wanted) {
+        checkBatches();
         return window.pick(wanted, job -> wanted.kind() != Kind.RECEIVE && comesAlone(job));
     }
 
@@ -318,7 +325,8 @@ final class ClaimMachine {
             token = random.nextLong();
         } while (!Mark.of((int) token).isDelivery() || state.claims.get(token) != null);
         boolean leaseExpired = jobs.getFirst().isAloneAfterExpiry();
-        Grant grant = JobTransitions.grant(token, leaseMillis, jobs, intake.takeGaps(), leaseExpired);
+        Grant grant = JobTransitions.grant(
+                token, leaseMillis, jobs, intake.takeGaps(), leaseExpired, state.batches.countEnded(jobs));
         Claim.Status status = jobs.size() > call.maxMessages() ? Claim.Status.PREFETCHED : Claim.Status.OPEN;
         var claim = new Claim(
                 token, call.userId(), leaseMillis, OffsetRanges.of(grant.offsets()), OffsetRanges.NONE, status);

@@ -12,6 +12,7 @@ import io.keptlog.claims.Change.Transition;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.GroupOptions.Order;
+import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.Progress.DeadLetter;
 import io.keptlog.storage.ClaimRecord;
 import java.util.ArrayList;
@@ -44,6 +45,7 @@ final class ClaimState {
     final ClaimTable claims = new ClaimTable();
     final JobHistory history = new JobHistory();
     final ResultTable results = new ResultTable();
+    final BatchEnds batches;
 
     /** The offsets of the running jobs that are cancelled. See {@link Change.Cancelled}. */
     final NavigableSet<Long> cancelled = new TreeSet<>();
@@ -74,6 +76,7 @@ final class ClaimState {
 
     ClaimState(Order order, long startOffset) {
         this.window = new Window(order, startOffset);
+        this.batches = new BatchEnds(window, history);
     }
 
     /**
@@ -122,6 +125,7 @@ final class ClaimState {
             if (window.startOffset() <= record.offset()) {
                 // No change has ended these jobs, so the records that said how they ended are missing.
                 state.history.forgetBefore(record.offset() + 1);
+                state.batches.note(OffsetRanges.range(0, record.offset() + 1), JobEnd.FINISHED);
                 window.finish(0, record.offset() + 1, JobCategory.IN_PARTITION);
             }
             window.extendTo(record.end());
@@ -315,6 +319,8 @@ final class ClaimState {
             case Change.ResultsDropped c -> results.dropped(c);
             case Change.ResultsLost c -> results.lost(c);
             case Change.Cancelled c -> Arrays.stream(c.offsets().toArray()).forEach(cancelled::add);
+            case Change.Holds c -> window.holds.apply(c);
+            case Change.EndsInBatches c -> batches.note(c.offsets(), c.end());
             case Change.StaySkipped c -> staySkipped(c);
             case Change.Moved c -> move(c);
             case Change.Ends c -> ends = c;
@@ -347,6 +353,9 @@ final class ClaimState {
 
     private void read(Job job) {
         mayHaveJobsFrom(job.offset);
+        if (job.batch != null) {
+            job.batch = batches.fromHistory(job.offset, job.batch.total);
+        }
         window.read(job);
     }
 

@@ -160,12 +160,14 @@ final class GroupRewind {
                 .sorted()
                 .distinct()
                 .toArray();
+        Map<Long, Batch> batches = state.batches.save(cut, readFrom);
         window.cutAt(cut);
         for (long offset : jobs) {
             passUpTo(offset);
             window.extendTo(offset + 1);
         }
         passUpTo(readFrom);
+        state.batches.restore(batches);
         state.results.cutAt(readFrom);
         state.mayHaveJobsFrom(jobs.length > 0 ? jobs[0] : target);
         machine.intake.rewound();

@@ -4,6 +4,7 @@ package io.keptlog.claims;
 import io.keptlog.claims.StepExecutor.Caller;
 import io.keptlog.claims.StepExecutor.Step;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.claims.BatchCounts;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.EndedOffsets;
 import io.keptlog.domain.claims.JobChoice;
@@ -64,12 +65,7 @@ final class HistoryCalls {
         }
         // Only a job that is done has a result, so a result also shows how a job has ended that the history has
         // forgotten.
-        return new JobStatus(
-                null,
-                result.wasKept() ? JobEnd.DONE : status.end(),
-                status.wasMoved(),
-                status.historyMillis(),
-                withResult ? result : null);
+        return status.withResult(result.wasKept() ? JobEnd.DONE : status.end(), withResult ? result : null);
     }
 
     private record Found(JobStatus status, ResultStore.Lookup result) {}
@@ -87,13 +83,26 @@ final class HistoryCalls {
     }
 
     private JobStatus status(ClaimMachine machine, ClaimCall.FindJob call) {
+        JobStatus status = statusWithoutBatch(machine, call);
+        Integer total = call.message() == null ? null : call.message().batchJobs();
+        return total == null || !status.isJob()
+                ? status
+                : status.withBatch(machine.state().batches.count(call.offset(), total));
+    }
+
+    private JobStatus statusWithoutBatch(ClaimMachine machine, ClaimCall.FindJob call) {
         ClaimState state = machine.state();
         Job job = state.window.get(call.offset());
         if (state.window.isFinished(call.offset())) {
             JobHistory.Outcome outcome = state.history.endingWith(call.offset()).outcome();
-            return outcome.end() == JobEnd.FINISHED && call.offset() < state.firstJobOffset()
-                    ? JobStatus.NO_JOB
-                    : new JobStatus(null, outcome.end(), outcome.wasMoved(), state.history.beganMillis());
+            boolean isUnknown = outcome.end() == JobEnd.FINISHED;
+            JobEnd inBatch = isUnknown || call.message() == null ? state.batches.endOf(call.offset()) : null;
+            JobEnd end = isUnknown && inBatch != null ? inBatch : outcome.end();
+            var status = new JobStatus(null, end, outcome.wasMoved(), state.history.beganMillis());
+            if (end == JobEnd.FINISHED && call.offset() < state.firstJobOffset()) {
+                return JobStatus.NO_JOB;
+            }
+            return inBatch == null ? status : status.asAwaited();
         }
         if (job != null && JobStates.of(job, state.window) != null) {
             var search = new JobSearch(state, new JobChoice(null, null, null, null));
@@ -119,7 +128,14 @@ final class HistoryCalls {
                 TimeUnit.MICROSECONDS.toMillis(message.appendMicros()), message.deliverAtMillis());
         boolean later = dueMillis > machine.now().wallMillis();
         Long heldBy = later ? null : machine.state().window.holderOf(JobFetcher.hash(message.key()));
-        JobState state = later ? JobState.SCHEDULED : heldBy != null ? JobState.HELD : JobState.READY;
+        Integer total = message.batchJobs();
+        BatchEnds batches = machine.state().batches;
+        BatchCounts batch = later || total == null ? null : batches.count(offset, total);
+        boolean awaitsBatch = batch != null && batch.open() > 0;
+        if (batch != null && awaitsBatch) {
+            heldBy = batches.holdingLetter(batch.fromOffset(), offset);
+        }
+        JobState state = later ? JobState.SCHEDULED : awaitsBatch || heldBy != null ? JobState.HELD : JobState.READY;
         return new JobPage.Listed(
                 offset,
                 state,

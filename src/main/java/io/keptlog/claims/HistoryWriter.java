@@ -5,6 +5,7 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Ending;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.Worker;
+import io.keptlog.domain.message.JobOptions;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -60,7 +61,8 @@ final class HistoryWriter {
             if (ended.droppedEnd > 0) {
                 changes.make(new Change.Forgotten(ended.droppedEnd));
             }
-            Change.History trimmed = history.trimmedTo(rangesMax);
+            // The newest jobs may belong to a batch whose last job the group has not read yet.
+            Change.History trimmed = history.trimmedTo(rangesMax, window.endOffset() - JobOptions.BATCH_MAX_JOBS);
             if (trimmed != null) {
                 changes.make(trimmed);
             }

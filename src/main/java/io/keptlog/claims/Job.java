@@ -3,6 +3,7 @@ package io.keptlog.claims;
 
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,6 +61,10 @@ final class Job {
      */
     long returnedMillis;
 
+    /** The other jobs for which this job waits, or null unless it is a last job. It stays when the job is evicted. */
+    @Nullable
+    Batch batch;
+
     /**
      * The offsets of the previous job ({@code before}) and the next job ({@code after}) in the linked list of jobs with
      * the same key, or {@link #NONE}.
@@ -94,6 +99,16 @@ final class Job {
     /** Returns whether the job is a moved dead letter whose copy may be owned by a dead letter queue. */
     boolean isQueued(GroupOptions options) {
         return phase == Phase.MOVED && copy != null && copy.place().mayBeQueued(options);
+    }
+
+    /** Returns whether the job is not a dead letter, and so keeps the last job of its batch waiting. */
+    boolean isAlive() {
+        return phase != Phase.DEAD && phase != Phase.MOVED;
+    }
+
+    /** Returns the offset at which this last job's batch begins. */
+    long batchOffset() {
+        return offset - Objects.requireNonNull(batch).total;
     }
 
     boolean isRetrying() {

@@ -26,7 +26,7 @@ enum JobCategory {
     UNTOUCHED,
     /**
      * The job's time of delivery has come, and the job was never moved to the dead letter topic. It need not be ready:
-     * it may also be unread, running, waiting behind its key, in a back-off, or dead.
+     * it may also be unread, running, waiting behind its key, in a back-off, or dead. It is not waiting for its batch.
      */
     DUE,
     RUNNING,
@@ -41,6 +41,15 @@ enum JobCategory {
     /** The job is a dead letter that is still in its partition, because it has not been moved or skipped. */
     BLOCKED,
     MOVED,
+    /** The job is not a dead letter. */
+    ALIVE,
+
+    /** The job is the last job of a batch, in any phase. */
+    LAST,
+
+    /** The job is a last job that waits for the open jobs of its batch. */
+    AWAITING_BATCH,
+
     /** The job was moved to the dead letter topic, and has been retried since. */
     REDRIVEN;
 
@@ -58,8 +67,9 @@ enum JobCategory {
     /** Returns a bit mask with the {@link #bit} of each category that the job is in. */
     static int of(Job job) {
         int bits = ALL.bit() | (job.read ? 0 : UNREAD.bit()) | (job.isRetrying() ? RETRYING.bit() : 0);
+        bits |= (job.isAlive() ? ALIVE.bit() : 0) | (job.batch == null ? 0 : LAST.bit());
         if (job.copy == null) {
-            bits |= IN_PARTITION.bit() | (job.phase == Phase.SCHEDULED ? 0 : DUE.bit());
+            bits |= IN_PARTITION.bit() | (job.phase == Phase.SCHEDULED || job.phase == Phase.HELD ? 0 : DUE.bit());
         } else if (job.phase != Phase.MOVED) {
             bits |= REDRIVEN.bit();
         }
@@ -77,6 +87,7 @@ enum JobCategory {
                     case DEAD -> DEAD.bit() | BLOCKED.bit();
                     case BACKOFF -> BACKOFF.bit();
                     case SCHEDULED -> SCHEDULED.bit();
+                    case HELD -> AWAITING_BATCH.bit();
                     case MOVED -> DEAD.bit() | MOVED.bit();
                 };
     }

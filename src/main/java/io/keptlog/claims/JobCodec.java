@@ -22,7 +22,7 @@ import java.util.Map;
  *
  * <pre>
  * flags      the phase in the lowest three bits, then one bit for each field from "key" to "copy" that is present,
- *            then "alone" and "unread", then one bit for a copy that has an owner and one for "returned"
+ *            then "alone" and "unread", then one bit for a copy that has an owner and one for "returned"; bit 16 is for "batch"
  * offset     the distance from the previous job's offset
  * key        7 bytes; absent if the previous job has the same key
  * due        the due time, as a difference
@@ -35,6 +35,7 @@ import java.util.Map;
  * copy       the number of the copy's partition on this page; a new partition adds topic, partition, incarnation
  *            and any owner; then the copy's offset as a difference
  * returned   the time at which the job returned from its dead letter topic
+ * batch      of a last job: the number of the other jobs, the number of runs of their ends, and each run; see {@link Batch}
  * </pre>
  */
 final class JobCodec {
@@ -51,6 +52,7 @@ final class JobCodec {
     private static final int UNREAD = 1 << 11;
     private static final int OWNER = 1 << 12;
     private static final int RETURNED = 1 << 13;
+    private static final int BATCH = 1 << 16;
     private static final int BUFFER_BYTES = 1 << 10;
     private static final int USUAL_JOB_BYTES = 24;
 
@@ -111,6 +113,7 @@ final class JobCodec {
                 | (job.copy != null ? COPY : 0)
                 | (job.copy != null && job.copy.place().owner() != null ? OWNER : 0)
                 | (job.returnedMillis != 0 ? RETURNED : 0)
+                | (job.batch != null ? BATCH : 0)
                 | (job.alone ? ALONE : 0)
                 | (job.read ? 0 : UNREAD);
     }
@@ -156,6 +159,9 @@ final class JobCodec {
         if (job.returnedMillis != 0) {
             out.writeUInt64NoTag(job.returnedMillis);
         }
+        if (job.batch != null) {
+            job.batch.write(out);
+        }
         previous = job;
     }
 
@@ -198,6 +204,7 @@ final class JobCodec {
             job.copy = readCopy(in, (flags & OWNER) != 0);
         }
         job.returnedMillis = (flags & RETURNED) != 0 ? in.readUInt64() : 0;
+        job.batch = (flags & BATCH) != 0 ? Batch.read(in) : null;
         previous = job;
         return job;
     }

@@ -125,7 +125,8 @@ final class JobDecisions {
                         call.fromOffset(),
                         stop,
                         DECIDED_AT_ONCE_MAX,
-                        job -> !job.phase.isRunning() && (skips || job.phase != Phase.WAITING));
+                        job -> !job.phase.isRunning()
+                                && (skips || (job.phase != Phase.WAITING && job.phase != Phase.HELD)));
         if (!call.dryRun()) {
             removeCopiesOf(found.jobs());
             if (skips) {

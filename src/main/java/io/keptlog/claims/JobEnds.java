@@ -91,6 +91,9 @@ final class JobEnds {
         if (cause.inHistory != null) {
             history.record(offsets, cause.inHistory, worker);
         }
+        if (cause.inHistory != null && cause != Cause.DONE && window.holds.lastJobsOf(offsets).length > 0) {
+            changes.make(new Change.EndsInBatches(offsets, cause.inHistory));
+        }
         long before = window.knownOffsets() - window.count(JobCategory.ALL);
         changes.make(new Change.Finished(offsets));
         long ended = window.knownOffsets() - window.count(JobCategory.ALL) - before;

@@ -8,6 +8,7 @@ import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.PartitionLog;
@@ -323,6 +324,8 @@ final class JobFetcher {
                     TimeUnit.MICROSECONDS.toMillis(message.timestampMicros()),
                     deliverAtMillis);
             if (job != null) {
+                JobOptions options = message.jobOptions();
+                job.batch = options.isLast() ? Batch.ofSize(options.batchJobs()) : null;
                 jobs.add(job);
             }
         }

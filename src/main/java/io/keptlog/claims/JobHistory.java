@@ -58,6 +58,9 @@ final class JobHistory {
     private long exactFrom = Long.MAX_VALUE;
     private long beganMillis;
 
+    /** The last trimming had to keep so many ranges beyond its limit. The next one waits until it can gain something. */
+    private long sparedRanges;
+
     /** Returns false until the group's first step has begun the history. Nothing is recorded until then. */
     boolean hasBegun() {
         return exactFrom != Long.MAX_VALUE;
@@ -132,11 +135,15 @@ final class JobHistory {
         exactFrom = Math.max(exactFrom, offset);
     }
 
-    /** Returns the history without the ranges that have ended first, or null if it has at most so many of each kind. */
-    Change.@Nullable History trimmedTo(int rangesMax) {
+    /**
+     * Returns the history without the ranges that have ended first, or null if it has at most so many of each kind.
+     *
+     * @param keptFrom the ends from this offset on stay known, even beyond that limit
+     */
+    Change.@Nullable History trimmedTo(int rangesMax, long keptFrom) {
         long excessDone = excess(doneRanges, rangesMax);
         long excessOthers = excess(ranges.asMapOfRanges().size() - doneRanges, rangesMax);
-        if (excessDone == 0 && excessOthers == 0) {
+        if (excessDone == 0 && excessOthers <= sparedRanges + sparedRanges / FORGOTTEN_PARTS) {
             return null;
         }
         var kept = new ArrayList<Span>();
@@ -145,13 +152,14 @@ final class JobHistory {
             boolean isDone = span.outcome.equals(Outcome.DONE);
             if (isDone && excessDone > 0) {
                 excessDone--;
-            } else if (!isDone && excessOthers > 0) {
+            } else if (!isDone && excessOthers > 0 && span.to <= keptFrom) {
                 excessOthers--;
                 newExactFrom = Math.max(newExactFrom, span.to);
             } else {
                 kept.add(span);
             }
         }
+        sparedRanges = excessOthers;
         return new Change.History(beganMillis, newExactFrom, kept);
     }
 

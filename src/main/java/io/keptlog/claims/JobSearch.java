@@ -95,7 +95,8 @@ final class JobSearch {
         }
         JobState wanted = choice.state();
         JobCategory category = wanted == null ? JobCategory.ALL : JobStates.category(wanted, window);
-        return window.all(category, wanted == JobState.HELD && window.held() == 0 ? Long.MAX_VALUE : fromOffset)
+        return window.all(
+                        category, wanted == JobState.HELD && JobStates.held(window) == 0 ? Long.MAX_VALUE : fromOffset)
                 .iterator();
     }
 
@@ -152,6 +153,12 @@ final class JobSearch {
                 job.phase == Phase.MOVED,
                 job.copy,
                 running,
-                jobState == JobState.HELD ? Long.valueOf(state.window.first(job).offset) : null);
+                jobState == JobState.HELD ? holderOf(job) : null);
+    }
+
+    private @Nullable Long holderOf(Job held) {
+        return held.phase == Phase.HELD
+                ? state.batches.holdingLetter(held.batchOffset(), held.offset)
+                : Long.valueOf(state.window.first(held).offset);
     }
 }

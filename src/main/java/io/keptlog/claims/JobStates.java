@@ -18,6 +18,7 @@ final class JobStates {
             case CLAIMED, RECEIVED -> JobState.RUNNING;
             case DEAD, MOVED -> JobState.DEAD;
             case SCHEDULED -> JobState.SCHEDULED;
+            case HELD -> JobState.HELD;
             case BACKOFF -> JobState.RETRYING;
             case WAITING ->
                 job.isRetrying()
@@ -26,13 +27,18 @@ final class JobStates {
         };
     }
 
+    /** Returns the number of jobs that wait behind a failed job of their key, or for their batch. */
+    static long held(Window window) {
+        return window.held() + window.count(JobCategory.AWAITING_BATCH);
+    }
+
     /** Returns a category that contains all jobs in this state. The category may contain other jobs too. */
     static JobCategory category(JobState state, Window window) {
         return switch (state) {
             case RUNNING -> JobCategory.RUNNING;
             case RETRYING -> JobCategory.RETRYING;
             case SCHEDULED -> JobCategory.SCHEDULED;
-            case HELD -> JobCategory.BEHIND_KEY;
+            case HELD -> window.count(JobCategory.AWAITING_BATCH) == 0 ? JobCategory.BEHIND_KEY : JobCategory.ALIVE;
             case DEAD -> JobCategory.DEAD;
             case READY -> window.count(JobCategory.REDRIVEN) == 0 ? JobCategory.DUE : JobCategory.ALL;
         };

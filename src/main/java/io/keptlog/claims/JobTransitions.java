@@ -5,6 +5,7 @@ import io.keptlog.claims.Change.Claim;
 import io.keptlog.claims.Change.Counts;
 import io.keptlog.claims.Change.Totals;
 import io.keptlog.claims.Change.Transition;
+import io.keptlog.domain.claims.BatchCounts;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.message.Slice.Gap;
@@ -40,7 +41,13 @@ final class JobTransitions {
      * Builds the reply to a claim or a receive. Call it before the jobs change to a running phase, because it adds this
      * delivery to their counts itself.
      */
-    static Grant grant(long token, long leaseMillis, List<Job> jobs, List<Gap> gaps, boolean leaseExpired) {
+    static Grant grant(
+            long token,
+            long leaseMillis,
+            List<Job> jobs,
+            List<Gap> gaps,
+            boolean leaseExpired,
+            List<BatchCounts> batches) {
         var offsets = new long[jobs.size()];
         var deliveries = new int[jobs.size()];
         Map<Long, DeadLetterCopy> copies = new HashMap<>();
@@ -60,7 +67,9 @@ final class JobTransitions {
                 offsets,
                 deliveries,
                 gaps,
-                leaseExpired || !copies.isEmpty() ? new Grant.Past(leaseExpired, copies, returned) : null);
+                leaseExpired || !copies.isEmpty() || !batches.isEmpty()
+                        ? new Grant.Past(leaseExpired, copies, returned, batches.isEmpty() ? null : batches)
+                        : null);
     }
 
     /** Moves the jobs to their targets. A cancelled job is running, and must never run again, so it ends as skipped instead. */

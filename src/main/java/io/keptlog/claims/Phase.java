@@ -24,13 +24,16 @@ enum Phase {
      * The job is a dead letter that was copied to the dead letter topic. The group has moved on, and remembers the job
      * only so that an operator can retry or skip it.
      */
-    MOVED;
+    MOVED,
+
+    /** The job is the last job of a batch that has open jobs, and has no place in the order of its key meanwhile. */
+    HELD;
 
     /**
      * The phases, indexed by the numbers under which they are stored. A received job is stored as a claimed job with a
      * due time.
      */
-    private static final List<Phase> STORED = List.of(WAITING, CLAIMED, DEAD, BACKOFF, SCHEDULED, MOVED);
+    private static final List<Phase> STORED = List.of(WAITING, CLAIMED, DEAD, BACKOFF, SCHEDULED, MOVED, HELD);
 
     static Phase of(int stored, boolean hasDueTime) {
         Phase phase = STORED.get(stored);
@@ -47,7 +50,8 @@ enum Phase {
 
     /**
      * Returns whether a worker or an operator may move a job from this phase to {@code next}. Apart from these
-     * transitions, the end of a job's {@link Job#hasTimer timer} moves the job to {@link #WAITING}.
+     * transitions, the end of a job's {@link Job#hasTimer timer} moves the job to {@link #WAITING}, and
+     * {@link BatchHolds} moves a last job between that phase and {@link #HELD}.
      */
     boolean mayBecome(Phase next) {
         return switch (this) {
@@ -59,10 +63,11 @@ enum Phase {
             case RECEIVED -> next == RECEIVED || next == WAITING;
             case DEAD -> next == WAITING || next == MOVED;
             case BACKOFF, SCHEDULED, MOVED -> next == WAITING;
+            case HELD -> false;
         };
     }
 
     boolean isOrderedByKey() {
-        return this != SCHEDULED && this != MOVED;
+        return this != SCHEDULED && this != MOVED && this != HELD;
     }
 }

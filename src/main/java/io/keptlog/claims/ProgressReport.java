@@ -20,8 +20,7 @@ final class ProgressReport {
      */
     private static final int AGED_MAX = 2 * Page.JOBS_MAX;
     /**
-     * The categories of the jobs that count for the group's lag and for the age of the lag. No job is in both
-     * categories.
+     * The categories of the jobs that count for the age of the group's lag.
      */
     private static final List<JobCategory> LAG = List.of(JobCategory.DUE, JobCategory.REDRIVEN);
 
@@ -29,11 +28,12 @@ final class ProgressReport {
 
     static QueueCounts ofQueue(ClaimMachine machine, LogStatus log, long firstOffset, EarlyJobs.Count early) {
         Progress progress = of(machine, log, firstOffset, early, null);
-        int backingOff = machine.state().window.count(JobCategory.BACKOFF);
+        Window window = machine.state().window;
+        int later = window.count(JobCategory.BACKOFF) + window.count(JobCategory.AWAITING_BATCH);
         return new QueueCounts(
-                Math.max(0, progress.lag() - progress.claimed() - progress.blocked() - backingOff),
+                Math.max(0, progress.lag() - progress.claimed() - progress.blocked() - later),
                 (long) progress.claimed() + progress.blocked(),
-                Objects.requireNonNull(progress.jobs()).scheduled() + backingOff);
+                Objects.requireNonNull(progress.jobs()).scheduled() + later);
     }
 
     /**
@@ -54,10 +54,13 @@ final class ProgressReport {
                 .filter(Objects::nonNull)
                 .min(Comparator.comparingLong(job -> job.offset))
                 .orElse(null);
+        long due = (long) window.count(JobCategory.IN_PARTITION)
+                - window.count(JobCategory.SCHEDULED)
+                + window.count(JobCategory.REDRIVEN);
         var limited = new LimitedKeys(window);
         return new Progress(
                 window.startOffset(),
-                Math.max(0, LAG.stream().mapToLong(window::count).sum() + unseen + early.due() - delayed),
+                Math.max(0, due + unseen + early.due() - delayed),
                 state.claims.openCount() + window.count(JobCategory.RECEIVED),
                 window.count(JobCategory.RUNNING),
                 window.count(JobCategory.RETRYING),
@@ -69,7 +72,7 @@ final class ProgressReport {
                 hindrance,
                 new JobCounts(
                         window.count(JobCategory.SCHEDULED) + delayed + early.scheduled(),
-                        window.held(),
+                        JobStates.held(window),
                         window.count(JobCategory.DEAD),
                         state.totals().done(),
                         state.totals().failed(),
@@ -78,7 +81,8 @@ final class ProgressReport {
                         machine.ends.balance(unseen + early.due() + early.scheduled(), early.lost()),
                         limited.jobs(),
                         limited.stalledJobs(),
-                        state.results.recentLoss(machine.now())),
+                        state.results.recentLoss(machine.now()),
+                        (long) window.count(JobCategory.AWAITING_BATCH)),
                 oldest != null ? oldest.offset : intake.restIsDelayed() ? Long.MAX_VALUE : unseenFrom,
                 delayed > 0 || comesWithinDelay(machine),
                 backlog(machine, firstOffset, limited),

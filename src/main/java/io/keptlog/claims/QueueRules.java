@@ -117,7 +117,7 @@ final class QueueRules {
         Mark mark = newMark();
         // An SQS reply cannot report gaps in the log, so they are kept for the next claim. The missing messages are
         // logged and counted as lost in any case.
-        Grant grant = JobTransitions.grant(mark.stored(), call.leaseMillis(), jobs, List.of(), false);
+        Grant grant = JobTransitions.grant(mark.stored(), call.leaseMillis(), jobs, List.of(), false, List.of());
         jobs.stream()
                 .collect(Collectors.groupingBy(job -> job.deliveries + 1))
                 .forEach((deliveries, alike) -> changes.make(new Change.Leased(

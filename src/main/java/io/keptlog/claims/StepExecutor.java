@@ -135,6 +135,7 @@ final class StepExecutor {
                         current.machine.beginReplayedLeases();
                     }
                     result = action.apply(current.machine);
+                    current.machine.checkBatches();
                     current.machine.ends.requireBalance();
                 } catch (KeptlogException refusal) {
                     // The call is refused, but the step may have ended expired leases or found lost messages, and that

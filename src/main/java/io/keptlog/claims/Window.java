@@ -47,6 +47,7 @@ final class Window {
 
     final KeyLines lines = new KeyLines(this);
     final SkippedAhead ahead = new SkippedAhead();
+    final BatchHolds holds = new BatchHolds(this);
 
     private final JobPages pages = new JobPages(this::hasManyChainsInTurn);
     private final KeyIndex firstOfKey = new KeyIndex();
@@ -348,6 +349,7 @@ final class Window {
                 job.read = true;
                 job.key = seen.key;
                 job.payloadBytes = seen.payloadBytes;
+                job.batch = job.batch == null ? seen.batch : job.batch;
                 if (job.mark.isUntouched()) {
                     job.phase = seen.phase;
                     job.dueMillis = seen.dueMillis;
@@ -415,7 +417,9 @@ final class Window {
         FairQueue lineBefore = lines.lineOf(job);
         long runningBefore = lines.limits.runningKey(job);
         count(job, chainBefore, -1);
+        boolean wasAlive = job.isAlive();
         change.accept(job);
+        holds.changed(job, wasAlive);
         long chainNow = chain(job);
         if (chainNow != chainBefore) {
             if (chainBefore != Job.NO_KEY) {
@@ -452,6 +456,7 @@ final class Window {
      * @param which only the jobs in this category are removed
      */
     void finish(long from, long to, JobCategory which) {
+        holds.changed(from, to);
         extendTo(from);
         long at = from;
         while (at < Math.min(to, end)) {

@@ -33,6 +33,7 @@ import io.keptlog.domain.claims.StartOffset;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
@@ -233,13 +234,27 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
         produce(Arrays.asList(newKeys), Collections.nCopies(newKeys.length, deliverAtMillis));
     }
 
+    /** Appends one message for each key. The last one waits for the others. */
+    void produceBatch(String... newKeys) {
+        produceBatch(Collections.nCopies(newKeys.length, 0L), newKeys);
+    }
+
+    void produceBatch(List<Long> newTimes, String... newKeys) {
+        produce(Arrays.asList(newKeys), newTimes, JobOptions.NONE.asLastOf(newKeys.length - 1));
+    }
+
     void produce(List<String> newKeys, List<Long> newTimes) {
+        produce(newKeys, newTimes, JobOptions.NONE);
+    }
+
+    private void produce(List<String> newKeys, List<Long> newTimes, JobOptions ofLast) {
         try (var batch = new BatchBuilder(POOL, 1024)) {
             for (int i = 0; i < newKeys.size(); i++) {
                 String key = newKeys.get(i);
                 batch.attributes(EventAttributes.NONE
                         .withKey(key == null ? null : key.getBytes(UTF_8))
-                        .withDeliverAt(newTimes.get(i)));
+                        .withDeliverAt(newTimes.get(i))
+                        .withJobOptions(i == newKeys.size() - 1 ? ofLast : JobOptions.NONE));
                 batch.begin();
                 batch.payload(new byte[10], 0, 10);
                 batch.end(0, 1, 0);

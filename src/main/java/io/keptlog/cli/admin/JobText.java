@@ -55,6 +55,11 @@ final class JobText {
                     + (failure.hasNonNull("reason") ? ": " + safe(failure.path("reason")) : "."));
         }
         lines.add(state(job));
+        if (job.has("batch")) {
+            JsonNode batch = job.path("batch");
+            lines.add("It is the last job of a batch, whose other jobs are: " + batch.path("done") + " done, "
+                    + batch.path("failed") + " failed, " + batch.path("open") + " open.");
+        }
         if (job.has("started")) {
             lines.add("It started at " + safe(job.path("started")) + ".");
         }
@@ -82,6 +87,16 @@ final class JobText {
         return safe(StringNode.valueOf(JsonText.of(value)));
     }
 
+    private static String held(JsonNode job) {
+        if (job.at("/batch/open").asInt(0) == 0) {
+            return "It waits behind an earlier job of its key, which is dead or retrying.";
+        }
+        return job.has("held_by")
+                ? "It waits for its batch, which the dead letter " + job.path("partition_id") + "/"
+                        + job.path("held_by") + " holds up."
+                : "It waits for its batch.";
+    }
+
     private static String state(JsonNode job) {
         String name = job.path("state").asString();
         String worker = job.has("user") ? "A worker of the user " + safe(job.path("user")) : "A worker";
@@ -91,7 +106,7 @@ final class JobText {
                     case RUNNING -> worker + " is running it.";
                     case RETRYING -> "It runs again at " + safe(job.path("due")) + ".";
                     case SCHEDULED -> "It is due at " + safe(job.path("due")) + ".";
-                    case HELD -> "It waits behind an earlier job of its key, which is dead or retrying.";
+                    case HELD -> held(job);
                     case DEAD -> "It is a dead letter, and waits until somebody retries or skips it.";
                     case READY -> "It waits for a worker.";
                 })

@@ -163,8 +163,20 @@ public sealed interface ClaimCall<R> {
      */
     record FindJob(long offset, @Nullable Message message, @Nullable Boolean withResult)
             implements ClaimCall<JobStatus> {
-        /** @param deliverAtMillis the Unix time for which the message is scheduled, or 0 */
-        public record Message(byte @Nullable [] key, int payloadBytes, long appendMicros, long deliverAtMillis) {}
+        /**
+         * @param deliverAtMillis the Unix time for which the message is scheduled, or 0
+         * @param batchJobs the number of other jobs in its batch; null unless it is a last job
+         */
+        public record Message(
+                byte @Nullable [] key,
+                int payloadBytes,
+                long appendMicros,
+                long deliverAtMillis,
+                @Nullable Integer batchJobs) {
+            public Message(byte @Nullable [] key, int payloadBytes, long appendMicros, long deliverAtMillis) {
+                this(key, payloadBytes, appendMicros, deliverAtMillis, null);
+            }
+        }
 
         @Override
         public Class<JobStatus> replyType() {

@@ -32,10 +32,14 @@ public record Grant(
      * @param leaseExpired whether the one message of this claim comes alone because a lease on it has run out
      * @param copies by offset, of the messages that were moved as dead letters and then retried
      * @param returnedMillis by offset, the Unix time of that retry, where it is known
+     * @param batches one for each last job among these messages; null if there is none
      */
     public record Past(
-            boolean leaseExpired, Map<Long, DeadLetterCopy> copies, @Nullable Map<Long, Long> returnedMillis) {
-        public static final Past NONE = new Past(false, Map.of(), null);
+            boolean leaseExpired,
+            Map<Long, DeadLetterCopy> copies,
+            @Nullable Map<Long, Long> returnedMillis,
+            @Nullable List<BatchCounts> batches) {
+        public static final Past NONE = new Past(false, Map.of(), null, null);
 
         /** 0 unless the job has come back from a dead letter topic. */
         public long returnedAtMillis(long offset) {

@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param limited ready jobs and due retries that wait for the limit of their key
  * @param stalled those of them whose key has long been full of running jobs, which may hang; null from a broker before 0.9.0
  * @param resultLoss the last one of the past day; null if there was none, and from a broker before 0.9.0
+ * @param awaitingBatch those of the held jobs that are last jobs and wait for their batches; null from a broker before 0.9.0
  */
 public record JobCounts(
         long scheduled,
@@ -27,12 +28,18 @@ public record JobCounts(
         Balance balance,
         long limited,
         @Nullable Long stalled,
-        @Nullable ResultLoss resultLoss) {
+        @Nullable ResultLoss resultLoss,
+        @Nullable Long awaitingBatch) {
     public static final JobCounts NONE = ofUnread(0);
 
     /** Returns the counts of a consumer that has never claimed, and has so many messages left to read. */
     public static JobCounts ofUnread(long messages) {
-        return new JobCounts(0, 0, 0, 0, 0, 0, false, new Balance(messages, 0, 0, 0, 0, 0, messages), 0, 0L, null);
+        return new JobCounts(0, 0, 0, 0, 0, 0, false, new Balance(messages, 0, 0, 0, 0, 0, messages), 0, 0L, null, 0L);
+    }
+
+    /** Returns how many of the held jobs wait behind a dead or retrying job of their key. */
+    public long heldByKey() {
+        return held - Objects.requireNonNullElse(awaitingBatch, 0L);
     }
 
     public long stalledJobs() {
@@ -46,7 +53,18 @@ public record JobCounts(
 
     public JobCounts waitingForLimit() {
         return new JobCounts(
-                scheduled, held, dead, done, failed, hinderedPartitions, true, balance, limited, stalled, resultLoss);
+                scheduled,
+                held,
+                dead,
+                done,
+                failed,
+                hinderedPartitions,
+                true,
+                balance,
+                limited,
+                stalled,
+                resultLoss,
+                awaitingBatch);
     }
 
     public JobCounts plus(JobCounts other) {
@@ -61,6 +79,7 @@ public record JobCounts(
                 balance.plus(other.balance),
                 limited + other.limited,
                 stalledJobs() + other.stalledJobs(),
-                ResultLoss.later(resultLoss, other.resultLoss));
+                ResultLoss.later(resultLoss, other.resultLoss),
+                held + other.held - heldByKey() - other.heldByKey());
     }
 }

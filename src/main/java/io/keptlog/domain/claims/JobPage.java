@@ -16,7 +16,8 @@ public record JobPage(List<Listed> jobs, @Nullable Long nextOffset) {
      * @param moved whether it is a dead letter that went to the dead letter topic
      * @param copy null unless it was ever moved
      * @param running null unless it is running
-     * @param heldBy the offset of the job that a held job waits for; null in other states
+     * @param heldBy the offset of the job that a held job waits for; null in other states, and for a last job unless a dead
+     *     letter holds its batch
      */
     public record Listed(
             long offset,

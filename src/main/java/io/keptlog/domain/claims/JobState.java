@@ -17,7 +17,10 @@ public enum JobState {
     RUNNING("claimed", Lag::claimed, "Jobs that a worker has under a lease"),
     RETRYING("retrying", Lag::retrying, "Messages that have failed and will come again"),
     SCHEDULED("scheduled", lag -> lag.jobs().scheduled(), "Jobs that have never been due"),
-    HELD("held", lag -> lag.jobs().held(), "Jobs behind an earlier one of their key that is dead or retrying"),
+    HELD(
+            "held",
+            lag -> lag.jobs().held(),
+            "Jobs behind an earlier one of their key that is dead or retrying, and last jobs that wait for their batch"),
     DEAD("dead", lag -> lag.jobs().dead(), "Dead letters that nobody has retried or skipped, including the moved ones"),
     READY("ready", Lag::ready, "Jobs that are due, have not been tried, and only wait for a worker");
 

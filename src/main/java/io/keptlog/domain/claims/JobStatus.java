@@ -12,17 +12,39 @@ import org.jspecify.annotations.Nullable;
  * @param historyMillis the Unix time at which the group's present history began. Older details belong to an earlier
  *     run of the job, from before a reset
  * @param result null unless the job is done, has or may have had a result, and the call has asked for it
+ * @param batch null unless the job is a last job, and the group knows how the other jobs of its batch stand
+ * @param awaited true if the job is finished, and the last job of its batch is not. Its end then holds even without its
+ *     message
  */
 public record JobStatus(
         JobPage.@Nullable Listed open,
         @Nullable JobEnd end,
         boolean wasMoved,
         long historyMillis,
-        @Nullable JobResult result) {
+        @Nullable JobResult result,
+        @Nullable BatchCounts batch,
+        @Nullable Boolean awaited) {
     public static final JobStatus NO_JOB = new JobStatus(null, null, false, 0);
 
     public JobStatus(JobPage.@Nullable Listed open, @Nullable JobEnd end, boolean wasMoved, long historyMillis) {
-        this(open, end, wasMoved, historyMillis, null);
+        this(open, end, wasMoved, historyMillis, null, null, null);
+    }
+
+    public JobStatus withResult(@Nullable JobEnd knownEnd, @Nullable JobResult found) {
+        return new JobStatus(open, knownEnd, wasMoved, historyMillis, found, batch, awaited);
+    }
+
+    public JobStatus withBatch(@Nullable BatchCounts counts) {
+        return new JobStatus(open, end, wasMoved, historyMillis, result, counts, awaited);
+    }
+
+    public JobStatus asAwaited() {
+        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, true);
+    }
+
+    /** Returns whether the status holds even if the job's message is gone, which alone names the message's group. */
+    public boolean holdsWithoutMessage() {
+        return open != null || end == JobEnd.LOST || Boolean.TRUE.equals(awaited);
     }
 
     /** Returns whether the job is running, and is cancelled. */

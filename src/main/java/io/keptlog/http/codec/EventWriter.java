@@ -4,6 +4,7 @@ package io.keptlog.http.codec;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import com.google.common.collect.Iterables;
+import io.keptlog.domain.claims.BatchCounts;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.RecordReader;
@@ -17,6 +18,8 @@ import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.StringJoiner;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes a page of events ({@link EventJson}) as one object, as lines or as server-sent events. Thread-safe. All methods leave the page and the
@@ -67,7 +70,17 @@ public final class EventWriter {
         return "\"claim_id\":\"" + claimed.claimId() + "\",\"partition_id\":" + claimed.partitionId()
                 + ",\"lease_ms\":" + grant.leaseMillis()
                 + (leaseExpired ? ",\"lease_expired\":true" : "")
-                + (leaseExpired || claimed.isLastDelivery() ? ",\"last_delivery\":" + claimed.isLastDelivery() : "");
+                + (leaseExpired || claimed.isLastDelivery() ? ",\"last_delivery\":" + claimed.isLastDelivery() : "")
+                + batches(grant.pastOrNone().batches());
+    }
+
+    private static String batches(@Nullable List<BatchCounts> batches) {
+        return batches == null
+                ? ""
+                : batches.stream()
+                        .map(batch -> "{\"offset\":" + batch.lastOffset() + ",\"from_offset\":" + batch.fromOffset()
+                                + ",\"total\":" + batch.total() + ",\"failed\":" + batch.failed() + "}")
+                        .collect(Collectors.joining(",", ",\"batches\":[", "]"));
     }
 
     static String claimGaps(Claimed claimed, List<Gap> missing) {

@@ -2,6 +2,7 @@
 package io.keptlog.http.codec;
 
 import com.google.common.base.Strings;
+import io.keptlog.domain.claims.BatchCounts;
 import io.keptlog.domain.claims.DeadLetterHeaders;
 import io.keptlog.domain.claims.ExpiredLease;
 import io.keptlog.domain.claims.JobPage;
@@ -142,6 +143,12 @@ public final class JobWriter {
             describeUnfinished(open, report.user(), json, buffer);
         } else {
             describeFinished(report, view, json, buffer);
+        }
+        BatchCounts batch = job.status().batch();
+        if (batch != null) {
+            buffer.put(
+                    ",\"batch\":{\"from_offset\":" + batch.fromOffset() + ",\"total\":" + batch.total() + ",\"done\":"
+                            + batch.done() + ",\"failed\":" + batch.failed() + ",\"open\":" + batch.open() + "}");
         }
         List<Failure> failures = report.failures();
         if (failures != null) {

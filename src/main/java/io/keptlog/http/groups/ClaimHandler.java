@@ -11,6 +11,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Quantities;
 import io.keptlog.domain.ServiceObserver;
 import io.keptlog.domain.catalog.CallerCheck;
+import io.keptlog.domain.claims.BatchCounts;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.JobValue;
@@ -375,6 +376,13 @@ class ClaimHandler {
             throws IOException {
         if (claimed.grant().pastOrNone().leaseExpired()) {
             ReplyHeader.LEASE_EXPIRED.set(response, "true");
+        }
+        List<BatchCounts> batches = claimed.grant().pastOrNone().batches();
+        if (batches != null) {
+            BatchCounts batch = batches.getFirst();
+            ReplyHeader.BATCH.set(
+                    response,
+                    "from_offset=" + batch.fromOffset() + ", total=" + batch.total() + ", failed=" + batch.failed());
         }
         ReplyHeader.CLAIM_ID.set(response, claimed.claimId());
         ReplyHeader.LEASE_MS.set(response, Long.toString(claimed.grant().leaseMillis()));

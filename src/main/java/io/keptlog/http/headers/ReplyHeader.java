@@ -121,6 +121,11 @@ public enum ReplyHeader {
             Type.BOOLEAN,
             Replies.CLAIM,
             Replies.RAW + "`true` if an earlier lease on this message has run out, and otherwise absent."),
+    BATCH(
+            "Keptlog-Batch",
+            Type.TEXT,
+            Replies.CLAIM,
+            Replies.RAW + "the batch of a last job, such as `from_offset=0, total=40, failed=1`."),
     PARTITION("Keptlog-Partition", Type.INT32, Replies.CLAIM, Replies.RAW + "the partition of the message."),
     OFFSET("Keptlog-Offset", Type.INT64, Replies.CLAIM, Replies.RAW + "the offset of the message."),
     DELIVERY_COUNT(

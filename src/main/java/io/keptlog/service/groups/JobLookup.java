@@ -171,7 +171,10 @@ public final class JobLookup {
                                 message.key(),
                                 message.payloadLength(),
                                 message.timestampMicros(),
-                                message.deliverAtMillis()),
+                                message.deliverAtMillis(),
+                                message.jobOptions().isLast()
+                                        ? Integer.valueOf(message.jobOptions().batchJobs())
+                                        : null),
                         id.matches(message),
                         message.isFor(group.entry().id()),
                         beforeStart.test(message))));
@@ -187,7 +190,7 @@ public final class JobLookup {
                 log.spec(),
                 group.entry(),
                 new ClaimCall.FindJob(offset, found == null ? null : found.message, withResult));
-        if (found == null && status.open() == null && status.end() != JobEnd.LOST) {
+        if (found == null && !status.holdsWithoutMessage()) {
             return Answer.no("no longer exists because of "
                     + gaps.getFirst().reason().wireName() + ", so what became of it is not kept either");
         }

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.domain.claims.BatchCounts;
+import io.keptlog.domain.claims.JobEnd;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps the {@link Batch} of each unfinished last job up to date, and tells how the jobs of a batch stand. The ends from
+ * before a last job was read come from the {@link JobHistory}, which keeps them for that long. This class is a part of
+ * {@link ClaimState}. Not thread-safe.
+ */
+final class BatchEnds {
+    private final Window window;
+    private final JobHistory history;
+
+    BatchEnds(Window window, JobHistory history) {
+        this.window = window;
+        this.history = history;
+    }
+
+    /** Returns the batch of a last job as far as the history knows it. */
+    Batch fromHistory(long lastOffset, int total) {
+        long first = lastOffset - total;
+        byte[] ends = Batch.ofSize(total).ends();
+        for (long to = lastOffset; to > first; ) {
+            JobHistory.Span span = history.endingWith(to - 1);
+            JobEnd end = span.outcome().end();
+            long from = Math.max(first, span.from());
+            for (long offset = from; end != JobEnd.DONE && offset < to; offset++) {
+                if (window.isFinished(offset)) {
+                    ends[(int) (offset - first)] = (byte) end.stored();
+                }
+            }
+            to = from;
+        }
+        return Batch.of(ends);
+    }
+
+    /** Notes this end for the unfinished jobs among the offsets. Call it before they leave the window. */
+    void note(OffsetRanges offsets, JobEnd end) {
+        for (long lastOffset : window.holds.lastJobsOf(offsets)) {
+            Job last = Objects.requireNonNull(window.get(lastOffset));
+            long first = last.batchOffset();
+            byte[] ends = Objects.requireNonNull(last.batch).ends();
+            for (int i = 0; i < ends.length; i++) {
+                if (offsets.contains(first + i) && window.get(first + i) != null) {
+                    ends[i] = (byte) end.stored();
+                }
+            }
+            window.update(lastOffset, job -> job.batch = Batch.of(ends));
+        }
+    }
+
+    /** Returns the batches of the last jobs among these offsets, so that a rewind can {@link #restore} them. */
+    Map<Long, Batch> save(long from, long to) {
+        return between(JobCategory.LAST, from, to)
+                .collect(Collectors.toMap(last -> last.offset, last -> Objects.requireNonNull(last.batch)));
+    }
+
+    /** Gives the batches back to their last jobs, without the ends of the jobs that the rewind has begun again. */
+    void restore(Map<Long, Batch> saved) {
+        saved.forEach((offset, batch) -> {
+            window.update(offset, job -> job.batch = batch);
+            note(OffsetRanges.range(offset - batch.total, offset), JobEnd.DONE);
+        });
+    }
+
+    /** Returns the end of a finished job if an unfinished last job has it in its batch, and otherwise null. */
+    @Nullable
+    JobEnd endOf(long offset) {
+        Job last = window.count(JobCategory.LAST) == 0 ? null : window.next(JobCategory.LAST, offset + 1);
+        return last == null || last.batchOffset() > offset
+                ? null
+                : Objects.requireNonNull(last.batch).endOf((int) (offset - last.batchOffset()));
+    }
+
+    /** Returns the counts for the last jobs among these, whose batches must have ended. */
+    List<BatchCounts> countEnded(List<Job> jobs) {
+        return jobs.stream()
+                .filter(job -> job.batch != null)
+                .map(last -> count(last.offset, Objects.requireNonNull(last.batch), 0))
+                .toList();
+    }
+
+    /**
+     * Returns the counts for a last job in any state, even one that the group has not read. It returns null if that job
+     * is finished and the history has forgotten some of the ends.
+     */
+    @Nullable
+    BatchCounts count(long lastOffset, int total) {
+        Job last = window.get(lastOffset);
+        Batch batch = last != null && last.batch != null ? last.batch : fromHistory(lastOffset, total);
+        if (window.isFinished(lastOffset) && batch.count(JobEnd.FINISHED) > 0) {
+            return null;
+        }
+        long first = lastOffset - total;
+        long open = between(JobCategory.ALIVE, first, lastOffset).count();
+        for (long unread = Math.max(first, window.endOffset()); unread < lastOffset; unread++) {
+            open += window.isFinished(unread) ? 0 : 1;
+        }
+        return count(lastOffset, batch, (int) open);
+    }
+
+    private BatchCounts count(long lastOffset, Batch batch, int open) {
+        long first = lastOffset - batch.total;
+        int dead = (int) between(JobCategory.DEAD, first, lastOffset).count();
+        return new BatchCounts(first, batch.total, batch.total - batch.count(JobEnd.DONE) + dead, open);
+    }
+
+    /** Returns the offset of a dead letter behind which an open job of this batch waits, or null if there is none. */
+    @Nullable
+    Long holdingLetter(long firstOffset, long lastOffset) {
+        if (!window.isOrdered() || window.count(JobCategory.BLOCKED) == 0) {
+            return null;
+        }
+        return between(JobCategory.ALIVE, firstOffset, lastOffset)
+                .filter(job -> job.before != Job.NONE)
+                .map(window::first)
+                .filter(first -> first.phase == Phase.DEAD)
+                .map(first -> first.offset)
+                .findFirst()
+                .orElse(null);
+    }
+
+    private Stream<Job> between(JobCategory category, long from, long to) {
+        return window.all(category, from).takeWhile(job -> job.offset < to);
+    }
+}
