@@ -39,6 +39,7 @@ final class Checks {
         } else {
             Map<Job, JsonNode> unused = group.list("");
         }
+        Batches.requireNoneWaitsInVain(group);
         States.check(group, dice);
     }
 
@@ -137,6 +138,7 @@ final class Checks {
         return job.isOwed()
                 && job.deliveries + job.unsent == 0
                 && !job.mayBeLost
+                && Batches.others(job).allMatch(Job::isFinished)
                 && message.dueMillis < now
                 && (delayMillis == 0 || message.latestMillis < now - delayMillis);
     }
@@ -148,6 +150,7 @@ final class Checks {
         model.schedules.end();
         List<Group> groups = model.groups().toList();
         groups.forEach(Checks::count);
+        groups.forEach(Batches::requireNoneWaitsInVain);
         groups.forEach(Groups::resume);
         for (Duration pause : LAST_PAUSES) {
             for (Group group : groups) {

@@ -37,6 +37,7 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
                         .toList(),
                 begun + json.path("lease_ms").asLong() - 2);
         GroupLimits.check(claim, begun);
+        Batches.requireCounts(claim, json);
         group.claimed = true;
         group.protect();
         return claim;

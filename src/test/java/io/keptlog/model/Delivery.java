@@ -30,6 +30,7 @@ interface Delivery {
             job.delivered(counts.get(i));
             job.delivery = this;
             job.leasedUntilMillis = leasedUntilMillis;
+            Batches.requireNotEarly(job);
             if (keepsItsPlace(job)) {
                 List<Job> passed = group.jobs()
                         .takeWhile(other -> other != job)
@@ -46,6 +47,7 @@ interface Delivery {
         Message message = job.message;
         return !message.copy
                 && !message.mayHaveTime
+                && message.batch.isEmpty()
                 && message.partition != Message.UNKNOWN
                 && !job.mayBeLost
                 && !job.copies.mayExist()

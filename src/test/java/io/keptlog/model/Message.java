@@ -44,6 +44,9 @@ final class Message {
     @Nullable
     String task;
 
+    /** The other messages of its batch, if it is a last job. */
+    List<Message> batch = List.of();
+
     /** The id in its receipt, if that had one. */
     @Nullable
     String id;

@@ -21,6 +21,7 @@ enum Rule {
     RESULT_IS_THE_JOBS_OWN(
             "A job that is done shows the result of the acknowledgement that finished it, and no other, for its result_expiry and also beyond retention."),
     CANCELLED_STAYS_AWAY("A cancelled job is never handed out again, unless its group is reset."),
+    LAST_JOB_FOLLOWS("A last job waits until the other jobs of its batch have ended or are dead, and no longer."),
     STUCK_NEEDS_ATTENTION("What is stuck needs attention, and nothing else does."),
     ACCESS_FOLLOWS_IDENTITY(
             "An outside token and its temporary key work until they expire or their identity is removed."),

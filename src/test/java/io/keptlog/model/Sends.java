@@ -244,11 +244,11 @@ final class Sends {
         }
     }
 
-    private static @Nullable String key(Model model, Dice dice) {
+    static @Nullable String key(Model model, Dice dice) {
         return dice.oneIn(4) || model.swarm.has("no keys", 4) ? null : dice.of("a", "b", "c");
     }
 
-    private static int delaySeconds(Model model, Dice dice) {
+    static int delaySeconds(Model model, Dice dice) {
         return model.swarm.has("deliver later") && dice.oneIn(3) ? model.swarm.seconds(dice, Swarm.LONGEST_SECONDS) : 0;
     }
 
