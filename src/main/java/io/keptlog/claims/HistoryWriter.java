@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
  * them. This class is a part of {@link JobEnds}. Not thread-safe.
  */
 final class HistoryWriter {
+    /** So many of the newest offsets may belong to a batch whose last job the group has not read, so their ends stay known. */
+    private static final int KEPT_OFFSETS = JobOptions.BATCH_MAX_JOBS;
+
     private final Window window;
     private final JobHistory history;
     private final PendingChanges changes;
@@ -61,8 +64,7 @@ final class HistoryWriter {
             if (ended.droppedEnd > 0) {
                 changes.make(new Change.Forgotten(ended.droppedEnd));
             }
-            // The newest jobs may belong to a batch whose last job the group has not read yet.
-            Change.History trimmed = history.trimmedTo(rangesMax, window.endOffset() - JobOptions.BATCH_MAX_JOBS);
+            Change.History trimmed = history.trimmedTo(rangesMax, window.endOffset() - KEPT_OFFSETS);
             if (trimmed != null) {
                 changes.make(trimmed);
             }
