@@ -215,6 +215,58 @@ paths:
         "200":
           description: The job.
           content: {application/json: {schema: {$ref: "#/components/schemas/Job"}}}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/lookup:
+    post:
+      operationId: lookUpJobs
+      tags: [Claims]
+      summary: Show or await many jobs
+      description: >-
+        Needs read_topic, poll_messages or manage_jobs, and changes nothing. It takes up to 5000 jobs. Each gets its own answer, so a missing job fails no other.
+      requestBody:
+        required: true
+        description: JSON whatever its content type says.
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [jobs]
+              additionalProperties: false
+              example: {"jobs": [{"partition_id": 0, "offset": 0, "count": 2}]}
+              properties:
+                jobs: {$ref: "#/components/schemas/NamedJobs"}
+                payload: {type: string, enum: [none, base64], description: "none leaves the payloads out, and base64 gives their exact bytes."}
+                details: {type: boolean, default: true, description: "false leaves out failures, and the time, deliveries and worker of a finished job. That is much faster."}
+                wait: {type: string, description: "Waits up to this long, and at most 60s. Only the jobs that have ended, are dead letters or have an error then get an answer."}
+                until: {type: string, enum: [any, all], description: "Whether the wait ends with the first such job, which is the default, or with the last."}
+      responses:
+        "200":
+          description: The answers, in any order.
+          content: {application/json: {schema: {$ref: "#/components/schemas/JobAnswers"}}}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/cancel:
+    post:
+      operationId: cancelJobs
+      tags: [Claims]
+      summary: Cancel many jobs
+      description: >-
+        Needs poll_messages or manage_jobs. It cancels up to 1000 jobs as the call for one job does, with one write for each partition. It is safe to repeat.
+      requestBody:
+        required: true
+        description: JSON whatever its content type says.
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [jobs]
+              additionalProperties: false
+              example: {"jobs": [{"partition_id": 0, "offset": 0}]}
+              properties:
+                jobs: {$ref: "#/components/schemas/NamedJobs"}
+                payload: {type: string, enum: [none, base64], description: As in a lookup.}
+                details: {type: boolean, default: true, description: As in a lookup.}
+      responses:
+        "200":
+          description: The jobs afterwards, in any order. The decisions are stored as the topic's consumer_offset_durability says.
+          content: {application/json: {schema: {$ref: "#/components/schemas/JobAnswers"}}}
   /streams/{stream_id}/jobs:
     get:
       operationId: findJobs
@@ -922,13 +974,53 @@ components:
             ended: {type: string, format: date-time, description: "When a finished job ended. This member, and delivery_count, user, user_agent and address of a finished job, are absent once the server no longer has these details."}
             user_agent: {type: string, description: That of the worker that has acknowledged the job.}
             address: {type: string, description: "That of the worker that has acknowledged the job. Only for its own user, and with read_servers."}
-            failures: {type: array, description: "The releases that had a detail, newest first. Only for a single job and in a search.", items: {$ref: "#/components/schemas/JobFailure"}}
+            failures: {type: array, description: "The releases that had a detail, newest first. Not in lists.", items: {$ref: "#/components/schemas/JobFailure"}}
             topic: {type: string, description: "The name of the job's topic. This member and the next four are only in a search."}
             topic_id: {type: integer, format: int32}
             group: {type: string, description: "The name of the job's group."}
             group_id: {type: integer, format: int32}
             queue: {type: string, description: "The name of the queue, if the group is an SQS queue."}
             moved: {type: boolean, description: "Only if true: it is a dead letter that was copied to the dead_letter_topic."}
+    NamedJobs:
+      type: array
+      minItems: 1
+      maxItems: 5000
+      items:
+        type: object
+        description: A job by its id, a job by its position, or a range of offsets.
+        additionalProperties: false
+        properties:
+          id: {type: string, description: "The id of the job's message. Without a position, it must be an id that the server has made. With one, the message there must have this id."}
+          partition_id: {type: integer, format: int32, minimum: 0}
+          offset: {type: integer, format: int64, minimum: 0}
+          count: {type: integer, format: int32, minimum: 1, description: "Names so many jobs from the offset on. If the first has another id, all of them get an error."}
+    JobAnswers:
+      type: object
+      required: [jobs, more]
+      properties:
+        jobs:
+          type: array
+          items:
+            anyOf:
+              - allOf:
+                  - {$ref: "#/components/schemas/Job"}
+                  - type: object
+                    required: [index]
+                    properties:
+                      index: {type: integer, format: int32, description: "The job's number in the request, from 0. A range counts with each of its jobs."}
+              - type: object
+                required: [index, error]
+                properties:
+                  index: {type: integer, format: int32}
+                  error:
+                    type: object
+                    description: The error that a request for this job alone would get.
+                    required: [status, code, reason]
+                    properties:
+                      status: {type: integer, format: int32}
+                      code: {type: string}
+                      reason: {type: string}
+        more: {type: boolean, description: "The reply has ended after about 8 MiB or 3 s. Call again for the jobs that have no answer."}
     JobResults:
       type: array
       maxItems: 1000

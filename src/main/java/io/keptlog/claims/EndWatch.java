@@ -3,43 +3,60 @@ package io.keptlog.claims;
 
 import io.keptlog.domain.Deadline;
 import java.util.Comparator;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 
 /**
- * Wakes the callers that wait for the end of single jobs, so that an acknowledgement wakes only those of its own jobs.
+ * Wakes the callers that wait for the end of certain jobs, so that an acknowledgement wakes only those of its own jobs.
  * Thread-safe.
  */
 final class EndWatch {
-    private record Waiter(long offset, long number) {}
+    private record Watched(long offset, long waiter) {}
 
-    private final AtomicLong numbers = new AtomicLong();
-    private final ConcurrentSkipListMap<Waiter, CountDownLatch> waiters =
-            new ConcurrentSkipListMap<>(Comparator.comparingLong(Waiter::offset).thenComparingLong(Waiter::number));
+    private final ConcurrentSkipListMap<Watched, CountDownLatch> byOffset = new ConcurrentSkipListMap<>(
+            Comparator.comparingLong(Watched::offset).thenComparingLong(Watched::waiter));
+    private final Map<Long, CountDownLatch> byWaiter = new ConcurrentHashMap<>();
 
     /**
-     * Returns true at once if the test passes. Otherwise it waits until the job may have ended or the deadline has
-     * passed, and returns the result of a second test.
+     * Returns the ended jobs at once if there are any. Otherwise it waits until one may have ended, the deadline has
+     * passed, or the same waiter calls again.
+     *
+     * @param ended returns those of the offsets whose jobs have ended
      */
-    boolean await(long offset, Deadline deadline, BooleanSupplier hasEnded) {
-        var waiter = new Waiter(offset, numbers.incrementAndGet());
+    long[] await(long[] offsets, long waiter, Deadline deadline, Supplier<long[]> ended) {
         var woken = new CountDownLatch(1);
-        waiters.put(waiter, woken);
+        CountDownLatch earlier = byWaiter.put(waiter, woken);
+        if (earlier != null) {
+            earlier.countDown();
+        }
+        long[] watched = deadline.passed() ? new long[0] : offsets;
         try {
-            return hasEnded.getAsBoolean() || (deadline.await(woken) && hasEnded.getAsBoolean());
+            for (long offset : watched) {
+                byOffset.put(new Watched(offset, waiter), woken);
+            }
+            long[] found = ended.get();
+            return found.length == 0 && deadline.await(woken) ? ended.get() : found;
         } finally {
-            waiters.remove(waiter);
+            byWaiter.remove(waiter, woken);
+            for (long offset : watched) {
+                byOffset.remove(new Watched(offset, waiter), woken);
+            }
         }
     }
 
     /** @param toOffset exclusive */
     void wake(long fromOffset, long toOffset) {
-        if (!waiters.isEmpty()) {
-            waiters.subMap(new Waiter(fromOffset, 0), new Waiter(toOffset, 0))
+        if (!byOffset.isEmpty()) {
+            byOffset.subMap(new Watched(fromOffset, Long.MIN_VALUE), new Watched(toOffset, Long.MIN_VALUE))
                     .values()
                     .forEach(CountDownLatch::countDown);
         }
+    }
+
+    void wakeAll() {
+        byWaiter.values().forEach(CountDownLatch::countDown);
     }
 }

@@ -13,17 +13,26 @@ import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.JobStatus;
+import io.keptlog.domain.claims.JobStatuses;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Answers what has become of single jobs of a group in one partition, and lists the finished ones. A call reports the
+ * Answers what has become of certain jobs of a group in one partition, and lists the finished ones. A call reports the
  * end of a job only when that end is as durable as an acknowledgement must be. Thread-safe.
  */
 final class HistoryCalls {
     /** One list looks at this many offsets at most, so that workers can get the group's lock between two lists. */
     private static final int LOOKED_AT_MAX = 50_000;
+
+    /** The reply of a lookup ends with the job whose result reaches this size. */
+    private static final int RESULTS_MAX_BYTES = 4 << 20;
 
     private final GroupPartition partition;
     private final StepExecutor executor;
@@ -44,22 +53,38 @@ final class HistoryCalls {
         this.running = running;
     }
 
-    JobStatus find(ClaimCall.FindJob call, Deadline deadline) {
-        // If the message is gone, only reading up to its offset tells whether the group has lost a job there.
-        boolean unused = operators.refresh(
-                Caller.READ_ONLY,
-                deadline,
-                machine -> call.message() == null && machine.intake.nextOffset() <= call.offset());
-        Step<Found> step = executor.step(
-                Caller.READ_ONLY,
-                deadline,
-                machine -> new Found(status(machine, call), ResultStore.Lookup.of(machine, call.offset())));
-        JobStatus status = step.result().status;
-        if (status.end() != null || status.isCancelled()) {
+    JobStatuses find(List<ClaimCall.FindJob> jobs, Deadline deadline) {
+        // If a message is gone, only reading up to its offset tells whether the group has lost a job there.
+        long lastGone = jobs.stream()
+                .filter(job -> job.message() == null)
+                .mapToLong(ClaimCall.FindJob::offset)
+                .max()
+                .orElse(-1);
+        boolean unused =
+                operators.refresh(Caller.READ_ONLY, deadline, machine -> machine.intake.nextOffset() <= lastGone);
+        Step<List<Found>> step = executor.step(Caller.READ_ONLY, deadline, machine -> jobs.stream()
+                .map(job -> new Found(status(machine, job), ResultStore.Lookup.of(machine, job.offset())))
+                .toList());
+        if (step.result().stream().anyMatch(found -> found.status.end() != null || found.status.isCancelled())) {
             executor.await(step, deadline);
         }
-        boolean withResult = Boolean.TRUE.equals(call.withResult());
-        JobResult result = withResult || status.end() == JobEnd.FINISHED ? resultOf(step, deadline) : null;
+        var statuses = new ArrayList<JobStatus>(jobs.size());
+        long bytes = 0;
+        for (int i = 0; i < jobs.size() && bytes < RESULTS_MAX_BYTES; i++) {
+            JobStatus status = withResult(
+                    step.result().get(i),
+                    Boolean.TRUE.equals(jobs.get(i).withResult()),
+                    step.group().entry().claimed(),
+                    deadline);
+            statuses.add(status);
+            bytes += status.resultBytes();
+        }
+        return new JobStatuses(statuses);
+    }
+
+    private JobStatus withResult(Found found, boolean withResult, boolean hasClaimed, Deadline deadline) {
+        JobStatus status = found.status;
+        JobResult result = withResult || status.end() == JobEnd.FINISHED ? resultOf(found, hasClaimed, deadline) : null;
         if (result == null) {
             return status;
         }
@@ -71,15 +96,15 @@ final class HistoryCalls {
     private record Found(JobStatus status, ResultStore.Lookup result) {}
 
     /** Returns the job's result, {@link JobResult#GONE} if it may have had one, or null if it has none. */
-    private @Nullable JobResult resultOf(Step<Found> step, Deadline deadline) {
-        JobEnd end = step.result().status.end();
+    private @Nullable JobResult resultOf(Found found, boolean hasClaimed, Deadline deadline) {
+        JobEnd end = found.status.end();
         if (end != JobEnd.DONE && end != JobEnd.FINISHED) {
             return null;
         }
-        JobResult result = results.find(step.result().result, deadline);
+        JobResult result = results.find(found.result, deadline);
         // A group that has forgotten how a job has ended may have lost its result too. Only a group that has never
         // claimed is sure to have had none.
-        return result == null && end == JobEnd.FINISHED && step.group().entry().claimed() ? JobResult.GONE : result;
+        return result == null && end == JobEnd.FINISHED && hasClaimed ? JobResult.GONE : result;
     }
 
     private JobStatus status(ClaimMachine machine, ClaimCall.FindJob call) {
@@ -151,9 +176,21 @@ final class HistoryCalls {
     }
 
     boolean awaitEnd(ClaimCall.AwaitEnd call, Deadline deadline) {
-        return executor.endWatch.await(call.offset(), Deadline.inMillis(call.waitMillis()), () -> executor.step(
-                        Caller.READ_ONLY, deadline, machine -> isEndedOrDead(machine.state(), call.offset()))
-                .result());
+        var one = new ClaimCall.AwaitEnds(
+                new long[] {call.offset()},
+                call.waitMillis(),
+                ThreadLocalRandom.current().nextLong());
+        return awaitEnds(one, deadline).length > 0;
+    }
+
+    long[] awaitEnds(ClaimCall.AwaitEnds call, Deadline deadline) {
+        Function<ClaimMachine, long[]> ended = machine -> Arrays.stream(call.offsets())
+                .filter(offset -> isEndedOrDead(machine.state(), offset))
+                .toArray();
+        return executor.endWatch.await(
+                call.offsets(), call.waiter(), Deadline.inMillis(call.waitMillis()), () -> executor.step(
+                                Caller.READ_ONLY, deadline, ended)
+                        .result());
     }
 
     private static boolean isEndedOrDead(ClaimState state, long offset) {

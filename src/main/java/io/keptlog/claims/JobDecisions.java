@@ -139,20 +139,21 @@ final class JobDecisions {
     }
 
     /**
-     * Skips a waiting job, or marks a running one so that it is skipped when it stops. The group must have read the log up to this
-     * offset. Returns whether the job was waiting or running. See {@link ClaimCall.Cancel}.
+     * Skips the waiting jobs among these offsets, and marks the running ones so that they are skipped when they stop. It
+     * ignores the offsets that the group has not read. Returns how many were waiting or running. See {@link ClaimCall.Cancel}.
      */
-    boolean cancel(long offset) {
-        Job job = window.get(offset);
-        if (job == null || job.phase == Phase.DEAD || job.phase == Phase.MOVED) {
-            return false;
+    int cancel(long[] offsets) {
+        List<Job> jobs = Arrays.stream(offsets)
+                .mapToObj(window::get)
+                .filter(job -> job != null && job.phase != Phase.DEAD && job.phase != Phase.MOVED)
+                .toList();
+        OffsetRanges running = OffsetRanges.of(jobs.stream().filter(job -> job.phase.isRunning()));
+        List<Job> waiting = jobs.stream().filter(job -> !job.phase.isRunning()).toList();
+        if (!running.isEmpty()) {
+            changes.make(new Change.Cancelled(running));
         }
-        if (job.phase.isRunning()) {
-            changes.make(new Change.Cancelled(OffsetRanges.of(offset)));
-        } else {
-            skip(List.of(job));
-        }
-        return true;
+        skip(waiting);
+        return jobs.size();
     }
 
     /**

@@ -258,16 +258,19 @@ final class OperatorCalls {
         return step.result();
     }
 
-    Decided cancel(ClaimCall.Cancel call, Deadline deadline) {
-        Predicate<ClaimMachine> isBehind = machine -> machine.state().window.endOffset() <= call.offset();
+    /** @param offsets ascending. Those that the group has read are cancelled even if it cannot reach the others */
+    Decided cancel(long[] offsets, Deadline deadline) {
+        long last = offsets[offsets.length - 1];
+        Predicate<ClaimMachine> isBehind = machine -> machine.state().window.endOffset() <= last;
         boolean more = refresh(Caller.SERVER, deadline, isBehind);
         Step<Decided> step = executor.step(Caller.SERVER, deadline, machine -> {
+            int count = machine.decisions.cancel(offsets);
             if (!isBehind.test(machine)) {
-                return new Decided(machine.decisions.cancel(call.offset()) ? 1 : 0, null, null);
+                return new Decided(count, null, null);
             }
             String limit =
                     Objects.requireNonNullElse(limiter.reason(machine), "The messages before it cannot be read now.");
-            return more ? new Decided(0, call.offset(), null) : new Decided(0, null, limit);
+            return more ? new Decided(count, last, null) : new Decided(count, null, limit);
         });
         polls.wakeAll();
         executor.await(step, deadline);

@@ -9,6 +9,7 @@ import io.keptlog.domain.claims.Ending;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
+import java.util.List;
 
 /**
  * One consumer group in one partition, like a share partition in Kafka. It builds the parts that do the work, passes
@@ -117,8 +118,11 @@ final class PartitionClaims {
                     case ClaimCall.Inspect c -> operators.inspect(deadline);
                     case ClaimCall.CountMessages c -> operators.countMessages(deadline);
                     case ClaimCall.ListJobs c -> operators.list(c, deadline);
-                    case ClaimCall.FindJob c -> history.find(c, deadline);
+                    case ClaimCall.FindJob c ->
+                        history.find(List.of(c), deadline).statuses().getFirst();
+                    case ClaimCall.FindJobs c -> history.find(c.jobs(), deadline);
                     case ClaimCall.AwaitEnd c -> history.awaitEnd(c, deadline);
+                    case ClaimCall.AwaitEnds c -> history.awaitEnds(c, deadline);
                     case ClaimCall.ListEnded c -> history.list(c, deadline);
                     case ClaimCall.ListUnfinished c -> operators.listUnfinished(c, deadline);
                     case ClaimCall.ListResults c -> results.list(c, deadline);
@@ -132,7 +136,8 @@ final class PartitionClaims {
                     case ClaimCall.CancelDeletions c ->
                         environment.actions().get().rewinding(partition.log().spec(), deadline, () -> true);
                     case ClaimCall.Decide c -> operators.decide(c, deadline);
-                    case ClaimCall.Cancel c -> operators.cancel(c, deadline);
+                    case ClaimCall.Cancel c -> operators.cancel(new long[] {c.offset()}, deadline);
+                    case ClaimCall.CancelJobs c -> operators.cancel(c.offsets(), deadline);
                     case ClaimCall.ClearLost c -> operators.clearLost(deadline);
                     case ClaimCall.Unblock c -> operators.unblock(c, deadline);
                     case ClaimCall.OldestNeededCopy c -> copies.oldestNeededCopy(c.place(), deadline);

@@ -148,7 +148,7 @@ final class StepExecutor {
                 }
                 if (store(current, caller == Caller.CLAIMER, now, deadline)) {
                     if (current.machine.state().counts().deadLetters() != deadLetters) {
-                        endWatch.wake(0, Long.MAX_VALUE);
+                        endWatch.wakeAll();
                     }
                     return new Step<>(result, current.written(), group);
                 }

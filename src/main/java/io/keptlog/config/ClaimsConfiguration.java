@@ -20,6 +20,7 @@ import io.keptlog.service.groups.GroupStarts;
 import io.keptlog.service.groups.JobCancellation;
 import io.keptlog.service.groups.JobIdSearch;
 import io.keptlog.service.groups.JobLookup;
+import io.keptlog.service.groups.ManyJobs;
 import io.keptlog.service.groups.QueueService;
 import io.keptlog.settings.KeptlogProperties;
 import io.keptlog.storage.Catalog;
@@ -35,7 +36,7 @@ import org.springframework.context.annotation.Import;
 
 /** Groups that share work. Each store adds its own {@link io.keptlog.claims.ClaimRouter}. */
 @Configuration(proxyBeanMethods = false)
-@Import({JobLookup.class, JobCancellation.class, EndedJobs.class, JobIdSearch.class})
+@Import({JobLookup.class, JobCancellation.class, EndedJobs.class, JobIdSearch.class, ManyJobs.class})
 class ClaimsConfiguration {
     @Bean
     ClaimService claimService(

@@ -52,25 +52,29 @@ public final class WaitingClients {
      * @param wake runs when the server stops; a reader that waits in its own way checks {@link LiveReader#isStopping} before each wait
      */
     public LiveReader admit(int userId, Runnable wake) {
-        return admit(userId, wake, readersMax, readersPerUserMax);
+        return admit(userId, wake, 1, readersMax, readersPerUserMax);
     }
 
     /**
      * Admits a sender that waits for its job, but only while half of the places are free. Such senders pile up when
      * one queue is stuck, and must not keep the workers of other queues from waiting.
+     *
+     * @param places how many places the sender takes. It never takes more than all that its user's senders may have
      */
-    public LiveReader admitSender(int userId) {
-        return admit(userId, () -> {}, Math.ceilDiv(readersMax, 2), Math.ceilDiv(readersPerUserMax, 2));
+    public LiveReader admitSender(int userId, int places) {
+        int max = Math.ceilDiv(readersMax, 2);
+        int perUserMax = Math.ceilDiv(readersPerUserMax, 2);
+        return admit(userId, () -> {}, Math.max(1, Math.min(places, Math.min(max, perUserMax))), max, perUserMax);
     }
 
-    private LiveReader admit(int userId, Runnable wake, int max, int perUserMax) {
-        if (readers.incrementAndGet() > max) {
-            readers.decrementAndGet();
+    private LiveReader admit(int userId, Runnable wake, int places, int max, int perUserMax) {
+        if (readers.addAndGet(places) > max) {
+            readers.addAndGet(-places);
             throw KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY, "Too many clients are waiting for messages.", RETRY_SECONDS);
         }
-        if (byUser.merge(userId, 1, Integer::sum) > perUserMax) {
-            left(userId);
+        if (byUser.merge(userId, places, Integer::sum) > perUserMax) {
+            left(userId, places);
             throw KeptlogException.retryable(
                     ErrorCode.TOO_MANY_LIVE_READERS,
                     "Too many clients of this user are waiting for messages.",
@@ -78,7 +82,7 @@ public final class WaitingClients {
         }
         var reader = new LiveReader(() -> stopping, wake, closed -> {
             if (waiting.remove(closed)) {
-                left(userId);
+                left(userId, places);
             }
         });
         waiting.add(reader);
@@ -89,8 +93,8 @@ public final class WaitingClients {
         return reader;
     }
 
-    private void left(int userId) {
-        byUser.computeIfPresent(userId, (id, count) -> count == 1 ? null : count - 1);
-        readers.decrementAndGet();
+    private void left(int userId, int places) {
+        byUser.computeIfPresent(userId, (id, count) -> count == places ? null : count - places);
+        readers.addAndGet(-places);
     }
 }

@@ -407,12 +407,16 @@ class FinishedJobsTest {
     @Test
     void waitingSendersLeaveHalfOfThePlacesToWorkers() {
         var places = new WaitingClients(4, 4);
-        try (var first = places.admitSender(1);
-                var second = places.admitSender(2)) {
-            assertThatThrownBy(() -> places.admitSender(3)).hasMessageContaining("Too many clients");
+        try (var first = places.admitSender(1, 1);
+                var second = places.admitSender(2, 1)) {
+            assertThatThrownBy(() -> places.admitSender(3, 1)).hasMessageContaining("Too many clients");
             places.admit(3, () -> {}).close();
             assertThat(places.count()).isEqualTo(2);
         }
+        try (var manyJobs = places.admitSender(1, 20)) {
+            assertThat(places.count()).isEqualTo(2);
+        }
+        assertThat(places.count()).isZero();
     }
 
     @Test

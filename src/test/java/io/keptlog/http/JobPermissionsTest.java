@@ -64,6 +64,9 @@ class JobPermissionsTest {
 
         reader.claim("").refused(403);
         reader.post("/jobs/0/1/cancel", "").refused(403);
+        String named = "{'jobs': [{'partition_id': 0, 'offset': 1}]}";
+        reader.post("/jobs/lookup", named).has("/jobs/0/state", "ready");
+        reader.post("/jobs/cancel", named).refused(403);
         reader.post("/jobs/skip", "{'state': 'scheduled'}").refused(403);
         reader.post("/reset", "{'to': 'first'}").refused(403);
         user.delete(group.path()).refused(403);
@@ -108,6 +111,8 @@ class JobPermissionsTest {
             user.get(group.path() + read).expect(200);
         }
         operator.claim("").refused(403);
+        operator.post("/jobs/lookup", "{'jobs': [{'partition_id': 0, 'offset': 0}]}")
+                .has("/jobs/0/state", "dead");
         operator.set("'lease': '1m'").refused(403);
         operator.set("'paused': true, 'lease': '1m'").refused(403);
         user.put(group.path(), "{'options': {'paused': true}, 'reset': ['lease']}")

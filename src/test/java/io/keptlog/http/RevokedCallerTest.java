@@ -120,6 +120,9 @@ class RevokedCallerTest {
             new Route("getJob", "the group", RevokedCallerTest::lookupAwaitsGroup),
             new Route("readEventPayload", "the partition", RevokedCallerTest::payloadAwaitsPartition),
             new Route("cancelJob", "the group", RevokedCallerTest::cancelAwaitsGroup),
+            new Route("lookUpJobs", "the jobs' ends", RevokedCallerTest::awaitsEnds),
+            new Route("lookUpJobs", "the group", t -> t.manyJobsAwaitGroup("/jobs/lookup")),
+            new Route("cancelJobs", "the group", t -> t.manyJobsAwaitGroup("/jobs/cancel")),
             new Route("pollMessages", "a stream", t -> t.streams(t.topic + "/messages")),
             new Route("readEvents", "a stream", t -> t.streams(t.topic + "/events")),
             new Route("readByLink", "a stream", t -> t.streams(t.readLink())),
@@ -303,6 +306,21 @@ class RevokedCallerTest {
                                 "POST", stream + "/topics/jobs/events", "secret")
                         .expect(201))
                 .expect(403);
+    }
+
+    private void awaitsEnds() {
+        Reply claim = group.fill("a").claim("");
+        String body = "{'jobs': [{'partition_id': 0, 'offset': 0}], 'wait': '30s'}";
+        revokedWhileAsleep(() -> group.as(user).post("/jobs/lookup", body), () -> group.say(claim, "ack", ""))
+                .expect(refusal(403));
+    }
+
+    private void manyJobsAwaitGroup(String call) {
+        group.fill("secret");
+        String body = "{'jobs': [{'partition_id': 0, 'offset': 0}]}";
+        revokedDuringCall(JobLookup.class, "router", () -> group.as(user).post(call, body))
+                .expect(refusal(403));
+        group.claim("").expect(200);
     }
 
     private void awaitsEnd() {

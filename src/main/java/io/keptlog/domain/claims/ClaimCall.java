@@ -204,6 +204,42 @@ public sealed interface ClaimCall<R> {
     }
 
     /**
+     * Does {@link FindJob} for several jobs in one step. Brokers know this call and the next two from the format {@code
+     * MANAGE_JOBS} on.
+     */
+    record FindJobs(List<FindJob> jobs) implements ClaimCall<JobStatuses> {
+        @Override
+        public Class<JobStatuses> replyType() {
+            return JobStatuses.class;
+        }
+    }
+
+    /**
+     * Does {@link Cancel} for several jobs in one step.
+     *
+     * @param offsets ascending, and not empty
+     */
+    record CancelJobs(long[] offsets) implements ClaimCall<Decided> {
+        @Override
+        public Class<Decided> replyType() {
+            return Decided.class;
+        }
+    }
+
+    /**
+     * Returns the offsets of those jobs that have ended or are dead letters. If there are none, it waits for one. It may
+     * return none before the time is up.
+     *
+     * @param waiter a random number of the caller. A call ends the wait of an earlier call with the same number
+     */
+    record AwaitEnds(long[] offsets, long waitMillis, long waiter) implements ClaimCall<long[]> {
+        @Override
+        public Class<long[]> replyType() {
+            return long[].class;
+        }
+    }
+
+    /**
      * Lists the newest jobs that have ended in this way. The reply may be short or empty even if more jobs follow.
      *
      * @param toOffset exclusive

@@ -53,6 +53,10 @@ public record JobStatus(
         return running != null && running.cancelled();
     }
 
+    public int resultBytes() {
+        return result == null ? 0 : result.json().length;
+    }
+
     public boolean isJob() {
         return open != null || end != null;
     }

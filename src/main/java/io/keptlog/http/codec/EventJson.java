@@ -107,8 +107,8 @@ final class EventJson {
         out.put(",\"" + name + "\":\"" + EventTime.text(millis) + "\"");
     }
 
-    private void describe(int partitionId, long offset, RecordReader message, EventAttributes attributes)
-            throws IOException {
+    /** The same under another offset. */
+    void describe(int partitionId, long offset, RecordReader message, EventAttributes attributes) throws IOException {
         position(partitionId, offset);
         out.put(",\"id\":\"");
         out.number(message.idHigh(), message.idLow());

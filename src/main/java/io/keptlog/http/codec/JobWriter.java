@@ -16,6 +16,7 @@ import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.service.groups.FoundJob;
 import io.keptlog.service.groups.FrameworkTask;
+import io.keptlog.service.groups.JobMessages;
 import io.keptlog.service.groups.JobService;
 import io.keptlog.service.workers.EndingLog;
 import io.keptlog.service.workers.Failure;
@@ -49,7 +50,7 @@ public final class JobWriter {
      * @param withGroup whether each job names its topic and its group
      * @param seesAddress says whose addresses the caller may see
      */
-    public record View(boolean exactBytes, boolean withGroup, Predicate<Worker> seesAddress) {}
+    public record View(boolean withPayloads, boolean exactBytes, boolean withGroup, Predicate<Worker> seesAddress) {}
 
     /** Writes a page of unfinished jobs. */
     public void writeUnfinished(
@@ -123,13 +124,100 @@ public final class JobWriter {
     private static void job(JobDetails.Report report, View view, EventJson json, ReplyBuffer buffer)
             throws IOException {
         FoundJob job = report.job();
-        List<Gap> gone = job.messages().forEach((index, message, attributes) -> {
-            json.open(job.partitionId(), job.offset(), message, attributes);
-            describeMessage(message, attributes, job.sourceQueue().apply(attributes), json, buffer);
-        });
+        List<Gap> gone = job.messages()
+                .forEach((index, message, attributes) -> begin(job, message, attributes, view, json, buffer));
         if (!gone.isEmpty()) {
             json.position(job.partitionId(), job.offset());
         }
+        end(report, view, json, buffer);
+    }
+
+    /** @param index the job's number in its request */
+    public record Answer(int index, JobDetails.Report report) {}
+
+    /**
+     * Writes the reply of a call for many jobs.
+     *
+     * @param jobs by partition and offset, so that their messages can be read together
+     * @param errors the answers for the other jobs
+     */
+    public void writeAnswers(List<Answer> jobs, List<ObjectNode> errors, boolean more, View view, OutputStream out)
+            throws IOException {
+        try (var buffer = new ReplyBuffer(pool, out)) {
+            var json = new EventJson(buffer, pool, view.exactBytes);
+            buffer.put("{\"jobs\":[");
+            int from = 0;
+            for (int to = 1; to <= jobs.size(); to++) {
+                if (to == jobs.size()
+                        || !follows(
+                                jobs.get(to).report.job(),
+                                jobs.get(to - 1).report.job())) {
+                    buffer.put(from == 0 ? "" : ",");
+                    answers(jobs.subList(from, to), view, json, buffer);
+                    from = to;
+                }
+            }
+            for (int i = 0; i < errors.size(); i++) {
+                buffer.put(i == 0 && jobs.isEmpty() ? "" : ",");
+                buffer.put(JsonMapper.shared().writeValueAsBytes(errors.get(i)));
+            }
+            buffer.put("],\"more\":" + more + "}");
+            buffer.finish();
+        }
+    }
+
+    private static boolean follows(FoundJob job, FoundJob previous) {
+        return job.partitionId() == previous.partitionId() && job.offset() > previous.offset();
+    }
+
+    private static void answers(List<Answer> run, View view, EventJson json, ReplyBuffer buffer) throws IOException {
+        int[] next = {0};
+        List<Gap> unused = JobMessages.joined(
+                        run.stream().map(one -> one.report.job().messages()).toList())
+                .forEach((index, message, attributes) -> {
+                    goneAnswers(run, next[0], index, view, json, buffer);
+                    begin(run.get(index).report.job(), message, attributes, view, json, buffer);
+                    endAnswer(run, index, view, json, buffer);
+                    next[0] = index + 1;
+                });
+        goneAnswers(run, next[0], run.size(), view, json, buffer);
+    }
+
+    private static void goneAnswers(List<Answer> run, int from, int to, View view, EventJson json, ReplyBuffer buffer)
+            throws IOException {
+        for (int index = from; index < to; index++) {
+            FoundJob job = run.get(index).report.job();
+            json.position(job.partitionId(), job.offset());
+            endAnswer(run, index, view, json, buffer);
+        }
+    }
+
+    private static void endAnswer(List<Answer> run, int index, View view, EventJson json, ReplyBuffer buffer)
+            throws IOException {
+        buffer.put(",\"index\":" + run.get(index).index);
+        end(run.get(index).report, view, json, buffer);
+        buffer.put(index + 1 < run.size() ? "," : "");
+    }
+
+    private static void begin(
+            FoundJob job,
+            RecordReader message,
+            EventAttributes attributes,
+            View view,
+            EventJson json,
+            ReplyBuffer buffer)
+            throws IOException {
+        if (view.withPayloads) {
+            json.open(job.partitionId(), job.offset(), message, attributes);
+        } else {
+            json.describe(job.partitionId(), job.offset(), message, attributes);
+        }
+        describeMessage(message, attributes, job.sourceQueue().apply(attributes), json, buffer);
+    }
+
+    private static void end(JobDetails.Report report, View view, EventJson json, ReplyBuffer buffer)
+            throws IOException {
+        FoundJob job = report.job();
         if (view.withGroup) {
             QueueEntry queue = job.group().options().queue();
             json.text("topic", job.topic().name());

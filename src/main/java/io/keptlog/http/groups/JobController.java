@@ -274,7 +274,7 @@ public class JobController {
                 new Position(number(job, "partition_id"), number(job, "offset")), JobAddresses.expectedId(text, JOBS));
     }
 
-    private static long number(JsonNode job, String member) {
+    static long number(JsonNode job, String member) {
         JsonNode value = job.path(member);
         if (!value.isIntegralNumber() || !value.canConvertToLong() || value.longValue() < 0) {
             throw invalid(JOBS, "Each of 'jobs' needs '" + member + "', a whole number that is not negative.");

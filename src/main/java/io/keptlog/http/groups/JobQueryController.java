@@ -156,9 +156,11 @@ class JobQueryController {
         int userId = access.caller().userId();
         FoundJob job = lookup.await(
                 JobAddresses.of(request, name, partitionId, offset),
-                ClaimHandler.waitFor(parameter(request, WAIT)),
-                userId,
-                wait -> budget.whileWaiting(userId, wait));
+                new JobLookup.Wait(
+                        ClaimHandler.waitFor(parameter(request, WAIT)),
+                        true,
+                        userId,
+                        wait -> budget.whileWaiting(userId, wait)));
         // The lookup may have waited for the owner of the partition.
         CallerCheck.current().ifOld();
         replies.one(job, exactBytes, response);

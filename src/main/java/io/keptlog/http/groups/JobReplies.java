@@ -4,9 +4,11 @@ package io.keptlog.http.groups;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.http.codec.JobWriter;
+import io.keptlog.http.edge.ErrorWriter;
 import io.keptlog.service.groups.FoundJob;
 import io.keptlog.service.groups.JobIdSearch;
 import io.keptlog.service.groups.JobService;
+import io.keptlog.service.groups.ManyJobs;
 import io.keptlog.service.groups.SearchCursor;
 import io.keptlog.service.workers.JobDetails;
 import jakarta.servlet.http.HttpServletResponse;
@@ -15,6 +17,7 @@ import java.io.OutputStream;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.MediaType;
 import org.springframework.stereotype.Component;
@@ -76,10 +79,37 @@ class JobReplies {
         writer.writePage(reports, members, view(exactBytes, true), json(response));
     }
 
+    void many(ManyJobs.Answers answers, ManyJobsBody asked, HttpServletResponse response) throws IOException {
+        List<ManyJobs.Found> found = answers.found();
+        List<FoundJob> jobs = found.stream().map(ManyJobs.Found::job).toList();
+        List<JobDetails.Report> reports = asked.details() ? details.ofFirst(jobs) : details.without(jobs);
+        writer.writeAnswers(
+                IntStream.range(0, reports.size())
+                        .mapToObj(i -> new JobWriter.Answer(found.get(i).index(), reports.get(i)))
+                        .toList(),
+                answers.failed().stream().map(JobReplies::error).toList(),
+                answers.more() || reports.size() < found.size(),
+                view(asked.withPayloads(), asked.exactBytes(), false),
+                json(response));
+    }
+
+    private static ObjectNode error(ManyJobs.Failed failed) {
+        ObjectNode answer = JsonMapper.shared().createObjectNode().put("index", failed.index());
+        answer.putObject("error")
+                .put("status", ErrorWriter.status(failed.error().code()))
+                .put("code", failed.error().code().code())
+                .put("reason", failed.error().reason());
+        return answer;
+    }
+
     private JobWriter.View view(boolean exactBytes, boolean withGroup) {
+        return view(true, exactBytes, withGroup);
+    }
+
+    private JobWriter.View view(boolean withPayloads, boolean exactBytes, boolean withGroup) {
         boolean seesAll = access.mayReadServers();
         int userId = access.caller().userId();
-        return new JobWriter.View(exactBytes, withGroup, worker -> seesAll || worker.userId() == userId);
+        return new JobWriter.View(withPayloads, exactBytes, withGroup, worker -> seesAll || worker.userId() == userId);
     }
 
     private static OutputStream json(HttpServletResponse response) throws IOException {

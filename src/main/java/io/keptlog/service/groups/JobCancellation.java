@@ -4,12 +4,15 @@ package io.keptlog.service.groups;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CallerCheck;
-import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.Decided;
+import io.keptlog.service.groups.ClaimService.GroupName;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
-/** Cancels single jobs. The caller checks the permission first, and a long call repeats that check. Thread-safe. */
+/** Cancels jobs. The caller checks the permission first, and a long call repeats that check. Thread-safe. */
 public final class JobCancellation {
     /** The group gets this long to read its backlog up to the job. It keeps what it has read, so a repeated call gets further. */
     private static final int READING_MAX_MILLIS = 20_000;
@@ -32,21 +35,36 @@ public final class JobCancellation {
         if (job.status().isEndedOrDead()) {
             return job;
         }
+        KeptlogException unreached = cancel(address.group(), job.partition(), job.group(), new long[] {job.offset()});
+        if (unreached != null) {
+            throw unreached;
+        }
+        return lookup.find(address);
+    }
+
+    /**
+     * Cancels jobs of one partition in one step, unless the group must first read a long backlog.
+     *
+     * @param offsets ascending, and not empty
+     * @return null if all are cancelled. Otherwise it is the error for the jobs that the group could not reach
+     */
+    @Nullable
+    KeptlogException cancel(GroupName name, PartitionSpec partition, GroupEntry group, long[] offsets) {
         // Only a group that protects its jobs stores decisions about them.
-        claims.beginDecisions(address.group());
+        claims.beginDecisions(name);
         var enough = Deadline.inMillis(READING_MAX_MILLIS);
         Decided decided;
         do {
             CallerCheck.current().ifOld();
-            decided = lookup.call(job.partition(), job.group(), new ClaimCall.Cancel(job.offset()));
+            decided = lookup.calls(partition, group).cancel(offsets);
         } while (decided.nextOffset() != null && !enough.passed());
-        if (decided.nextOffset() != null || decided.limit() != null) {
-            throw KeptlogException.retryable(
-                    ErrorCode.SERVER_BUSY,
-                    "The job was not cancelled, because the group has not read that far. "
-                            + Objects.requireNonNullElse(decided.limit(), "Call again."),
-                    1);
+        if (decided.nextOffset() == null && decided.limit() == null) {
+            return null;
         }
-        return lookup.find(address);
+        return KeptlogException.retryable(
+                ErrorCode.SERVER_BUSY,
+                "The job was not cancelled, because the group has not read that far. "
+                        + Objects.requireNonNullElse(decided.limit(), "Call again."),
+                1);
     }
 }

@@ -15,12 +15,10 @@ import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobStatus;
-import io.keptlog.domain.message.RecordReader;
-import io.keptlog.domain.message.Routing;
-import io.keptlog.domain.message.TimedIds;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.Micros;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.service.groups.OriginalSearch.Original;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
@@ -28,12 +26,12 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.SequencedMap;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
@@ -46,8 +44,8 @@ import org.jspecify.annotations.Nullable;
  * Finds the jobs of all messages in a stream that have a given id or key. Messages have no index, so a search has up to
  * two steps. Thread-safe.
  *
- * <p>First, if the server made the id, the id says when its message was sent. A few reads around that time then find
- * the <i>original</i>, which is the message as it was sent, and not a copy in a dead letter topic.
+ * <p>First, if the server made the id, the id says when its message was sent. An {@link OriginalSearch} then finds
+ * the original message with a few reads.
  *
  * <p>Second, a <i>scan</i> reads messages from the newest to the oldest. It divides the past into periods, and finishes
  * one period in all partitions before it begins the next. It returns a page with a cursor whenever its time is over. If
@@ -70,19 +68,6 @@ public final class JobIdSearch {
             Duration.ofHours(3),
             Duration.ofDays(2),
             Duration.ofDays(14));
-
-    /**
-     * A message's append time is assumed to differ from the time in its id by at most this much, through a delayed send
-     * or the different clocks of two brokers.
-     */
-    private static final Duration SKEW_MAX = Duration.ofMinutes(1);
-
-    /**
-     * The search for the original reads this far around the time in the id. It tries each distance in all partitions
-     * before the next one.
-     */
-    private static final List<Duration> DISTANCES_FROM_ID_TIME =
-            List.of(Duration.ofMillis(50), Duration.ofSeconds(2), SKEW_MAX);
 
     private final Catalog catalog;
     private final OpenLogs openLogs;
@@ -144,20 +129,33 @@ public final class JobIdSearch {
         return new Search(searched, wanted, partitions);
     }
 
-    private record TopicPartition(TopicEntry topic, PartitionSpec partition) {
-        int partitionId() {
-            return partition.ref().partitionId();
-        }
+    /** Looks for the original messages of many ids in one topic. Call it inside a {@link LongComputation}. */
+    OriginalSearch.Result findOriginals(TopicEntry topic, Collection<UUID> ids) {
+        return findOriginals(
+                topic.specs().stream()
+                        .map(partition -> new TopicPartition(topic, partition))
+                        .toList(),
+                ids,
+                Micros.now(clock));
+    }
 
-        Unsearched unsearched(String reason) {
-            return new Unsearched(topic.name(), partitionId(), reason);
+    private OriginalSearch.Result findOriginals(List<TopicPartition> partitions, Collection<UUID> ids, long nowMicros) {
+        try (var questions = new PartitionQuestions(openCalls, isRemote(partitions))) {
+            return new OriginalSearch(ids, nowMicros, questions, this::open).run(partitions);
         }
     }
 
-    private record Original(TopicPartition where, long offset, long appendMicros) {}
+    /** Returns whether the partitions may be on other machines. */
+    private boolean isRemote(List<TopicPartition> partitions) {
+        return partitions.stream()
+                .flatMap(where -> Stream.ofNullable(openLogs.findNow(where.partition())))
+                .limit(1)
+                .anyMatch(PartitionLog::appendsRemotely);
+    }
 
-    /** @param to exclusive */
-    private record Offsets(long from, long to) {}
+    private MessageScan open(TopicPartition where) {
+        return new MessageScan(lookup.open(where.partition()), () -> openLogs.carryLog(catalog, where.partition()));
+    }
 
     /** The state of a search while it builds one page. */
     private final class Search {
@@ -173,9 +171,6 @@ public final class JobIdSearch {
         /** The partitions that {@link #leaveOutSilent} has asked. */
         private final Set<PartitionSpec> contacted = new HashSet<>();
 
-        /** Whether the partitions may be on other machines. */
-        private final boolean remote;
-
         /** A partition that the search for the original had no time to finish; null if there is none. */
         private @Nullable TopicPartition timedOutIn;
 
@@ -183,10 +178,6 @@ public final class JobIdSearch {
             this.stream = stream;
             this.wanted = wanted;
             this.partitions = partitions;
-            this.remote = partitions.stream()
-                    .flatMap(where -> Stream.ofNullable(openLogs.findNow(where.partition)))
-                    .limit(1)
-                    .anyMatch(PartitionLog::appendsRemotely);
         }
 
         Page firstPage() {
@@ -198,15 +189,16 @@ public final class JobIdSearch {
             // The scan must read all topics if the original is no group's job, or if the text may be the id of a task.
             // It must also do so for a message that was sent straight to a dead letter topic, because a move task may
             // have copied it to any queue. Only the group that moved it knows that, and it may have been deleted.
-            jobs.addAll(lookup.ofMessage(original.where.topic, original.where.partition, original.offset));
+            jobs.addAll(
+                    lookup.ofMessage(original.where().topic(), original.where().partition(), original.offset()));
             return scan(SearchCursor.forCopies(
                     nowMicros,
-                    original.appendMicros - micros(SKEW_MAX),
-                    original.where.topic.id(),
-                    original.where.partitionId(),
-                    original.offset,
+                    original.appendMicros() - micros(OriginalSearch.SKEW_MAX),
+                    original.where().topic().id(),
+                    original.where().partitionId(),
+                    original.offset(),
                     jobs.isEmpty()
-                            || isDeadLetterTopic(original.where.topic.id())
+                            || isDeadLetterTopic(original.where().topic().id())
                             || (wanted.idText() != null && wanted.idText().hasMoreThanUuid())));
         }
 
@@ -214,108 +206,31 @@ public final class JobIdSearch {
             Original original = findOriginal(Micros.now(clock));
             if (timedOutIn != null) {
                 unsearched.putIfAbsent(
-                        timedOutIn.partition,
+                        timedOutIn.partition(),
                         timedOutIn.unsearched(
                                 "The search without a scan ran out of time here. Search again with a scan."));
             }
             return original == null
                     ? new Page(List.of(), null, false, null, List.copyOf(unsearched.values()))
                     : new Page(
-                            lookup.ofMessage(original.where.topic, original.where.partition, original.offset),
+                            lookup.ofMessage(
+                                    original.where().topic(), original.where().partition(), original.offset()),
                             null,
                             false,
                             null,
                             List.of());
         }
 
-        /**
-         * Looks for the original message around the time in the id, and returns null if it finds none. The id also has
-         * some bits of its topic's id, so matching topics are read first.
-         */
+        /** Looks for the original message around the time in the id, and returns null if it finds none. */
         private @Nullable Original findOriginal(long nowMicros) {
             UUID id = wanted.id();
-            long madeMicros = id == null ? Long.MAX_VALUE : TimeUnit.MILLISECONDS.toMicros(TimedIds.millis(id));
-            // The server cannot have made this id, so the time in it means nothing.
-            if (id == null || !TimedIds.hasTheForm(id) || madeMicros > nowMicros + micros(SKEW_MAX)) {
+            if (id == null) {
                 return null;
             }
-            try (var questions = new PartitionQuestions(openCalls, remote)) {
-                return new OriginalSearch(id, questions).run();
-            }
-        }
-
-        /** Reads ever wider ranges around the time in an id, each as soon as its partition has named the offsets. */
-        private final class OriginalSearch {
-            private final UUID id;
-            private final PartitionQuestions questions;
-            private final long endNanos = Deadline.inMillis(PAGE_MAX_MILLIS).atNanos();
-
-            /** The partitions that have not been searched at all distances. */
-            private final SequencedMap<PartitionSpec, TopicPartition> unfinished = new LinkedHashMap<>();
-
-            private @Nullable Original found;
-
-            OriginalSearch(UUID id, PartitionQuestions questions) {
-                this.id = id;
-                this.questions = questions;
-            }
-
-            @Nullable
-            Original run() {
-                for (TopicPartition where : partitions) {
-                    unfinished.put(where.partition, where);
-                    ask(where, 0);
-                }
-                boolean more = true;
-                while (more && found == null && !isOver()) {
-                    more = questions.handleNext();
-                }
-                timedOutIn = found != null || unfinished.isEmpty()
-                        ? null
-                        : unfinished.firstEntry().getValue();
-                return found;
-            }
-
-            /** Waiting for places and answers does not count, or a busy server would make this search miss its message. */
-            private boolean isOver() {
-                return new Deadline(endNanos + LongComputation.waitedNanos() + questions.waitedNanos()).passed();
-            }
-
-            /** @param attempt an index of {@link #DISTANCES_FROM_ID_TIME} */
-            private void ask(TopicPartition where, int attempt) {
-                long madeMicros = TimeUnit.MILLISECONDS.toMicros(TimedIds.millis(id));
-                long distanceMicros = micros(DISTANCES_FROM_ID_TIME.get(attempt));
-                // With one clock, a message is appended after its id was made. So the first attempt looks only forward.
-                long fromMicros = attempt == 0 ? madeMicros : madeMicros - distanceMicros;
-                boolean isLast = attempt == DISTANCES_FROM_ID_TIME.size() - 1;
-                questions.add(
-                        where.partition,
-                        2 * attempt + (TimedIds.pointsToTopic(id, where.topic.id()) ? 0 : 1),
-                        () -> {
-                            MessageScan scan = open(where);
-                            long to = scan.exactOffsetAt(madeMicros + distanceMicros);
-                            return new Offsets(scan.exactOffsetAt(fromMicros), to);
-                        },
-                        range -> {
-                            readPartition(where, () -> read(where, range.get()));
-                            if (failed.contains(where.partition) || (isLast && !isOver())) {
-                                unfinished.remove(where.partition);
-                            } else if (!isLast) {
-                                ask(where, attempt + 1);
-                            }
-                        });
-            }
-
-            private @Nullable Long read(TopicPartition where, Offsets range) {
-                for (long at = range.from; at < range.to && found == null && !isOver(); ) {
-                    at = open(where).visitSome(at, range.to, message -> {
-                        if (found == null && wanted.isIdOf(message) && !isCopy(message, where.topic)) {
-                            found = new Original(where, message.offset(), message.timestampMicros());
-                        }
-                    });
-                }
-                return null;
-            }
+            OriginalSearch.Result result = findOriginals(partitions, List.of(id), nowMicros);
+            result.failures().forEach(failure -> fail(failure.where(), failure.error()));
+            timedOutIn = result.timedOutIn();
+            return result.found().get(id);
         }
 
         /**
@@ -324,16 +239,16 @@ public final class JobIdSearch {
          * @return the time that it has waited, in nanoseconds
          */
         private long leaveOutSilent(List<TopicPartition> covered) {
-            if (!remote) {
+            if (!isRemote(partitions)) {
                 return 0;
             }
             try (var questions = new PartitionQuestions(openCalls, true)) {
                 covered.stream()
-                        .filter(where -> !failed.contains(where.partition) && contacted.add(where.partition))
+                        .filter(where -> !failed.contains(where.partition()) && contacted.add(where.partition()))
                         .forEach(where -> questions.add(
-                                where.partition,
+                                where.partition(),
                                 0,
-                                () -> lookup.open(where.partition).status().visibleEnd(),
+                                () -> lookup.open(where.partition()).status().visibleEnd(),
                                 end -> readPartition(where, end)));
                 boolean more = true;
                 while (more) {
@@ -351,12 +266,13 @@ public final class JobIdSearch {
             while (true) {
                 SearchCursor period = at;
                 List<TopicPartition> covered = partitions.stream()
-                        .filter(where -> period.covers(deadLetterTopics.contains(where.topic.id())))
+                        .filter(where -> period.covers(
+                                deadLetterTopics.contains(where.topic().id())))
                         .toList();
                 pageEnd = new Deadline(pageEnd.atNanos() + leaveOutSilent(covered));
                 Deadline end = pageEnd;
                 for (TopicPartition where : covered) {
-                    SearchCursor here = at.inPartition(where.topic.id(), where.partitionId());
+                    SearchCursor here = at.inPartition(where.topic().id(), where.partitionId());
                     // An earlier page has done this partition for this period.
                     if (here == null) {
                         continue;
@@ -419,7 +335,7 @@ public final class JobIdSearch {
                 TopicPartition where, MessageScan scan, SearchCursor cursor, Deadline pageEnd) {
             if (scan.endsAtDamage()) {
                 unsearched.put(
-                        where.partition,
+                        where.partition(),
                         where.unsearched(
                                 "The partition is damaged, and the messages behind the damage cannot be read."));
             }
@@ -429,15 +345,15 @@ public final class JobIdSearch {
                     scan.offsetAt(Math.max(periodStart(cursor), cursor.sinceMicros()), isLastPeriod(cursor)),
                     end,
                     wanted::matches,
-                    damage -> unsearched.put(where.partition, where.unsearched(damage)));
+                    damage -> unsearched.put(where.partition(), where.unsearched(damage)));
             while (backwards.hasMore()) {
                 for (long offset : backwards.next()) {
                     if (jobs.size() >= PAGE_MAX_JOBS) {
                         return offset + 1;
                     }
-                    if (!cursor.isOriginal(where.topic.id(), where.partitionId(), offset)) {
+                    if (!cursor.isOriginal(where.topic().id(), where.partitionId(), offset)) {
                         LongComputation.awaitTimeSlice();
-                        jobs.addAll(lookup.ofMessage(where.topic, where.partition, offset));
+                        jobs.addAll(lookup.ofMessage(where.topic(), where.partition(), offset));
                     }
                 }
                 if (backwards.hasMore() && pageEnd.passed()) {
@@ -465,29 +381,17 @@ public final class JobIdSearch {
         private @Nullable Long readPartition(TopicPartition where, Supplier<@Nullable Long> work) {
             LongComputation.awaitTimeSlice();
             try {
-                return failed.contains(where.partition) ? null : work.get();
+                return failed.contains(where.partition()) ? null : work.get();
             } catch (KeptlogException e) {
-                failed.add(where.partition);
-                unsearched.put(where.partition, where.unsearched(e.reason()));
+                fail(where, e);
                 return null;
             }
         }
 
-        private MessageScan open(TopicPartition where) {
-            return new MessageScan(lookup.open(where.partition), () -> openLogs.carryLog(catalog, where.partition));
+        private void fail(TopicPartition where, KeptlogException error) {
+            failed.add(where.partition());
+            unsearched.put(where.partition(), where.unsearched(error.reason()));
         }
-    }
-
-    /**
-     * Returns whether a message is a copy of one with the same id. Dead letters and moved messages are copies, and the
-     * server has given them a {@link Routing}. A message that SNS has delivered has one too, but it is an original,
-     * which shows in an id that was made for this topic.
-     */
-    private static boolean isCopy(RecordReader message, TopicEntry topic) {
-        Routing routing = message.attributes().routing();
-        return routing instanceof Routing.Origin
-                || (routing != null
-                        && !TimedIds.pointsToTopic(new UUID(message.idHigh(), message.idLow()), topic.id()));
     }
 
     /** Returns whether a job may have a copy outside these dead letter topics. */

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
+import com.google.common.collect.LinkedListMultimap;
+import com.google.common.collect.ListMultimap;
+import com.google.common.primitives.Longs;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.claims.GroupStart;
 import io.keptlog.domain.Deadline;
@@ -17,21 +20,23 @@ import io.keptlog.domain.claims.JobStatus;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.service.CatalogLookup;
-import io.keptlog.service.LiveReader;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService.Group;
+import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,8 +47,8 @@ public final class JobLookup {
     /** The time limit of each call to a partition's owner. */
     private static final int CALL_MAX_MILLIS = 5_000;
 
-    /** A caller that waits asks again after this time, and so notices a reset, a new owner or a stop of the server. */
-    private static final int WAIT_STEP_MILLIS = 500;
+    private static final String ANOTHER_ID =
+            "has another id. A purge, a restore or a recovery may have given its offset to a new message";
 
     private final Catalog catalog;
     private final OpenLogs openLogs;
@@ -76,61 +81,44 @@ public final class JobLookup {
     private FoundJob find(JobAddress address, boolean withResult) {
         Group group = Group.find(catalog.state(), address.group());
         PartitionLog log = open(CatalogLookup.partition(group.topic(), address.partitionId()));
-        Answer answer = ask(group, log, address.offset(), address.id(), withResult);
-        if (answer.job == null) {
-            throw new KeptlogException(
-                    ErrorCode.NOT_FOUND,
-                    "Message " + Long.toUnsignedString(address.offset()) + " " + answer.whyNot + ".",
-                    "offset");
-        }
-        return answer.job;
+        return ask(group, log, List.of(new Asked(address.offset(), address.id())), withResult)
+                .getFirst()
+                .require();
     }
+
+    /**
+     * How a caller waits until jobs have ended or are dead letters.
+     *
+     * @param forAll false to wait only for one of them
+     * @param whileWaiting runs each wait. Afterwards it throws if the caller may no longer read the jobs
+     */
+    public record Wait(Duration time, boolean forAll, int userId, Consumer<Runnable> whileWaiting) {}
 
     /**
      * Works like {@link #find}, but first waits until the job has ended or is a dead letter. If the time runs out or
      * the server stops before that, it returns the job as it is.
-     *
-     * @param whileWaiting runs each wait. Afterwards it throws if the caller may no longer poll the topic
      */
-    public FoundJob await(JobAddress address, Duration waitFor, int userId, Consumer<Runnable> whileWaiting) {
-        var deadline = Deadline.in(waitFor);
+    public FoundJob await(JobAddress address, Wait wait) {
+        var deadline = Deadline.in(wait.time);
         FoundJob first = find(address);
         if (first.status().isEndedOrDead() || deadline.passed()) {
             return first;
         }
-        try (LiveReader admitted = waitingClients.admitSender(userId)) {
-            var isOver = new AtomicBoolean();
-            while (!isOver.get() && !deadline.passed() && !admitted.isStopping()) {
-                whileWaiting.accept(() -> isOver.set(awaitEnd(first, deadline)));
-            }
-        }
-        Group group = Group.find(catalog.state(), address.group());
-        if (group.entry().createdAtMicros() != first.group().createdAtMicros()
-                || !catalog.state().has(first.partition())) {
-            // Another message or another group may have the job's offset or the group's id by now.
+        var ends = new EndWait(partition -> calls(partition, first.group()));
+        ends.add(first.partition(), new long[] {first.offset()});
+        ends.run(wait, deadline, waitingClients);
+        requireUnchanged(address.group(), first.group(), first.partition());
+        return find(address);
+    }
+
+    /** Call this after a wait, because another message or another group may have a job's offset or the group's id by then. */
+    void requireUnchanged(GroupName name, GroupEntry group, PartitionSpec partition) {
+        if (Group.find(catalog.state(), name).entry().createdAtMicros() != group.createdAtMicros()
+                || !catalog.state().has(partition)) {
             throw new KeptlogException(
                     ErrorCode.NOT_FOUND,
                     "The job's partition was purged, or its group was deleted, during the wait.",
                     "offset");
-        }
-        return find(address);
-    }
-
-    /**
-     * Waits up to half a second for the job to end. It returns true if the job has ended, or if an error makes further
-     * waiting useless.
-     */
-    private boolean awaitEnd(FoundJob job, Deadline deadline) {
-        long waitMillis = Math.min(WAIT_STEP_MILLIS, TimeUnit.NANOSECONDS.toMillis(deadline.remainingNanos()) + 1);
-        var step = Deadline.inMillis(waitMillis);
-        try {
-            return call(job.partition(), job.group(), new ClaimCall.AwaitEnd(job.offset(), waitMillis));
-        } catch (KeptlogException e) {
-            // After a temporary error, such as a change of the partition's owner, pause and keep waiting. After any
-            // other error, stop, so that the final lookup reports it.
-            boolean passes = e.retryAfterSeconds() > 0;
-            step.parkUntil(() -> !passes);
-            return !passes;
         }
     }
 
@@ -138,66 +126,141 @@ public final class JobLookup {
     public List<FoundJob> ofMessage(TopicEntry topic, PartitionSpec partition, long offset) {
         PartitionLog log = open(partition);
         return topic.groups().values().stream()
-                .map(group -> ask(new Group(topic, group), log, offset, MessageSearch.ANY, false).job)
-                .filter(Objects::nonNull)
+                .map(group -> ask(new Group(topic, group), log, List.of(new Asked(offset, MessageSearch.ANY)), false)
+                        .getFirst())
+                .filter(answer -> answer.error == null || answer.error.code() != ErrorCode.NOT_FOUND)
+                .map(Answer::require)
                 .toList();
     }
 
-    /** @param whyNot the end of a sentence that says why the message is not a job; empty if it is one */
-    private record Answer(@Nullable FoundJob job, String whyNot) {
-        static Answer no(String whyNot) {
-            return new Answer(null, whyNot);
+    /** @param id says which id the message at this offset must have */
+    record Asked(long offset, MessageSearch id) {}
+
+    /** Has either a job, or the reason why there is none. */
+    record Answer(@Nullable FoundJob job, @Nullable KeptlogException error, int payloadBytes) {
+        /** @param whyNot the end of a sentence that says why the message is not a job */
+        static Answer no(long offset, String whyNot) {
+            String reason = "Message " + Long.toUnsignedString(offset) + " " + whyNot + ".";
+            return new Answer(null, new KeptlogException(ErrorCode.NOT_FOUND, reason, "offset"), 0);
+        }
+
+        FoundJob require() {
+            if (job == null) {
+                throw Objects.requireNonNull(error);
+            }
+            return job;
         }
     }
 
-    private record Seen(ClaimCall.FindJob.Message message, boolean hasId, boolean isForGroup, boolean isBeforeStart) {}
+    /** The facts that the log has about one job. They can already settle the answer. */
+    private static final class Seen {
+        ClaimCall.FindJob.@Nullable Message message;
+        boolean isBeforeStart;
 
-    private Answer ask(Group group, PartitionLog log, long offset, MessageSearch id, boolean withResult) {
-        PartitionLog.LogStatus end = log.status();
-        if (offset < 0 || offset >= end.visibleEnd()) {
-            if (end.state() == PartitionLog.LogStatus.State.DAMAGED) {
-                throw new KeptlogException(
-                        ErrorCode.PARTITION_DAMAGED,
-                        "The partition is damaged at offset " + end.visibleEnd()
-                                + ", so later messages cannot be read.");
+        @Nullable
+        Answer answer;
+    }
+
+    /**
+     * Reads the messages together, and asks the group about them in one step.
+     *
+     * @param jobs ascending by their offsets
+     * @return the answers for the first jobs, of which there is at least one. Large results can cut the list short
+     */
+    List<Answer> ask(Group group, PartitionLog log, List<Asked> jobs, boolean withResult) {
+        List<Seen> seen = Stream.generate(Seen::new).limit(jobs.size()).toList();
+        List<Gap> gaps = read(group, log, jobs, seen);
+        Iterator<JobStatus> statuses = calls(log.spec(), group.entry())
+                .find(IntStream.range(0, jobs.size())
+                        .filter(i -> seen.get(i).answer == null)
+                        .mapToObj(i -> new ClaimCall.FindJob(jobs.get(i).offset, seen.get(i).message, withResult))
+                        .toList())
+                .iterator();
+        var answers = new ArrayList<Answer>(jobs.size());
+        for (Seen one : seen) {
+            if (one.answer == null && !statuses.hasNext()) {
+                break;
             }
-            return Answer.no("does not exist yet in this partition");
+            long offset = jobs.get(answers.size()).offset;
+            answers.add(one.answer != null ? one.answer : answer(group, log, offset, one, statuses.next(), gaps));
         }
+        return answers;
+    }
+
+    /** Fills in what the log knows of each job, and returns where messages were missing. */
+    private List<Gap> read(Group group, PartitionLog log, List<Asked> jobs, List<Seen> seen) {
+        PartitionLog.LogStatus end = log.status();
+        ListMultimap<Long, Integer> byOffset = LinkedListMultimap.create();
+        for (int i = 0; i < jobs.size(); i++) {
+            long offset = jobs.get(i).offset;
+            if (offset >= 0 && offset < end.visibleEnd()) {
+                byOffset.put(offset, i);
+            } else {
+                seen.get(i).answer = behindTheEnd(offset, end);
+            }
+        }
+        long[] offsets = Longs.toArray(byOffset.keySet());
         Predicate<RecordReader> beforeStart = GroupStart.before(group.entry(), log);
-        var seen = new ArrayList<Seen>(1);
-        List<Gap> gaps = messages(log, new long[] {offset}, Map.of())
-                .forEach((index, message, attributes) -> seen.add(new Seen(
-                        new ClaimCall.FindJob.Message(
-                                message.key(),
-                                message.payloadLength(),
-                                message.timestampMicros(),
-                                message.deliverAtMillis(),
-                                message.jobOptions().isLast()
-                                        ? Integer.valueOf(message.jobOptions().batchJobs())
-                                        : null),
-                        id.matches(message),
-                        message.isFor(group.entry().id()),
-                        beforeStart.test(message))));
-        Seen found = seen.isEmpty() ? null : seen.getFirst();
-        if (found != null && !found.hasId) {
+        return messages(log, offsets, Map.of()).forEach((index, message, attributes) -> {
+            long offset = offsets[index];
+            for (int i : byOffset.get(offset)) {
+                Seen one = seen.get(i);
+                if (!jobs.get(i).id.matches(message)) {
+                    one.answer = Answer.no(offset, ANOTHER_ID);
+                } else if (!message.isFor(group.entry().id())) {
+                    one.answer = Answer.no(offset, "was addressed to another group of this topic");
+                } else {
+                    one.message = new ClaimCall.FindJob.Message(
+                            message.key(),
+                            message.payloadLength(),
+                            message.timestampMicros(),
+                            message.deliverAtMillis());
+                    one.isBeforeStart = beforeStart.test(message);
+                }
+            }
+        });
+    }
+
+    private static Answer behindTheEnd(long offset, PartitionLog.LogStatus end) {
+        if (end.state() != PartitionLog.LogStatus.State.DAMAGED) {
+            return Answer.no(offset, "does not exist yet in this partition");
+        }
+        String reason =
+                "The partition is damaged at offset " + end.visibleEnd() + ", so later messages cannot be read.";
+        return new Answer(null, new KeptlogException(ErrorCode.PARTITION_DAMAGED, reason), 0);
+    }
+
+    private Answer answer(Group group, PartitionLog log, long offset, Seen seen, JobStatus status, List<Gap> gaps) {
+        ClaimCall.FindJob.Message message = seen.message;
+        if (message == null && status.open() == null && status.end() != JobEnd.LOST) {
+            Gap gap = gaps.stream()
+                    .filter(one -> offset < one.toOffset())
+                    .findFirst()
+                    .orElseGet(gaps::getFirst);
             return Answer.no(
-                    "has another id. A purge, a restore or a recovery may have given its offset to a new message");
+                    offset,
+                    "no longer exists because of " + gap.reason().wireName()
+                            + ", so what became of it is not kept either");
         }
-        if (found != null && !found.isForGroup) {
-            return Answer.no("was addressed to another group of this topic");
+        if (!status.isJob() || (status.end() == JobEnd.FINISHED && seen.isBeforeStart)) {
+            return Answer.no(offset, "lies before the group's start");
         }
-        JobStatus status = call(
-                log.spec(),
-                group.entry(),
-                new ClaimCall.FindJob(offset, found == null ? null : found.message, withResult));
-        if (found == null && !status.holdsWithoutMessage()) {
-            return Answer.no("no longer exists because of "
-                    + gaps.getFirst().reason().wireName() + ", so what became of it is not kept either");
+        return new Answer(job(group, log, offset, status), null, message == null ? 0 : message.payloadBytes());
+    }
+
+    /** Fails if the message at this offset has another id. A message that retention has deleted passes. */
+    void requireNoOtherId(PartitionLog log, long offset, MessageSearch id) {
+        if (offset < log.status().visibleEnd()) {
+            List<Gap> unused = messages(log, new long[] {offset}, Map.of()).forEach((index, message, attributes) -> {
+                if (!id.matches(message)) {
+                    throw Objects.requireNonNull(Answer.no(offset, ANOTHER_ID).error);
+                }
+            });
         }
-        if (!status.isJob() || (status.end() == JobEnd.FINISHED && found != null && found.isBeforeStart)) {
-            return Answer.no("lies before the group's start");
-        }
-        return new Answer(job(group, log, offset, status), "");
+    }
+
+    BulkCalls calls(PartitionSpec partition, GroupEntry group) {
+        return new BulkCalls(this, partition, group, catalog.uses(Format.MANAGE_JOBS));
     }
 
     FoundJob job(Group group, PartitionLog log, long offset, JobStatus status) {

@@ -17,6 +17,7 @@ import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.carry.CarryLog;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -54,6 +55,21 @@ public final class JobMessages {
         this.log = log;
         this.offsets = offsets;
         this.copies = copies;
+    }
+
+    /**
+     * Returns one reader for the messages of all these, so that neighbours are read together.
+     *
+     * @param parts of the same partition, with ascending offsets
+     */
+    public static JobMessages joined(List<JobMessages> parts) {
+        JobMessages first = parts.getFirst();
+        Map<Long, DeadLetterCopy> copies = new HashMap<>();
+        parts.forEach(part -> copies.putAll(part.copies));
+        long[] offsets = parts.stream()
+                .flatMapToLong(part -> Arrays.stream(part.offsets))
+                .toArray();
+        return new JobMessages(first.catalog, first.openLogs, first.log, offsets, copies);
     }
 
     public interface Visitor<X extends Exception> {

@@ -8,7 +8,10 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.zip.DeflaterOutputStream;
 import java.util.zip.InflaterInputStream;
 
@@ -40,25 +43,59 @@ final class FailureCodec {
                 .array();
     }
 
-    /** Returns the newest failures of one job, beginning with the newest. */
-    static List<Failure> find(
-            DetailFiles files, String groupName, int partitionId, long incarnation, long offset, int limit)
+    /** Identifies a job of a group. Brokers send it to each other as JSON, so the names must not change. */
+    record Job(int partitionId, long incarnation, long offset) {}
+
+    /** @param rest the record from its reason on, with the detail still compressed */
+    private record Stored(long timeMillis, ByteBuffer rest) {}
+
+    /**
+     * Returns the newest failures of each job, beginning with the newest. It reads the files once for all jobs.
+     *
+     * @param limit the most failures of one job
+     * @param maxChars the list ends with the job whose details reach this length
+     */
+    static List<List<Failure>> find(DetailFiles files, String groupName, List<Job> jobs, int limit, long maxChars)
             throws IOException {
-        List<Failure> found = new ArrayList<>();
+        Map<Job, List<Stored>> wanted = new HashMap<>();
+        jobs.forEach(job -> wanted.put(job, new ArrayList<>(0)));
+        int[] room = {wanted.size() * limit};
         files.search(groupName, record -> {
-            if (record.getInt() == partitionId && record.getLong() == incarnation) {
-                long timeMillis = record.getLong();
-                boolean isAboutTheJob = false;
-                for (int left = record.getShort(); left > 0; left--) {
-                    isAboutTheJob |= record.getLong() == offset;
-                }
-                if (isAboutTheJob) {
-                    found.add(texts(timeMillis, record));
+            int partitionId = record.getInt();
+            long incarnation = record.getLong();
+            long timeMillis = record.getLong();
+            int offsets = record.getShort();
+            int textsAt = record.position() + offsets * Long.BYTES;
+            Stored stored = null;
+            while (record.position() < textsAt) {
+                List<Stored> ofJob = wanted.get(new Job(partitionId, incarnation, record.getLong()));
+                if (ofJob != null && ofJob.size() < limit && (stored == null || !endsWith(ofJob, stored))) {
+                    stored = stored != null
+                            ? stored
+                            : new Stored(timeMillis, record.slice(textsAt, record.limit() - textsAt));
+                    ofJob.add(stored);
+                    room[0]--;
                 }
             }
-            return found.size() < limit;
+            return room[0] > 0;
         });
+        List<List<Failure>> found = new ArrayList<>();
+        for (long chars = 0; found.size() < jobs.size() && chars < maxChars; ) {
+            List<Failure> ofJob = new ArrayList<>();
+            for (Stored stored : Objects.requireNonNull(wanted.get(jobs.get(found.size())))) {
+                ofJob.add(texts(stored.timeMillis, stored.rest.duplicate()));
+                chars += ofJob.getLast().reason().length()
+                        + ofJob.getLast().detail().length();
+            }
+            found.add(ofJob);
+        }
         return found;
+    }
+
+    /** A release may name an offset twice, and is still one failure. */
+    @SuppressWarnings("ReferenceEquality")
+    private static boolean endsWith(List<Stored> failures, Stored stored) {
+        return !failures.isEmpty() && failures.getLast() == stored;
     }
 
     private static Failure texts(long timeMillis, ByteBuffer rest) throws IOException {

@@ -10,10 +10,14 @@ import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.AllBrokers;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import java.io.IOException;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** Keeps the details that workers give with their failures. In a cluster, each broker keeps those that it was given. Thread-safe. */
 public final class FailureService {
@@ -21,11 +25,24 @@ public final class FailureService {
     public static final int LISTED_MAX = 10;
 
     private static final int ASKING_MAX_MILLIS = 3_000;
+    private static final int REPLY_MAX_CHARS = 4 << 20;
+
+    /** The failures of this many jobs are at most as large as one reply. */
+    private static final int ASKED_SINGLY_MAX = REPLY_MAX_CHARS / (LISTED_MAX * Failure.DETAIL_MAX_BYTES);
+
+    /** No further job is asked for with less time than this, because it would seem to have no failures. */
+    private static final long ONE_QUERY_NANOS = 500_000_000;
 
     private final Catalog catalog;
     private final DetailFiles log;
     private final InstantSource clock;
     private final AllBrokers.Query<Job, Found> query;
+    private final AllBrokers.Query<Jobs, OfJobs> queryForMany;
+
+    record Jobs(String group, List<FailureCodec.Job> jobs) {}
+
+    /** @param failures those of each of the first jobs */
+    record OfJobs(List<List<Failure>> failures) {}
 
     record Job(String group, int partitionId, long incarnation, long offset) {}
 
@@ -39,7 +56,12 @@ public final class FailureService {
         this.catalog = catalog;
         this.log = log;
         this.clock = clock;
-        query = brokers.register("failures", Job.class, Found.class, job -> findHere(log, job));
+        query = brokers.register("failures", Job.class, Found.class, job -> {
+            var one = new FailureCodec.Job(job.partitionId(), job.incarnation(), job.offset());
+            return new Found(
+                    findHere(log, new Jobs(job.group(), List.of(one))).failures.getFirst(), true);
+        });
+        queryForMany = brokers.register("failures-of-jobs", Jobs.class, OfJobs.class, jobs -> findHere(log, jobs));
     }
 
     /**
@@ -68,22 +90,47 @@ public final class FailureService {
     }
 
     Found find(NamedGroup group, PartitionSpec partition, long offset, Deadline deadline) {
-        AllBrokers.Replies<Found> all = query.ask(
-                new Job(group.fileName(), partition.ref().partitionId(), partition.incarnation(), offset), deadline);
-        return new Found(
-                all.replies().stream()
-                        .flatMap(found -> found.failures().stream())
-                        .sorted(Comparator.comparingLong(Failure::timeMillis).reversed())
-                        .limit(LISTED_MAX)
-                        .toList(),
-                all.complete());
+        return find(
+                group, new FailureCodec.Job(partition.ref().partitionId(), partition.incarnation(), offset), deadline);
     }
 
-    private static Found findHere(DetailFiles log, Job job) {
+    private Found find(NamedGroup group, FailureCodec.Job job, Deadline deadline) {
+        AllBrokers.Replies<Found> all =
+                query.ask(new Job(group.fileName(), job.partitionId(), job.incarnation(), job.offset()), deadline);
+        return new Found(newest(all.replies().stream().map(Found::failures)), all.complete());
+    }
+
+    /** Returns the failures of each of the first jobs. It leaves out the later jobs if those failures are large. */
+    List<List<Failure>> findFirst(NamedGroup group, List<FailureCodec.Job> jobs, Deadline deadline) {
+        if (!catalog.uses(Format.MANAGE_JOBS)) {
+            // A broker before 0.9.0 must be asked for each job.
+            List<List<Failure>> found = new ArrayList<>();
+            do {
+                found.add(find(group, jobs.get(found.size()), deadline).failures);
+            } while (found.size() < Math.min(jobs.size(), ASKED_SINGLY_MAX)
+                    && deadline.remainingNanos() > ONE_QUERY_NANOS);
+            return found;
+        }
+        List<OfJobs> replies =
+                queryForMany.ask(new Jobs(group.fileName(), jobs), deadline).replies();
+        int answered =
+                replies.stream().mapToInt(reply -> reply.failures.size()).min().orElse(jobs.size());
+        return IntStream.range(0, answered)
+                .mapToObj(index -> newest(replies.stream().map(reply -> reply.failures.get(index))))
+                .toList();
+    }
+
+    private static List<Failure> newest(Stream<List<Failure>> ofBrokers) {
+        return ofBrokers
+                .flatMap(List::stream)
+                .sorted(Comparator.comparingLong(Failure::timeMillis).reversed())
+                .limit(LISTED_MAX)
+                .toList();
+    }
+
+    private static OfJobs findHere(DetailFiles log, Jobs asked) {
         try {
-            return new Found(
-                    FailureCodec.find(log, job.group(), job.partitionId(), job.incarnation(), job.offset(), LISTED_MAX),
-                    true);
+            return new OfJobs(FailureCodec.find(log, asked.group, asked.jobs, LISTED_MAX, REPLY_MAX_CHARS));
         } catch (IOException e) {
             throw KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY, "The details of failures cannot be read: " + e.getMessage() + ".", 1);

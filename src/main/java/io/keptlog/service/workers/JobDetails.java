@@ -11,6 +11,7 @@ import io.keptlog.domain.claims.Worker;
 import io.keptlog.service.groups.FoundJob;
 import io.keptlog.storage.AllBrokers;
 import io.keptlog.storage.Catalog;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -18,6 +19,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BinaryOperator;
+import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -60,6 +62,34 @@ public final class JobDetails {
     /** Returns a report for each job, in the same order. */
     public List<Report> of(List<FoundJob> jobs, boolean withFailures) {
         var deadline = Deadline.inMillis(ASKING_MAX_MILLIS);
+        return reports(jobs, index -> withFailures ? failuresOf(jobs.get(index), deadline) : null, deadline);
+    }
+
+    /**
+     * Returns the reports of the first jobs, with their failures. It leaves out the later jobs if those failures are large.
+     *
+     * @param jobs of one group
+     */
+    public List<Report> ofFirst(List<FoundJob> jobs) {
+        if (jobs.size() <= 1) {
+            return of(jobs, true);
+        }
+        List<List<Failure>> found = failures.findFirst(
+                groupOf(jobs.getFirst()),
+                jobs.stream()
+                        .map(job -> new FailureCodec.Job(
+                                job.partitionId(), job.partition().incarnation(), job.offset()))
+                        .toList(),
+                Deadline.inMillis(ASKING_MAX_MILLIS));
+        return reports(jobs.subList(0, found.size()), found::get, Deadline.inMillis(ASKING_MAX_MILLIS));
+    }
+
+    /** Returns a report for each job that has only what its group knows. It asks no broker, and reads no file. */
+    public List<Report> without(List<FoundJob> jobs) {
+        return jobs.stream().map(job -> report(job, null, null)).toList();
+    }
+
+    private List<Report> reports(List<FoundJob> jobs, IntFunction<@Nullable List<Failure>> failed, Deadline deadline) {
         JobResult result = jobs.size() == 1 ? jobs.getFirst().status().result() : null;
         Long endedMillis = result != null && result.wasKept() ? Long.valueOf(result.endedMillis()) : null;
         var endings = new HashMap<String, Map<EndingLog.Job, EndingLog.Detail>>();
@@ -67,14 +97,16 @@ public final class JobDetails {
                 .filter(job -> job.status().end() != null && job.status().end() != JobEnd.FINISHED)
                 .collect(Collectors.groupingBy(
                         job -> groupOf(job).fileName(), Collectors.mapping(JobDetails::idOf, Collectors.toList())))
-                .forEach(
-                        (group, ended) -> endings.put(group, newest(new Request(group, ended, endedMillis), deadline)));
-        return jobs.stream()
-                .map(job -> report(
-                        job,
-                        endings.getOrDefault(groupOf(job).fileName(), Map.of()).get(idOf(job)),
-                        withFailures ? failuresOf(job, deadline) : null))
-                .toList();
+                .forEach((group, ended) -> endings.put(
+                        group,
+                        newest(new Request(group, ended.stream().distinct().toList(), endedMillis), deadline)));
+        var reports = new ArrayList<Report>(jobs.size());
+        for (FoundJob job : jobs) {
+            EndingLog.Detail ending =
+                    endings.getOrDefault(groupOf(job).fileName(), Map.of()).get(idOf(job));
+            reports.add(report(job, ending, failed.apply(reports.size())));
+        }
+        return reports;
     }
 
     private Map<EndingLog.Job, EndingLog.Detail> newest(Request request, Deadline deadline) {

@@ -36,7 +36,7 @@ class DetailFilesTest {
     }
 
     private static List<String> details(DetailFiles log, String group, long offset) throws IOException {
-        return FailureCodec.find(log, group, 0, 1, offset, 10).stream()
+        return FailureCodec.find(log, group, List.of(new FailureCodec.Job(0, 1, offset)), 10, 1).getFirst().stream()
                 .map(Failure::detail)
                 .toList();
     }
