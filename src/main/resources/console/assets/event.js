@@ -32,3 +32,14 @@ export function asEvent({event, payload}) {
   const text = bytes.textOf(bytes.fromBase64(payload));
   return {...event, ...(text === null ? {base64: payload} : {text})};
 }
+
+/**
+ * The options with which a job was sent, as rows for a list of facts.
+ * @param {{job_options?: {expires?: string, unique?: string, replace?: string, batch_jobs?: number}}} event
+ */
+export const jobOptionFacts = ({job_options: options = {}}) => [
+  options.expires !== undefined && ['Expires', `${options.expires} after it is due, unless it has begun`],
+  options.unique !== undefined && ['Unique', options.unique],
+  options.replace !== undefined && ['Replaces', options.replace],
+  options.batch_jobs !== undefined && ['Other jobs of its batch', String(options.batch_jobs)],
+];

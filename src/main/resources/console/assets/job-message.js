@@ -3,7 +3,7 @@
 import * as bytes from './bytes.js';
 import * as format from './format.js';
 import {h} from './dom.js';
-import {headersOf, valueText} from './event.js';
+import {headersOf, jobOptionFacts, valueText} from './event.js';
 import {idOf, numberOf} from './job-names.js';
 import {payloadView, userHeaders} from './message.js';
 import {copyButton, facts} from './ui.js';
@@ -47,6 +47,7 @@ export function jobMessage(topic, job, ...links) {
       job.key !== undefined && ['Key', h('span', {class: 'verbatim'}, valueText(job.key))],
       job.time !== undefined && ['Stored', format.isoTime(job.time)],
       job.due !== undefined && ['Due', format.isoTime(job.due)],
+      ...jobOptionFacts(job),
       job.content_type !== undefined && ['Content type', h('span', {class: 'verbatim'}, job.content_type)],
       job.moved && ['Moved', 'to the dead letter topic'],
     ]),

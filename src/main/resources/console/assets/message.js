@@ -3,7 +3,7 @@
 import * as bytes from './bytes.js';
 import * as format from './format.js';
 import {envelopeOf} from './envelope.js';
-import {headersOf, valueText} from './event.js';
+import {headersOf, jobOptionFacts, valueText} from './event.js';
 import {h} from './dom.js';
 import {download} from './download.js';
 import {ICONS} from './icons.js';
@@ -32,6 +32,7 @@ export function messageDetails(frame, message, content) {
       ['Message ID', h('span', {class: 'verbatim', data: {name: 'id'}}, String(header.id))],
       ['Appended', format.time(header.timestamp)],
       event.deliver_at !== undefined && ['Groups get it from', h('span', {data: {name: 'deliver-at'}}, format.isoTime(event.deliver_at))],
+      ...jobOptionFacts(event),
       String(header.origin_timestamp) !== '0' && ['Sent', format.time(header.origin_timestamp)],
       ['Checksum', h('span', {class: 'verbatim'}, String(header.checksum))],
     ]),

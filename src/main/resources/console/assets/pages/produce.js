@@ -81,6 +81,15 @@ function produceForm(frame, receipt, original) {
     keyField.hidden = kind.value !== 'messages_key';
   };
   kind.addEventListener('change', adapt);
+  // Jobs of one name meet only within a partition, so a name must be able to choose it.
+  const name = (member) => {
+    const control = input(member, {placeholder: 'no name'});
+    control.addEventListener('input', () => {
+      kind.value = kind.value === 'partition_id' ? 'balanced' : kind.value;
+      adapt();
+    });
+    return control;
+  };
   adapt();
   return form(
     [
@@ -96,6 +105,14 @@ function produceForm(frame, receipt, original) {
         headers,
         button('Add header', () => headers.appendChild(headerRow()).querySelector('input').focus(), {picture: ICONS.plus, kind: 'small'}),
         field('Message ID', input('id', {placeholder: 'chosen by the server'}), 'A UUID or a number. Consumers can use it to detect duplicates.'),
+      ),
+      h(
+        'details',
+        {},
+        h('summary', {}, 'Skipping the job'),
+        field('Expires', input('expires', {placeholder: 'never'}), 'Groups skip the job if it has not begun this long after it was due, such as 10m.'),
+        field('Unique', name('unique'), 'Groups skip the job if one of the same task and this name still waits. Without a key, the name chooses the partition.'),
+        field('Replace', name('replace'), 'The same, but groups skip the older job.'),
       ),
     ],
     'Send',
@@ -154,9 +171,9 @@ async function send(frame, values, payload, headers, receipt) {
     user_headers: rows.length === 0 ? undefined : rows.map(([key, value]) => ({key, value})),
   };
   const began = performance.now();
-  const later = deliveryTime(values.deliver_after.trim());
-  const query = String(new URLSearchParams({...later, ...(values.level === 'none' ? {ack: 'none'} : {})}));
-  const request = later !== null || needsEvent(values, message) ? eventRequest(values, message) : {route: 'messages', body: {partitioning: partitioning(values), messages: [message]}};
+  const ofJob = {...deliveryTime(values.deliver_after.trim()), ...Object.fromEntries(['expires', 'unique', 'replace'].map((name) => [name, values[name].trim()]).filter(([, text]) => text !== ''))};
+  const query = String(new URLSearchParams({...ofJob, ...(values.level === 'none' ? {ack: 'none'} : {})}));
+  const request = Object.keys(ofJob).length > 0 || needsEvent(values, message) ? eventRequest(values, message) : {route: 'messages', body: {partitioning: partitioning(values), messages: [message]}};
   const reply = await call('POST', `${frame.at}/${request.route}${query && `?${query}`}`, {
     body: request.body,
     headers: {...request.headers, ...(values.level === 'persisted' ? {'Keptlog-Durability': 'persisted'} : {})},

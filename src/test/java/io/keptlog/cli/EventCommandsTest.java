@@ -289,6 +289,34 @@ class EventCommandsTest {
     }
 
     @Test
+    void produceSetsTheOptionsOfJobs() {
+        String topic = root.newTopic(1);
+        byte[] two = "a\nb\n".getBytes(UTF_8);
+
+        produce(topic, "--unique x --expires 90s", "a\n".getBytes(UTF_8));
+        produce(topic, "--replace x", "a\n".getBytes(UTF_8));
+        assertThat(produce(topic, "--task part --last-task sum --expires 1h", two)
+                        .out())
+                .contains("2 messages stored");
+        assertThat(produce(topic, "--last --unique x", two).err()).contains("Nothing was sent");
+        assertThat(produce(topic, "--unique x --replace x", two).err()).contains("Nothing was sent");
+        assertThat(produce(topic, "--expires 0", two).err()).contains("more than 0");
+        assertThat(produce(topic, "--last", new byte[0]).err()).contains("at least its last job");
+        assertThat(produce(topic, "--last", "a\n".repeat(10_002).getBytes(UTF_8))
+                        .err())
+                .contains("Line 10002", "Stored: 0");
+
+        assertThat(root.get(topic + "/events").at("/events").valueStream().map(event -> (event.path("job_options")
+                                + event.at("/headers/keptlog-task").asString(""))
+                        .replace('"', '\'')))
+                .containsExactly(
+                        "{'expires':'90s','unique':'x'}",
+                        "{'replace':'x'}",
+                        "{'expires':'1h'}part",
+                        "{'batch_jobs':1}sum");
+    }
+
+    @Test
     void tailAndConsumePrintEventsAsTheApiDoes() {
         String topic = root.newTopic(1);
         for (String json : List.of(

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.keptlog.domain.ConsumerKey;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -38,6 +39,58 @@ class ClientProducerTest extends ClientFixture {
         CompletableFuture<Receipt> first = send(producer, "first");
         until(() -> proxy.count(BATCH) == 1);
         return first;
+    }
+
+    @Test
+    void jobsWithOptionsShareRequestsWithOthersAndANameChoosesThePartition() throws Exception {
+        call("POST", "/streams/" + stream + "/topics/" + TOPIC + "/partitions", "{\"partitions_count\": 6}");
+        List<CompletableFuture<Receipt>> sent = new ArrayList<>();
+        try (Producer producer = direct.newProducer().build()) {
+            for (int i = 0; i < 30; i++) {
+                Message job = Message.text("job").withExpires(i % 2 == 0 ? Duration.ofNanos(1) : null);
+                sent.add(producer.send(
+                        stream,
+                        TOPIC,
+                        i % 3 == 0
+                                ? job.withKey("größe")
+                                : i % 3 == 1 ? job.withUnique("größe") : job.withReplace("größe")));
+            }
+            Message once = Message.text("job").withUnique("größe").withIdempotencyKey("k");
+            sent.add(producer.send(stream, TOPIC, once));
+            assertThat(producer.send(stream, TOPIC, once).join().offset()).isEqualTo(30);
+        }
+        assertThat(stored())
+                .extracting(event -> event.key() + event.offset() + event.messageId())
+                .isEqualTo(sent.stream()
+                        .map(one -> "größe" + one.join().offset() + one.join().messageId())
+                        .toList());
+        assertThat(call("GET", "/streams/" + stream + "/topics/" + TOPIC + "/events?limit=4", "")
+                        .findValues("job_options"))
+                .hasToString(
+                        "[{\"expires\":\"1ms\"}, {\"unique\":\"größe\"}, {\"expires\":\"1ms\",\"replace\":\"größe\"}]");
+    }
+
+    @Test
+    void aBatchWithALastJobIsStoredOnceAlthoughItsReplyIsLost() {
+        try (Producer producer = client.newProducer().build()) {
+            List<Message> jobs =
+                    List.of(Message.text("a").withKey("a"), Message.text("b").withKey("b"));
+            var unused = send(producer, "before");
+            proxy.next("last=true", proxy.loseReply());
+            List<Receipt> receipts = producer.sendWithLast(stream, TOPIC, jobs, Message.text("last"));
+
+            assertThat(proxy.count("last=true")).isEqualTo(2);
+            assertThat(texts(stored())).containsExactly("before", "a", "b", "last");
+            assertThat(stored().subList(1, 4))
+                    .extracting(event -> event.offset() + " " + event.messageId())
+                    .isEqualTo(receipts.stream()
+                            .map(one -> one.offset() + " " + one.messageId())
+                            .toList());
+            assertThatThrownBy(() -> producer.sendWithLast(
+                            stream, TOPIC, jobs, Message.text("last").withExpires(Duration.ofHours(1))))
+                    .isInstanceOfSatisfying(SendException.class, e -> assertThat(e.outcome())
+                            .isEqualTo(SendException.Outcome.NOT_STORED));
+        }
     }
 
     @Test

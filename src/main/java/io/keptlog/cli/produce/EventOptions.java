@@ -3,8 +3,11 @@ package io.keptlog.cli.produce;
 
 import io.keptlog.cli.terminal.MomentConverter;
 import io.keptlog.cli.terminal.Time;
+import io.keptlog.client.Message;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -70,18 +73,80 @@ final class EventOptions {
     @Nullable
     String task;
 
+    @Option(
+            names = "--expires",
+            paramLabel = "TIME",
+            converter = Time.WithUnit.class,
+            description = "Groups skip a job that has not begun so long after it was due, such as 10m.")
+    @Nullable
+    Duration expires;
+
+    @Option(
+            names = "--unique",
+            paramLabel = "NAME",
+            description = "Groups skip a job if one of the same task and name still waits.")
+    @Nullable
+    String unique;
+
+    @Option(
+            names = "--replace",
+            paramLabel = "NAME",
+            description = "Groups skip the waiting jobs of the same task and name, and run the newest one.")
+    @Nullable
+    String replace;
+
+    @Option(
+            names = "--last",
+            description = "Store all messages or none, and hold the last one until the jobs of the others have ended."
+                    + " There can be 10,000 others. The last job never expires.")
+    boolean last;
+
+    @Option(
+            names = "--last-task",
+            paramLabel = "NAME",
+            description = "Like --last, and the last message calls this task in place of --task.")
+    @Nullable
+    String lastTask;
+
     boolean areGiven() {
-        return task != null
-                || keyFrom != null
-                || split != null
-                || contentType != null
-                || deliverAt != null
-                || deliverAfter != null;
+        return last
+                || Stream.of(
+                                task,
+                                keyFrom,
+                                split,
+                                contentType,
+                                deliverAt,
+                                deliverAfter,
+                                expires,
+                                unique,
+                                replace,
+                                lastTask)
+                        .anyMatch(Objects::nonNull);
+    }
+
+    boolean hasName() {
+        return unique != null || replace != null;
+    }
+
+    boolean hasLast() {
+        return last || lastTask != null;
+    }
+
+    /** Gives a message the task and the options of its job. */
+    Message asJob(Message message) {
+        Message job = (replace == null ? message.withUnique(unique) : message.withReplace(replace))
+                .withExpires(expires)
+                .withDeliverAt(timeOfDelivery());
+        return task == null ? job : job.withTask(task);
+    }
+
+    /** Makes a result of {@link #asJob} the last job of a batch. */
+    Message asLast(Message job) {
+        return (lastTask == null ? job : job.withTask(lastTask)).withExpires(null);
     }
 
     /** For a message that is read now. */
-    @Nullable
-    Instant timeOfDelivery() {
+    private @Nullable Instant timeOfDelivery() {
         return deliverAfter == null ? deliverAt : Instant.now().plus(deliverAfter);
     }
 }

@@ -7,6 +7,7 @@ import io.keptlog.client.Receipt;
 import io.keptlog.client.SendException;
 import io.keptlog.domain.Offsets;
 import java.io.IOException;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
@@ -65,9 +66,16 @@ final class EventReceipts {
     }
 
     /** @throws IOException an earlier event has failed */
-    synchronized void expect(CompletableFuture<Receipt> receipt, Supplier<String> place) throws IOException {
-        open++;
-        var unused = receipt.whenComplete((stored, why) -> ended(stored, why, place));
+    void expect(CompletableFuture<Receipt> receipt, Supplier<String> place) throws IOException {
+        expectAll(List.of(receipt), place);
+    }
+
+    /** @throws IOException one of these events, or an earlier one, has failed */
+    synchronized void expectAll(List<CompletableFuture<Receipt>> receipts, Supplier<String> place) throws IOException {
+        for (CompletableFuture<Receipt> receipt : receipts) {
+            open++;
+            var unused = receipt.whenComplete((stored, why) -> ended(stored, why, place));
+        }
         throwIfFailed();
     }
 

@@ -3,17 +3,26 @@ package io.keptlog.cli.produce;
 
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.client.TopicName;
+import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.StopSignal;
 import io.keptlog.client.Durability;
 import io.keptlog.client.KeptlogClient;
+import io.keptlog.client.Message;
 import io.keptlog.client.Producer;
+import io.keptlog.client.Receipt;
+import io.keptlog.client.SendException;
 import io.keptlog.domain.Limits;
+import io.keptlog.domain.message.JobOptions;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Sends events with the library's producer, and prints what was stored, also after a failure or Ctrl-C. Used once. */
@@ -30,6 +39,7 @@ final class EventUpload {
 
     private final TopicName topic;
     private final OutputOption output;
+    private final EventOptions options;
     private final EventReceipts receipts;
     private final AtomicBoolean summarized = new AtomicBoolean();
     private long aheadBytes;
@@ -38,9 +48,9 @@ final class EventUpload {
         void readAll(EventSource.Sink sink) throws IOException, InterruptedException;
     }
 
-    /** @param showsId whether the summary of a single message has its id */
-    EventUpload(TopicName topic, OutputOption output, boolean showsId) {
-        this.receipts = new EventReceipts(showsId);
+    EventUpload(TopicName topic, OutputOption output, EventOptions options) {
+        this.receipts = new EventReceipts(options.task != null);
+        this.options = options;
         this.topic = topic;
         this.output = output;
     }
@@ -57,15 +67,11 @@ final class EventUpload {
                         .maxBlock(limit)
                         .deliveryTimeout(limit.compareTo(DELIVERY_MIN) < 0 ? DELIVERY_MIN : limit)
                         .build()) {
-            inputs.readAll((message, place) -> {
-                receipts.expect(producer.send(topic.stream(), topic.topic(), message), place);
-                aheadBytes += message.payload().length + MESSAGE_OVERHEAD_BYTES;
-                if (aheadBytes >= AHEAD_MAX_BYTES) {
-                    producer.flush();
-                    aheadBytes = 0;
-                }
-            });
-            producer.flush();
+            if (options.hasLast()) {
+                sendWithLast(producer, inputs);
+            } else {
+                sendEach(producer, inputs);
+            }
             receipts.throwIfFailed();
         } catch (IOException | UncheckedIOException e) {
             printSummary(false);
@@ -74,6 +80,46 @@ final class EventUpload {
             throw new Misuse(Output.reason(e));
         }
         printSummary(true);
+    }
+
+    private void sendEach(Producer producer, Inputs inputs) throws IOException, InterruptedException {
+        inputs.readAll((message, place) -> {
+            receipts.expect(producer.send(topic.stream(), topic.topic(), message), place);
+            aheadBytes += message.payload().length + MESSAGE_OVERHEAD_BYTES;
+            if (aheadBytes >= AHEAD_MAX_BYTES) {
+                producer.flush();
+                aheadBytes = 0;
+            }
+        });
+        producer.flush();
+    }
+
+    private void sendWithLast(Producer producer, Inputs inputs) throws IOException, InterruptedException {
+        List<Message> jobs = new ArrayList<>();
+        inputs.readAll((message, place) -> {
+            aheadBytes += message.payload().length;
+            if (jobs.size() > JobOptions.BATCH_MAX_JOBS || aheadBytes > Limits.PAYLOAD_MAX_BYTES) {
+                throw new Impossible(place.get() + " does not fit into the batch, which is one request with at most "
+                        + JobOptions.BATCH_MAX_JOBS + " jobs beside its last job.");
+            }
+            jobs.add(message);
+        });
+        if (jobs.isEmpty()) {
+            throw new Impossible("The input is empty, but a batch needs at least its last job.");
+        }
+        List<CompletableFuture<Receipt>> results;
+        try {
+            Message last = options.asLast(jobs.getLast());
+            results =
+                    producer
+                            .sendWithLast(topic.stream(), topic.topic(), jobs.subList(0, jobs.size() - 1), last)
+                            .stream()
+                            .map(CompletableFuture::completedFuture)
+                            .toList();
+        } catch (SendException e) {
+            results = Collections.nCopies(jobs.size(), CompletableFuture.failedFuture(e));
+        }
+        receipts.expectAll(results, () -> "The batch");
     }
 
     private void printSummary(boolean withoutFailure) {

@@ -216,18 +216,29 @@ public final class ProduceCommand extends ServerCommand {
         if (events.split == EventOptions.Split.csv && events.keyFrom != null) {
             throw nothingSent("--key-from needs JSON, so it cannot be combined with --split csv");
         }
-        if (key != null && key.contains("\uFFFD")) {
-            throw nothingSent("--key is not text in this locale. Set LC_ALL=C.UTF-8");
+        requireText(key, "--key");
+        requireText(events.task, "--task");
+        requireText(events.lastTask, "--last-task");
+        requireText(events.unique, "--unique");
+        requireText(events.replace, "--replace");
+        if (events.unique != null && events.replace != null) {
+            throw nothingSent("use either --unique or --replace, not both");
         }
-        if (events.task != null && events.task.contains("\uFFFD")) {
-            throw nothingSent("--task is not text in this locale. Set LC_ALL=C.UTF-8");
+        if (events.hasName() && events.hasLast()) {
+            throw nothingSent("a batch with a last job cannot have --unique or --replace");
         }
         if (events.deliverAt != null && events.deliverAfter != null) {
             throw nothingSent("use either --deliver-at or --deliver-after, not both");
         }
         if (raw || ack.equals("none")) {
             throw nothingSent(
-                    "--key-from, --split, --content-type, --task, --deliver-at and --deliver-after cannot be combined with --raw or --ack none");
+                    "--key-from, --split, --content-type and the options of jobs, such as --task, cannot be combined with --raw or --ack none");
+        }
+    }
+
+    private static void requireText(@Nullable String value, String option) throws Misuse {
+        if (value != null && value.contains("\uFFFD")) {
+            throw nothingSent(option + " is not text in this locale. Set LC_ALL=C.UTF-8");
         }
     }
 
@@ -236,20 +247,18 @@ public final class ProduceCommand extends ServerCommand {
     }
 
     private void sendEvents(ServerClient client) throws IOException, InterruptedException {
-        boolean keyed = key != null || events.keyFrom != null;
+        boolean keyed = key != null || events.keyFrom != null || events.hasName();
         Integer target = partition != null || keyed ? partition : anyPartition(client);
         var source = new EventSource(split(), events, message -> {
-            Message all = (target == null ? message : message.withPartition(target))
-                    .withKey(key)
-                    .withDeliverAt(events.timeOfDelivery());
+            Message all = (target == null ? message : message.withPartition(target)).withKey(key);
             for (UserHeaders.Header header : userHeaders) {
                 all = all.withHeader(header.name(), header.value());
             }
-            return events.task == null ? all : all.withTask(events.task);
+            return events.asJob(all);
         });
         Durability durability =
                 archived ? Durability.ARCHIVED : persisted ? Durability.PERSISTED : Durability.REPLICATED;
-        new EventUpload(topic, output, events.task != null).run(client, durability, retryFor, sink -> {
+        new EventUpload(topic, output, events).run(client, durability, retryFor, sink -> {
             try (var bar = new Progress("produce")) {
                 sendAll(
                         bar,

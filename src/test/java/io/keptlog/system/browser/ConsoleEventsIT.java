@@ -94,9 +94,18 @@ class ConsoleEventsIT extends ConsoleFixture {
         var events = client.get(topic + "/events").has("/events/0/deliver_at", "2020-12-31T10:00:00.000Z");
         assertThat(Instant.parse(events.text("/events/1/deliver_at"))).isAfter(before.plus(Duration.ofHours(2)));
         browser.screenshot("wide-light-produce-later");
+        browser.click("summary", "Skipping the job");
+        browser.type("expires", "10m");
+        browser.type("replace", "doc-7");
+        browser.button("Send");
+        browser.find("[data-name=offset]", "2");
+        client.get(topic + "/events")
+                .has("/events/2/job_options/expires", "10m")
+                .has("/events/2/job_options/replace", "doc-7");
         browser.page(topic);
-        browser.awaitTrue("return document.querySelectorAll('.opener').length === 2");
+        browser.awaitTrue("return document.querySelectorAll('.opener').length === 3");
         browser.openMessages();
+        browser.find("dd", "doc-7");
         browser.find("[data-name=deliver-at]", "2020-12-31 10:00:00.000 UTC");
     }
 

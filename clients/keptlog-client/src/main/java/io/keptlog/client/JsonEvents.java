@@ -9,6 +9,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.zip.CRC32;
@@ -27,13 +28,25 @@ final class JsonEvents {
 
     /** @throws IOException a record no longer matches its checksum */
     static Body body(List<PendingMessage> batch) throws IOException {
+        List<byte[]> events = new ArrayList<>(batch.size());
+        for (PendingMessage pending : batch) {
+            events.add(of(pending));
+        }
+        return joined(events);
+    }
+
+    static Body bodyOf(List<Message> messages) {
+        return joined(messages.stream().map(JsonEvents::of).toList());
+    }
+
+    private static Body joined(List<byte[]> events) {
         var out = new ByteArrayOutputStream();
         out.writeBytes(BODY_START);
-        for (int i = 0; i < batch.size(); i++) {
+        for (int i = 0; i < events.size(); i++) {
             if (i > 0) {
                 out.write(',');
             }
-            out.writeBytes(of(batch.get(i)));
+            out.writeBytes(events.get(i));
         }
         out.writeBytes(BODY_END);
         return Body.of(out.toByteArray());
@@ -88,6 +101,13 @@ final class JsonEvents {
         }
         if (message.deliverAt() != null) {
             text(json.append(",\"deliver_at\":"), message.deliverAt().toString());
+        }
+        JobOptions job = message.jobOptions();
+        if (job.expires() != null) {
+            text(json.append(",\"expires\":"), job.expires().plusNanos(999_999).toMillis() + "ms");
+        }
+        if (job.name() != null) {
+            text(json.append(job.replaces() ? ",\"replace\":" : ",\"unique\":"), job.name());
         }
         // Unlike "headers", this form can repeat a name.
         String before = ",\"other_headers\":[";

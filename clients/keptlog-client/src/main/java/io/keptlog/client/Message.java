@@ -3,6 +3,7 @@ package io.keptlog.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,8 +23,9 @@ public final class Message {
     private final Sending sending;
 
     /** Where, when and how often the message is to arrive. An event that is sent on does not inherit these. */
-    record Sending(OptionalInt partition, @Nullable Instant deliverAt, @Nullable String idempotencyKey) {
-        static final Sending PLAIN = new Sending(OptionalInt.empty(), null, null);
+    record Sending(
+            OptionalInt partition, @Nullable Instant deliverAt, @Nullable String idempotencyKey, JobOptions job) {
+        static final Sending PLAIN = new Sending(OptionalInt.empty(), null, null, JobOptions.NONE);
     }
 
     Message(
@@ -118,7 +120,8 @@ public final class Message {
     /** Names the partition, whatever the key. */
     public Message withPartition(int partition) {
         Require.that(partition >= 0, "A partition must not be negative.");
-        return with(new Sending(OptionalInt.of(partition), sending.deliverAt(), sending.idempotencyKey()));
+        return with(
+                new Sending(OptionalInt.of(partition), sending.deliverAt(), sending.idempotencyKey(), sending.job()));
     }
 
     /**
@@ -126,7 +129,7 @@ public final class Message {
      * or a time in the past means now. {@link Admin#cancelJob} cancels the event for a group.
      */
     public Message withDeliverAt(@Nullable Instant time) {
-        return with(new Sending(sending.partition(), time, sending.idempotencyKey()));
+        return with(new Sending(sending.partition(), time, sending.idempotencyKey(), sending.job()));
     }
 
     /**
@@ -139,7 +142,39 @@ public final class Message {
         Require.that(
                 key == null || (!key.isEmpty() && key.chars().allMatch(c -> c >= ' ' && c <= '~')),
                 "An idempotency key must be printable ASCII, and not empty.");
-        return with(new Sending(sending.partition(), sending.deliverAt(), key));
+        return with(new Sending(sending.partition(), sending.deliverAt(), key, sending.job()));
+    }
+
+    /**
+     * Groups skip the job if it has not begun this long after it was due.
+     *
+     * @param time at most 366 days, or null for a job that never expires
+     */
+    public Message withExpires(@Nullable Duration time) {
+        return with(sending.job().withExpires(time));
+    }
+
+    /**
+     * Groups skip this job if one of the same task and name still waits for its first run. A message without a key gets
+     * the name as its key.
+     *
+     * @param name 1 to 255 bytes, or null for none. It takes the place of a name from {@link #withReplace}
+     */
+    public Message withUnique(@Nullable String name) {
+        return with(sending.job().withName(name, false));
+    }
+
+    /** Works like {@link #withUnique}, but groups skip the older job. Together with a time of delivery, that is a debounce. */
+    public Message withReplace(@Nullable String name) {
+        return with(sending.job().withName(name, true));
+    }
+
+    private Message with(JobOptions job) {
+        return with(new Sending(sending.partition(), sending.deliverAt(), sending.idempotencyKey(), job));
+    }
+
+    JobOptions jobOptions() {
+        return sending.job();
     }
 
     private Message with(Sending changed) {

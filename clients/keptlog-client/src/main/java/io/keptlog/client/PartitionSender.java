@@ -288,11 +288,9 @@ final class PartitionSender {
         boolean exact = end - confirmation.path("base_offset").asLong() == batch.messages.size();
         queue.confirm(
                 messagesInBatches(),
-                new Receipt.Batch(
-                        confirmation.path("partition_id").asInt(partition),
-                        Durability.of(confirmation.path("durability")),
-                        confirmation.path("stored_in").asString(""),
-                        confirmation.path("copies").asInt(1),
+                Receipt.Batch.of(
+                        confirmation,
+                        partition,
                         batch.messages.size() == 1 && confirmation.hasNonNull("message_id")
                                 ? UUID.fromString(
                                         confirmation.path("message_id").asString())

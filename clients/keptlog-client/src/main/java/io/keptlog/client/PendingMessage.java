@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -13,7 +14,7 @@ final class PendingMessage {
     final long deadlineNanos;
     final @Nullable String idempotencyKey;
     final boolean namesPartition;
-    /** False if no record can hold the message. Its bytes are then JSON, and the server says what is wrong with it. */
+    /** False if no record can hold the message. Its bytes are then JSON, which has room for job options, and lets the server say what is wrong. */
     final boolean isRecord;
 
     final byte[] bytes;
@@ -36,9 +37,16 @@ final class PendingMessage {
         this.namesPartition = message.partition().isPresent();
         byte[] record = Records.of(message);
         this.isRecord = record != null;
-        this.bytes = record != null ? record : JsonEvents.of(message);
-        this.idHigh = record == null ? 0 : Records.littleEndian(record).getLong(Records.ID_HIGH);
-        this.idLow = record == null ? 0 : Records.littleEndian(record).getLong(Records.ID_LOW);
+        if (record != null) {
+            this.bytes = record;
+            this.idHigh = Records.littleEndian(record).getLong(Records.ID_HIGH);
+            this.idLow = Records.littleEndian(record).getLong(Records.ID_LOW);
+        } else {
+            UUID id = idempotencyKey == null ? Records.storedId(message) : null;
+            this.bytes = JsonEvents.of(id == null ? message : message.withId(id.toString()));
+            this.idHigh = id == null ? 0 : id.getMostSignificantBits();
+            this.idLow = id == null ? 0 : id.getLeastSignificantBits();
+        }
         this.jsonTail = isRecord && idempotencyKey != null ? JsonEvents.tail(message) : null;
         this.fingerprint = jsonTail == null ? 0 : JsonEvents.fingerprint(message.payload(), jsonTail);
         this.bodyBytes = bytes.length;

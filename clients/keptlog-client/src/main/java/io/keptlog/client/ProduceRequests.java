@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>{@code split=batches} for several batches, and for a message with an idempotency key. With {@code follows=true},
  *       one partition can have several such messages;
  *   <li>{@code split=records} for one batch;
- *   <li>JSON for a batch with a message that no record can hold, so that the server says what is wrong with it.
+ *   <li>JSON for a batch with a message that no record can hold, because it has job options or something is wrong with it.
  * </ul>
  *
  * <p>Thread-safe.

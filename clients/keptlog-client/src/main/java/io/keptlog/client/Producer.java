@@ -3,6 +3,7 @@ package io.keptlog.client;
 
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -77,6 +78,27 @@ public final class Producer implements AutoCloseable {
         } catch (KeptlogException e) {
             return CompletableFuture.failedFuture(new SendException(SendException.Outcome.NOT_STORED, e));
         }
+    }
+
+    /**
+     * Sends a batch of jobs and a last job, which groups hand out only when all the others have ended or are dead letters.
+     * Either all of them are stored, in one partition, or none is. The call first {@link #flush flushes} this producer,
+     * and then waits for the server.
+     *
+     * @param jobs up to 10,000 messages without a name from {@link Message#withUnique} or {@link Message#withReplace}
+     * @param last must not expire. Its idempotency key, if it has one, is that of the whole batch
+     * @return the receipts of the jobs in their order, followed by that of the last job
+     * @throws SendException says whether the batch may have been stored
+     */
+    public List<Receipt> sendWithLast(String stream, String topic, List<Message> jobs, Message last) {
+        var send = new LastJobSend(shared, ClientContext.topicPath(stream, topic), jobs, last);
+        try {
+            requireOpen();
+            flush();
+        } catch (KeptlogException e) {
+            throw new SendException(SendException.Outcome.NOT_STORED, e);
+        }
+        return send.run(deliveryTimeout);
     }
 
     private void requireOpen() {

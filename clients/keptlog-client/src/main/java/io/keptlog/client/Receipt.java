@@ -3,6 +3,7 @@ package io.keptlog.client;
 
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 
 /** The server's confirmation of one message. */
 public final class Receipt {
@@ -12,7 +13,17 @@ public final class Receipt {
     private final long idLow;
 
     /** All messages of one request share this part of a receipt. The server tells the id only for a batch of one message. */
-    record Batch(int partition, Durability durability, String storedIn, int copies, @Nullable UUID messageId) {}
+    record Batch(int partition, Durability durability, String storedIn, int copies, @Nullable UUID messageId) {
+        /** @param partition stands in for a missing member */
+        static Batch of(JsonNode confirmation, int partition, @Nullable UUID messageId) {
+            return new Batch(
+                    confirmation.path("partition_id").asInt(partition),
+                    Durability.of(confirmation.path("durability")),
+                    confirmation.path("stored_in").asString(""),
+                    confirmation.path("copies").asInt(1),
+                    messageId);
+        }
+    }
 
     /** Both halves of the id are zero if the server has drawn it. */
     Receipt(Batch batch, long offset, long idHigh, long idLow) {

@@ -10,6 +10,7 @@ import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.UUID;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
@@ -60,9 +61,12 @@ final class Records {
 
     private Records() {}
 
-    /** Null if a record cannot hold the message, because its id is none or an attribute is far too long. */
+    /** Null if a record cannot hold the message, because it has job options, its id is none or an attribute is far too long. */
     static byte @Nullable [] of(Message message) {
-        BigInteger id = message.id() == null ? BigInteger.ZERO : id(message.id());
+        if (!message.jobOptions().isEmpty()) {
+            return null;
+        }
+        UUID id = storedId(message);
         byte[] attributes = attributes(message);
         if (id == null || attributes == null) {
             return null;
@@ -70,23 +74,29 @@ final class Records {
         byte[] payload = message.payload();
         byte[] record = new byte[Math.addExact(HEADER_BYTES + attributes.length, payload.length)];
         ByteBuffer out = littleEndian(record).putInt(0, record.length);
-        // With an idempotency key, the server draws the id. It then knows that the id of a repeat may differ.
-        if (id.signum() == 0 && message.idempotencyKey() == null) {
-            long step = IDS.getAndIncrement();
-            // Like the server's ids, this is a version 4 UUID that begins with the time, by which a search finds its
-            // job.
-            long low = UUID_VARIANT | ((FIRST_LOW + step * STEP_LOW) & (-1L >>> 2));
-            long high = System.currentTimeMillis() << 16 | UUID_VERSION | ((FIRST_HIGH + step * STEP_HIGH) & 0xFFF);
-            out.putLong(ID_LOW, low).putLong(ID_HIGH, high);
-        } else {
-            out.putLong(ID_LOW, id.longValue())
-                    .putLong(ID_HIGH, id.shiftRight(Long.SIZE).longValue());
-        }
+        out.putLong(ID_LOW, id.getLeastSignificantBits()).putLong(ID_HIGH, id.getMostSignificantBits());
         out.putInt(PAYLOAD_LENGTH, payload.length).putInt(ATTRIBUTES_LENGTH, attributes.length << Byte.SIZE);
         System.arraycopy(payload, 0, record, HEADER_BYTES, payload.length);
         System.arraycopy(attributes, 0, record, HEADER_BYTES + payload.length, attributes.length);
         out.putInt(CRC, checksum(record, ID_LOW, record.length));
         return record;
+    }
+
+    /** Returns the message's own id, or else a new one. It is zero if the server draws it, and null if it is not valid. */
+    static @Nullable UUID storedId(Message message) {
+        BigInteger id = message.id() == null ? BigInteger.ZERO : id(message.id());
+        if (id == null) {
+            return null;
+        }
+        // With an idempotency key, the server draws the id. It then knows that the id of a repeat may differ.
+        if (id.signum() != 0 || message.idempotencyKey() != null) {
+            return new UUID(id.shiftRight(Long.SIZE).longValue(), id.longValue());
+        }
+        long step = IDS.getAndIncrement();
+        // Like the server's ids, this is a version 4 UUID that begins with the time, by which a search finds its job.
+        return new UUID(
+                System.currentTimeMillis() << 16 | UUID_VERSION | ((FIRST_HIGH + step * STEP_HIGH) & 0xFFF),
+                UUID_VARIANT | ((FIRST_LOW + step * STEP_LOW) & (-1L >>> 2)));
     }
 
     private static @Nullable BigInteger id(String text) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Retry;
@@ -17,6 +17,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Chooses the partitions of one topic's messages, and holds their senders. Thread-safe. */
 final class TopicProducer {
@@ -101,15 +102,19 @@ final class TopicProducer {
                     "The topic has " + count + " partitions, so it has no partition " + named + ".",
                     null);
         }
-        String idempotencyKey = message.idempotencyKey();
-        byte[] key = message.keyBytes() == null && idempotencyKey != null
-                ? idempotencyKey.getBytes(US_ASCII)
-                : message.keyBytes();
+        byte[] key = routingKey(message);
         int partition = message.partition().isPresent()
                 ? named
                 : Integer.remainderUnsigned(key == null ? stickyPartition.get() : Xxh32.hash(key), count);
         PartitionSender sender = senders.get(partition);
         return sender != null ? sender : senders.computeIfAbsent(partition, this::newSender);
+    }
+
+    /** Returns the bytes by which the server would choose the message's partition, or null if any partition will do. */
+    private static byte @Nullable [] routingKey(Message message) {
+        String name = message.jobOptions().name();
+        String instead = name != null ? name : message.idempotencyKey();
+        return message.keyBytes() == null && instead != null ? instead.getBytes(UTF_8) : message.keyBytes();
     }
 
     private PartitionSender newSender(int partition) {
