@@ -15,6 +15,7 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
@@ -98,6 +99,44 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
 
     private void refuseAsTooLarge(String uriPart, String member) {
         refuse(uriPart, body -> body.contains('"' + member + '"'), 413, "Request Entity Too Large");
+    }
+
+    @Test
+    void aLastJobReadsItsBatchAndIsRejectedUntilTheDeadJobHasRunAgain() {
+        try (Producer producer = direct.newProducer().build()) {
+            List<Message> jobs = List.of(Message.text("1.10"), Message.text("nothing"), Message.text("3"));
+            assertThat(producer.sendWithLast(stream, TOPIC, jobs, Message.text("sum")))
+                    .hasSize(4);
+        }
+        assertThat(job(3).batch()).isEqualTo(new JobReport.BatchCounts(0, 0, 3));
+        // The first reply lacks one job and has a passing error for another, so the handler must ask again for both.
+        proxy.next(
+                "/jobs/lookup",
+                (exchange, body) -> reply(
+                        exchange,
+                        200,
+                        "{\"jobs\":[{\"index\":1,\"state\":\"done\"},{\"index\":0,\"error\":{\"status\":503}}],\"more\":true}"));
+        var isFixed = new AtomicBoolean();
+        Queue<String> seen = new ConcurrentLinkedQueue<>();
+        try (Worker unused = worker().start(event -> {
+            JobBatch batch = event.job().batch();
+            if (batch != null) {
+                seen.add(batch.failed() + " of " + batch.total() + " "
+                        + batch.statuses().stream().map(JobReport::ending).toList());
+                event.job().setResultJson(batch.resultsJson().toString());
+            } else if (event.offset() == 2 && !isFixed.get()) {
+                throw new RejectException("not yet");
+            } else if (event.offset() != 1) {
+                event.job().setResultJson(event.text());
+            }
+        })) {
+            assertThat(ended(3).reason()).contains("not done", "offset=2");
+            assertThat(job(3).batch()).isEqualTo(new JobReport.BatchCounts(2, 1, 0));
+            isFixed.set(true);
+            direct.admin().retryJobs(stream, TOPIC, GROUP, JobFilter.in(Job.State.DEAD));
+            assertThat(ended(3).resultJson()).isEqualTo("[1.10,null,3]");
+        }
+        assertThat(seen).containsExactly("1 of 3 [DONE, DONE, null]", "0 of 3 [DONE, DONE, DONE]");
     }
 
     @Test

@@ -25,31 +25,38 @@ final class Batches {
         boolean hasOneKey = topic.partitions > 1 || dice.oneIn(3);
         String sharedKey = Sends.key(model, dice);
         var messages = new ArrayList<Message>();
-        var events = new ArrayList<Map<String, String>>();
         for (int i = 0; i <= total; i++) {
-            int delay = Sends.delaySeconds(model, dice);
-            Message message = Sends.create(topic, hasOneKey ? sharedKey : Sends.key(model, dice), delay, false);
-            var event = new TreeMap<>(Map.of("text", message.payload));
-            if (message.key != null) {
-                event.put("key", message.key);
-            }
-            if (delay > 0) {
-                event.put("deliver_after", delay + "s");
-            }
-            messages.add(message);
-            events.add(event);
+            messages.add(Sends.create(
+                    topic, hasOneKey ? sharedKey : Sends.key(model, dice), Sends.delaySeconds(model, dice), false));
         }
-        messages.getLast().batch = List.copyOf(messages.subList(0, total));
-        Api.Call call = model.api.http(
+        send(messages);
+    }
+
+    /** The messages have one topic, and the last of them waits for the others. */
+    static void send(List<Message> messages) {
+        Message last = messages.getLast();
+        last.batch = List.copyOf(messages.subList(0, messages.size() - 1));
+        Api.Call call = last.topic.model.api.http(
                 "POST",
-                topic.path + "/events?last=true",
-                Map.of("events", events),
+                last.topic.path + "/events?last=true",
+                Map.of("events", messages.stream().map(Batches::event).toList()),
                 "Content-Type",
                 "application/vnd.keptlog.events+json",
                 "Idempotency-Key",
-                messages.getFirst().name);
+                last.name);
         Reply reply = call.once();
         Sends.record(messages, reply.status() < 0 ? call.once() : reply, false);
+    }
+
+    private static Map<String, String> event(Message message) {
+        var event = new TreeMap<>(Map.of("text", message.payload));
+        if (message.key != null) {
+            event.put("key", message.key);
+        }
+        if (message.dueMillis > 0) {
+            event.put("deliver_after", Math.ceilDiv(message.dueMillis - message.sentMillis, 1_000) + "s");
+        }
+        return event;
     }
 
     /** Returns the jobs for which this one may have to wait. */

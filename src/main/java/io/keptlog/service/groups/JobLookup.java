@@ -214,7 +214,10 @@ public final class JobLookup {
                             message.key(),
                             message.payloadLength(),
                             message.timestampMicros(),
-                            message.deliverAtMillis());
+                            message.deliverAtMillis(),
+                            message.jobOptions().isLast()
+                                    ? Integer.valueOf(message.jobOptions().batchJobs())
+                                    : null);
                     one.isBeforeStart = beforeStart.test(message);
                 }
             }
@@ -232,7 +235,7 @@ public final class JobLookup {
 
     private Answer answer(Group group, PartitionLog log, long offset, Seen seen, JobStatus status, List<Gap> gaps) {
         ClaimCall.FindJob.Message message = seen.message;
-        if (message == null && status.open() == null && status.end() != JobEnd.LOST) {
+        if (message == null && !status.holdsWithoutMessage()) {
             Gap gap = gaps.stream()
                     .filter(one -> offset < one.toOffset())
                     .findFirst()

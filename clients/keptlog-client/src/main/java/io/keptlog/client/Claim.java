@@ -61,6 +61,11 @@ final class Claim {
         leaseMillis = reply.path("lease_ms").asLong(0);
         events = whole.events();
         events.forEach(Event::markClaimed);
+        for (JsonNode batch : reply.path("batches")) {
+            events.stream()
+                    .filter(event -> event.offset() == batch.path("offset").asLong())
+                    .forEach(last -> last.claimedJob().setBatch(new JobBatch(requests, partition, batch)));
+        }
         boolean leaseExpired = reply.path("lease_expired").asBoolean(false);
         risk = events.isEmpty()
                 ? CrashRisk.NONE

@@ -19,6 +19,7 @@ final class ClaimedJob implements RunningJob {
 
     private volatile @Nullable Json result;
     private volatile @Nullable Json progress;
+    private volatile @Nullable JobBatch batch;
     private volatile boolean cancelled;
     private volatile boolean hasWarned;
 
@@ -36,6 +37,15 @@ final class ClaimedJob implements RunningJob {
         UnusableResult(String reason) {
             super(reason);
         }
+    }
+
+    void setBatch(JobBatch ofLastJob) {
+        batch = ofLastJob;
+    }
+
+    @Override
+    public @Nullable JobBatch batch() {
+        return batch;
     }
 
     @Override

@@ -22,6 +22,8 @@ final class GroupRequests {
 
     final ClientContext client;
     final String groupPath;
+    final String topic;
+    final String group;
     final OutageNotifier outage;
     private final PartitionOwners owners;
     private volatile boolean clientIsBusy;
@@ -29,10 +31,18 @@ final class GroupRequests {
 
     private long nextWarningNanos = System.nanoTime();
 
-    GroupRequests(ClientContext client, String groupPath, PartitionOwners owners, OutageNotifier outage) {
+    GroupRequests(
+            ClientContext client,
+            String groupPath,
+            String topic,
+            String group,
+            PartitionOwners owners,
+            OutageNotifier outage) {
         this.outage = outage;
         this.client = client;
         this.groupPath = groupPath;
+        this.topic = topic;
+        this.group = group;
         this.owners = owners;
     }
 

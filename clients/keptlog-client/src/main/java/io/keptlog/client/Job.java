@@ -16,7 +16,7 @@ public final class Job {
         RETRYING,
         /** It has never been due. */
         SCHEDULED,
-        /** It waits behind an earlier job of its key that is dead or retrying. */
+        /** It waits behind an earlier job of its key that is dead or retrying, or it is a last job that waits for its batch. */
         HELD,
         /** It is a dead letter that nobody has retried or skipped. */
         DEAD,

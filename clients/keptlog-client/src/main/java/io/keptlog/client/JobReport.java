@@ -23,6 +23,13 @@ public final class JobReport {
      */
     public record Failure(Instant time, @Nullable String reason, String detail) {}
 
+    /**
+     * Counts the other jobs of a last job's batch.
+     *
+     * @param failed the jobs that are dead letters, or have ended without being done
+     */
+    public record BatchCounts(int done, int failed, int open) {}
+
     private final JsonNode json;
     private final String topic;
     private final String group;
@@ -158,6 +165,17 @@ public final class JobReport {
     /** Whether the job is done, and may have had a result that has expired or was dropped. */
     public boolean isResultGone() {
         return json.path("result_gone").asBoolean(false);
+    }
+
+    /** How the other jobs of a last job's batch stand. It is null for other jobs, in lists, and once the group has forgotten their ends. */
+    public @Nullable BatchCounts batch() {
+        JsonNode batch = json.path("batch");
+        return batch.isMissingNode()
+                ? null
+                : new BatchCounts(
+                        batch.path("done").asInt(),
+                        batch.path("failed").asInt(),
+                        batch.path("open").asInt());
     }
 
     @Override

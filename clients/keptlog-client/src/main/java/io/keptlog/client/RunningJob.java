@@ -37,4 +37,9 @@ public interface RunningJob {
      * then interrupts an {@link EventHandler}. It never interrupts a {@link BatchHandler}, which can ask this instead.
      */
     boolean isCancelled();
+
+    /** The other jobs of its batch if this is a {@linkplain Producer#sendWithLast last job}, and otherwise null. */
+    default @Nullable JobBatch batch() {
+        return null;
+    }
 }

@@ -96,7 +96,7 @@ public final class Worker implements AutoCloseable {
         var owners = new PartitionOwners(context, settings.topicPath);
         owners.askEarly();
         claims = new ClaimFetcher(
-                new GroupRequests(context, groupPath, owners, outage),
+                new GroupRequests(context, groupPath, settings.topic, settings.group, owners, outage),
                 maxMessages,
                 settings.lease,
                 settings.partition,
@@ -382,6 +382,7 @@ public final class Worker implements AutoCloseable {
     /** The settings of a worker. */
     public static final class Builder {
         private final ClientContext context;
+        private final String topic;
         private final String topicPath;
         private final String groupPath;
         private final String group;
@@ -399,6 +400,7 @@ public final class Worker implements AutoCloseable {
 
         Builder(ClientContext context, String stream, String topic, String group) {
             this.context = context;
+            this.topic = topic;
             this.topicPath = ClientContext.topicPath(stream, topic);
             this.groupPath = ClientContext.groupPath(stream, topic, group);
             this.group = group;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
+import io.keptlog.client.JobBatch;
 import io.keptlog.client.RejectException;
 import io.keptlog.client.RunningJob;
 import org.apache.commons.logging.Log;
@@ -44,5 +45,10 @@ record MappedJob(RunningJob job, JsonMapper mapper) implements RunningJob {
     @Override
     public boolean isCancelled() {
         return job.isCancelled();
+    }
+
+    @Override
+    public @Nullable JobBatch batch() {
+        return job.batch();
     }
 }

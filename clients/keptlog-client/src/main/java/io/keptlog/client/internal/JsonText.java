@@ -5,7 +5,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Set;
+import java.util.function.Function;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.JsonParser;
@@ -81,21 +84,47 @@ public final class JsonText {
 
     /** Reads a reply that has one job. Its result and its progress stay text, which {@link #of} returns. */
     static ObjectNode readJob(Answer answer) throws IOException {
-        ObjectNode job = JSON.createObjectNode();
+        return read(answer, JsonText::readJob);
+    }
+
+    /** Reads the {@code jobs} of a reply in the same way. */
+    public static List<ObjectNode> readJobs(Answer answer) throws IOException {
+        return read(answer, parser -> {
+            List<ObjectNode> jobs = new ArrayList<>();
+            for (String name = parser.nextName(); name != null; name = parser.nextName()) {
+                if (parser.nextToken() == JsonToken.START_ARRAY && name.equals("jobs")) {
+                    while (parser.nextToken() == JsonToken.START_OBJECT) {
+                        jobs.add(readJob(parser));
+                    }
+                } else {
+                    parser.skipChildren();
+                }
+            }
+            return jobs;
+        });
+    }
+
+    /** @param members gets the parser at the beginning of the reply's object */
+    private static <T> T read(Answer answer, Function<JsonParser, T> members) throws IOException {
         try (JsonParser parser = JSON.createParser(answer.body())) {
             if (parser.nextToken() != JsonToken.START_OBJECT) {
                 throw new StreamReadException(parser, "Expected an object");
             }
-            for (String name = parser.nextName(); name != null; name = parser.nextName()) {
-                parser.nextToken();
-                if (KEPT_AS_TEXT.contains(name)) {
-                    job.putRawValue(name, new RawValue(copyValue(parser)));
-                } else {
-                    job.set(name, JSON.readTree(parser));
-                }
-            }
+            return members.apply(parser);
         } catch (JacksonException e) {
             throw new IOException("The reply is not a job in JSON. Is this the address of a Keptlog server?", e);
+        }
+    }
+
+    private static ObjectNode readJob(JsonParser parser) {
+        ObjectNode job = JSON.createObjectNode();
+        for (String name = parser.nextName(); name != null; name = parser.nextName()) {
+            parser.nextToken();
+            if (KEPT_AS_TEXT.contains(name)) {
+                job.putRawValue(name, new RawValue(copyValue(parser)));
+            } else {
+                job.set(name, JSON.readTree(parser));
+            }
         }
         return job;
     }
