@@ -179,6 +179,7 @@ final class TrainingRun {
         var messages =
                 new MessageTraining(urls, List.of(BASIC, "Bearer " + token, "Bearer " + issuer.createUser(url, BASIC)));
         messages.run(length.dividedBy(2));
+        TaskTraining.run(urls, "Bearer " + token, length.dividedBy(3));
         AwsTraining.run(urls, BASIC, length);
         EventTraining.run(urls, token, length, ofQueues);
         return messages;

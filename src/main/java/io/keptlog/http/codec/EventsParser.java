@@ -52,6 +52,18 @@ final class EventsParser {
     private @Nullable String unique;
     private @Nullable String replace;
 
+    private @Nullable Plain previous;
+
+    /** The members of an event without a key and headers, and the attributes that they make. */
+    private record Plain(Members members, EventAttributes attributes) {}
+
+    private record Members(
+            @Nullable String contentType,
+            @Nullable String task,
+            @Nullable String expires,
+            @Nullable String unique,
+            @Nullable String replace) {}
+
     private enum Member {
         BASE64,
         DATA,
@@ -247,8 +259,20 @@ final class EventsParser {
         headers.add(here(() -> new Header(name, value)));
     }
 
+    /** Neighbours mostly call the same task. They then share their attributes, which are checked and encoded only once. */
     private EventAttributes attributes() {
         String type = contentType == null && seen.contains(Member.DATA) ? ContentTypes.JSON : contentType;
+        if (key != null || !headers.isEmpty()) {
+            return newAttributes(type);
+        }
+        var members = new Members(type, task, expires, unique, replace);
+        if (previous == null || !previous.members.equals(members)) {
+            previous = new Plain(members, newAttributes(type));
+        }
+        return previous.attributes;
+    }
+
+    private EventAttributes newAttributes(@Nullable String type) {
         byte[] own = shared.key() == null ? key : null;
         String ownTask = task;
         if (ownTask != null) {
