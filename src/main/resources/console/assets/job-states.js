@@ -28,7 +28,7 @@ export const OPEN_STATES = {
     title: 'Held',
     count: 'held',
     tone: 'warn',
-    text: 'These jobs wait behind a dead or retrying job of their key.',
+    text: 'These jobs wait behind a dead or retrying job of their key, or for the other jobs of their batch.',
     one: 'The job waits behind a dead or retrying job of its key.',
   },
   dead: {

@@ -79,6 +79,12 @@ function failure({time, reason, detail}, job) {
   );
 }
 
+/** Returns a sentence about the other jobs of a last job's batch. */
+function batchOf({total, done, failed, open}) {
+  const counts = `${format.count(done)} done, ${format.count(failed)} failed, ${format.count(open)} open`;
+  return `It is the last job of a batch with ${format.plural(total, 'other job')}: ${counts}.`;
+}
+
 function meaningOf(job) {
   const known = STATES[job.state] ?? {title: spaced(job.state)};
   if (job.state === 'ready' && job.source_queue !== undefined) {
@@ -100,7 +106,7 @@ function present(job, at) {
   const worker = [job.user, job.user_agent, job.address].filter(Boolean).join(', ');
   const holder = job.held_by !== undefined && {partition_id: job.partition_id, offset: job.held_by};
   const sentences = [
-    one,
+    job.state === 'held' && job.batch?.open > 0 ? 'The job waits for the other jobs of its batch.' : one,
     job.delivery_count > 0 &&
       `It was delivered ${job.delivery_count === 1 ? 'once' : format.plural(job.delivery_count, 'time')}.`,
     job.ended && job.started && `It ran for ${lengthOf(Math.max(0, secondsBetween(job.started, job.ended)))}.`,
@@ -112,6 +118,7 @@ function present(job, at) {
     job.state === 'finished' ? 'Finished' : title,
     when(job.ended ?? job.started, job.time),
     h('p', {}, sentences.filter(Boolean).join(' ')),
+    job.batch && h('p', {}, batchOf(job.batch)),
     holder && h('p', {}, 'It is held by the ', h('a', {href: jobAddress(at, holder)}, `job ${numberOf(holder)}`), '.'),
     progressOf(job),
     job.reason !== job.failures?.[0]?.reason && reasonOf(job.reason),

@@ -32,6 +32,7 @@ class DocumentedBlocksTest {
             Map.entry("docs/start.md", "system/ReadmeTourIT"),
             Map.entry("docs/reference/api.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/backup.md", "archive/LostDiskIT"),
+            Map.entry("docs/batches.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/celery.md", "system/SqsGuideIT"),
             Map.entry("docs/cluster.md", "cluster/ClusterGuideIT"),
             Map.entry("docs/claims.md", "system/DocumentedCommandsIT"),

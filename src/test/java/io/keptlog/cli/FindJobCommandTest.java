@@ -67,6 +67,20 @@ class FindJobCommandTest {
     }
 
     @Test
+    void countsTheBatchOfALastJobAndNamesTheLetterThatHoldsIt(@Autowired Client root, @LocalServerPort int port)
+            throws IOException {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fillBatch("a", "b", "b", "b", "last");
+        group.say(group.claim(""), "ack", "").expect(200);
+        group.rejectNext();
+        String id = root.get(group.path() + "/jobs/0/4").text("/message_id");
+
+        assertThat(CommandUser.of(root, port, directory)
+                        .run("job " + id + " --stream " + group.topic().split("/", -1)[2])
+                        .out())
+                .containsSubsequence("0/4: held", "the dead letter 0/1 holds up", "1 done, 1 failed, 2 open");
+    }
+
+    @Test
     void showsProgressAndResultsAndWaitsForOrCancelsTheJobOfOneGroup(@Autowired Client root, @LocalServerPort int port)
             throws IOException {
         CommandUser user = CommandUser.of(root, port, directory);

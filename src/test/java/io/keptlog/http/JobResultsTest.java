@@ -47,6 +47,22 @@ class JobResultsTest {
     }
 
     @Test
+    void onlyTheClaimOfALastJobTellsOfABatch() {
+        WorkGroup group = group("before").fillBatch("a", "b", "last");
+        Reply others = group.claim("max_messages=9");
+        assertThat(WorkGroup.offsets(others)).containsExactly(0L, 1L, 2L);
+        assertThat(others.json().has("batches")).isFalse();
+        group.say(others, "release", "{'outcome': 'reject', 'offsets': [1]}").expect(200);
+        group.say(others, "ack", "{'offsets': [2]}").expect(200);
+
+        Reply last = group.claim("");
+        assertThat(last.at("/batches")).hasToString("[{\"offset\":3,\"from_offset\":1,\"total\":2,\"failed\":1}]");
+        group.say(last, "release", "{'outcome': 'return'}").expect(200);
+        assertThat(group.claim("", "Accept", "application/octet-stream").header("Keptlog-Batch"))
+                .isEqualTo("from_offset=1, total=2, failed=1");
+    }
+
+    @Test
     void aJobShowsItsResultAsItWasWrittenAndListsLeaveItOut() {
         String[] json = {
             "1" + "0".repeat(2_000) + ".10",

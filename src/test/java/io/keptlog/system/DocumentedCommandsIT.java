@@ -112,6 +112,11 @@ class DocumentedCommandsIT {
     }
 
     @Test
+    void aLastJobComesAfterItsBatchAndReadsItsResults() throws Exception {
+        assertThat(seen("docs/batches.md")).contains("[\"Dear\",\"Anna\"]");
+    }
+
+    @Test
     void aDeadLetterIsFoundAndRunsAgain() throws Exception {
         assertThat(seen("docs/failed-jobs.md")).contains("1 rejected", "1 done");
     }

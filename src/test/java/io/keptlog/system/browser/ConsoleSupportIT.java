@@ -280,6 +280,20 @@ class ConsoleSupportIT extends ConsoleFixture {
                 .expect(201);
     }
 
+    @Test
+    void aLastJobsPageCountsItsBatch() {
+        WorkGroup group = WorkGroup.create(client, topicWith("batch", 0), "").fillBatch("a", "b", "c", "last");
+        group.rejectNext();
+        logIn();
+
+        browser.page(boardOf(group));
+        search("0:3");
+        browser.awaitText(".way", "waits for the other jobs of its batch");
+        browser.awaitText(".way", "3 other jobs: 0 done, 1 failed, 2 open");
+        group.say(group.claim("max_messages=2"), "ack", "").expect(200);
+        browser.awaitText(".way", "2 done, 1 failed, 0 open");
+    }
+
     private static String boardOf(WorkGroup group) {
         return group.topic().replace("/streams/", "/groups/").replace("/topics/", "/") + "/" + group.name();
     }

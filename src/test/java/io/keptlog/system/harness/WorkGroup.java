@@ -2,6 +2,8 @@
 package io.keptlog.system.harness;
 
 import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** A consumer group as one user sees it, with the calls of a worker. */
 public record WorkGroup(Client user, String topic, String name) {
@@ -34,6 +36,23 @@ public record WorkGroup(Client user, String topic, String name) {
         for (String key : keys) {
             user.send("POST", topic + "/events?key=" + key, key).expect(201);
         }
+        return this;
+    }
+
+    /** Sends one event for each key in one request, whose last event waits for the others. */
+    public WorkGroup fillBatch(String... keys) {
+        String events = Stream.of(keys)
+                .map(key -> "{\"text\": \"" + key + "\", \"key\": \"" + key + "\"}")
+                .collect(Collectors.joining(",", "{\"events\": [", "]}"));
+        user.send(
+                        "POST",
+                        topic + "/events?last=true",
+                        events,
+                        "Content-Type",
+                        "application/vnd.keptlog.events+json",
+                        "Idempotency-Key",
+                        Client.freshName("batch"))
+                .expect(201);
         return this;
     }
 
