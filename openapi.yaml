@@ -575,10 +575,10 @@ paths:
       - Cluster
   /calls:
     post:
-      description: "Carries up to 64 calls that send events, claim, or acknowledge,\
-        \ extend or release a claim, for any topics and groups. They run in parallel,\
-        \ and each has the permissions, limits and answer of a request of its own.\
-        \ docs/formats.md describes both bodies."
+      description: "Carries up to 64 calls that send events, claim, report outcomes,\
+        \ or acknowledge, extend or release a claim, for any topics and groups. They\
+        \ run in parallel, and each has the permissions, limits and answer of a request\
+        \ of its own. docs/formats.md describes both bodies."
       operationId: makeCalls
       requestBody:
         content:
@@ -3756,6 +3756,8 @@ paths:
               $ref: "#/components/headers/Content-Disposition"
             Keptlog-Ack:
               $ref: "#/components/headers/Keptlog-Ack"
+            Keptlog-Batch:
+              $ref: "#/components/headers/Keptlog-Batch"
             Keptlog-Claim-Id:
               $ref: "#/components/headers/Keptlog-Claim-Id"
             Keptlog-Content-Type:
@@ -4258,6 +4260,94 @@ paths:
       summary: List a group's jobs
       tags:
       - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/cancel:
+    post:
+      description: "Needs poll_messages or manage_jobs. It cancels up to 1000 jobs\
+        \ as the call for one job does, with one write for each partition. It is safe\
+        \ to repeat."
+      operationId: cancelJobs
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              example:
+                jobs:
+                - offset: 0
+                  partition_id: 0
+              properties:
+                details:
+                  type: boolean
+                  default: true
+                  description: As in a lookup.
+                jobs:
+                  $ref: "#/components/schemas/NamedJobs"
+                payload:
+                  type: string
+                  description: As in a lookup.
+                  enum:
+                  - none
+                  - base64
+              required:
+              - jobs
+        description: JSON whatever its content type says.
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/JobAnswers"
+          description: "The jobs afterwards, in any order. The decisions are stored\
+            \ as the topic's consumer_offset_durability says."
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Cancel many jobs
+      tags:
+      - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/clear-lost:
     post:
       description: "Needs manage_topic. Call it when you have dealt with a loss, to\
@@ -4313,6 +4403,108 @@ paths:
         "507":
           $ref: "#/components/responses/Refused507"
       summary: Set a group's count of lost messages to 0
+      tags:
+      - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/lookup:
+    post:
+      description: "Needs read_topic, poll_messages or manage_jobs, and changes nothing.\
+        \ It takes up to 5000 jobs. Each gets its own answer, so a missing job fails\
+        \ no other."
+      operationId: lookUpJobs
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              example:
+                jobs:
+                - count: 2
+                  offset: 0
+                  partition_id: 0
+              properties:
+                details:
+                  type: boolean
+                  default: true
+                  description: "false leaves out failures, and the time, deliveries\
+                    \ and worker of a finished job. That is much faster."
+                jobs:
+                  $ref: "#/components/schemas/NamedJobs"
+                payload:
+                  type: string
+                  description: "none leaves the payloads out, and base64 gives their\
+                    \ exact bytes."
+                  enum:
+                  - none
+                  - base64
+                until:
+                  type: string
+                  description: "Whether the wait ends with the first such job, which\
+                    \ is the default, or with the last."
+                  enum:
+                  - any
+                  - all
+                wait:
+                  type: string
+                  description: "Waits up to this long, and at most 60s. Only the jobs\
+                    \ that have ended, are dead letters or have an error then get\
+                    \ an answer."
+              required:
+              - jobs
+        description: JSON whatever its content type says.
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/JobAnswers"
+          description: "The answers, in any order."
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Show or await many jobs
       tags:
       - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/retry:
@@ -4815,6 +5007,291 @@ paths:
       summary: Repeat the jobs of a group from the first message or from a time on
       tags:
       - Consumer groups
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/work:
+    post:
+      description: "Needs poll_messages. A worker reports all outcomes that are ready,\
+        \ also of several claims, and gets jobs for its free slots. Each job has a\
+        \ verdict of its own, and the call is safe to repeat."
+      operationId: reportAndClaim
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      - description: "The number of jobs that the worker can start at once. The default\
+          \ is 0, and more than 1000 counts as 1000."
+        example: 10
+        in: query
+        name: slots
+        schema:
+          type: integer
+          format: int32
+          minimum: 0
+      - description: "Further jobs that the worker may never begin. It is ignored\
+          \ if the group has limits, or allows only one delivery."
+        in: query
+        name: prefetch
+        schema:
+          type: integer
+          format: int32
+          minimum: 0
+      - description: "A new random text of up to 64 characters. If the reply is lost,\
+          \ a later call can name it in unanswered."
+        in: query
+        name: call_id
+        schema:
+          type: string
+      - description: "How long to wait for a job, with its unit, and at most 60s.\
+          \ A call with outcomes, extensions or progress never waits."
+        in: query
+        name: wait
+        schema:
+          type: string
+      - description: "Limits the payloads, to 1MiB by default and to 16MiB at most.\
+          \ The first job always comes."
+        in: query
+        name: max_bytes
+        schema:
+          type: string
+      - description: "The lease of the new claims, from 1s to 1h. The default is the\
+          \ group's option."
+        in: query
+        name: lease
+        schema:
+          type: string
+      - description: Claims only from this partition.
+        example: 0
+        in: query
+        name: partition_id
+        schema:
+          type: integer
+          format: int64
+          maximum: 4294967295
+          minimum: 0
+      - description: "Tries this partition first. Name each partition in turn, or\
+          \ the others may wait."
+        in: query
+        name: prefer_partition
+        schema:
+          type: integer
+          format: int64
+          maximum: 4294967295
+          minimum: 0
+      - description: base64 gives the exact bytes of every payload.
+        in: query
+        name: payload
+        schema:
+          type: string
+          enum:
+          - base64
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              example:
+                outcomes: []
+              properties:
+                extend:
+                  type: array
+                  description: The ids of claims whose leases begin again.
+                  items:
+                    type: string
+                  maxItems: 10000
+                outcomes:
+                  type: array
+                  description: "The outcomes of up to 10,000 jobs, in the order in\
+                    \ which the jobs ended."
+                  items:
+                    type: object
+                    properties:
+                      claim_id:
+                        type: string
+                      delay:
+                        type: string
+                        description: As for a release.
+                      detail:
+                        type: string
+                        description: As for a release.
+                      min_delay:
+                        type: string
+                        description: As for a release.
+                      offset:
+                        type: integer
+                        format: int64
+                        minimum: 0
+                      offsets:
+                        type: array
+                        description: "Instead of offset, several jobs with the same\
+                          \ outcome."
+                        items:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                      outcome:
+                        type: string
+                        enum:
+                        - done
+                        - retry
+                        - return
+                        - reject
+                      reason:
+                        type: string
+                        description: As for a release.
+                      result:
+                        description: "Any JSON, for a single job that is done. More\
+                          \ than 64 KiB or 100 levels make the job a dead letter."
+                    required:
+                    - claim_id
+                    - outcome
+                progress:
+                  type: array
+                  description: The progress of running jobs. It also extends their
+                    claims.
+                  items:
+                    type: object
+                    properties:
+                      claim_id:
+                        type: string
+                      offset:
+                        type: integer
+                        format: int64
+                        minimum: 0
+                      progress:
+                        description: Any JSON of up to 1 KiB.
+                    required:
+                    - claim_id
+                    - offset
+                    - progress
+                unanswered:
+                  type: array
+                  description: "The call_id of earlier calls whose replies were lost.\
+                    \ Their jobs go back, and those deliveries do not count."
+                  items:
+                    type: string
+                  maxItems: 16
+        description: "Optional, and JSON whatever its content type says."
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  cancelled:
+                    type: array
+                    description: The cancelled jobs of the extended claims.
+                    items:
+                      type: object
+                      properties:
+                        claim_id:
+                          type: string
+                        offset:
+                          type: integer
+                          format: int64
+                      required:
+                      - claim_id
+                      - offset
+                  claims:
+                    type: array
+                    description: At most one claim for each partition.
+                    items:
+                      $ref: "#/components/schemas/Claim"
+                  max_deliveries:
+                    type: integer
+                    format: int32
+                  order:
+                    type: string
+                    enum:
+                    - none
+                    - key
+                    - partition
+                  refused:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        claim_id:
+                          type: string
+                        code:
+                          type: string
+                          enum:
+                          - invalid_result
+                          - claim_expired
+                          - ack_out_of_order
+                          - invalid_offset
+                          - claim_not_found
+                          - unauthorized
+                        offset:
+                          type: integer
+                          format: int64
+                          description: It is missing if the extension of the claim
+                            was refused.
+                        reason:
+                          type: string
+                      required:
+                      - claim_id
+                      - code
+                      - reason
+                required:
+                - cancelled
+                - claims
+                - max_deliveries
+                - order
+                - refused
+            application/vnd.keptlog.records:
+              schema:
+                type: string
+                format: binary
+                description: The binary form of docs/formats.md.
+          description: The verdicts and the new claims. Everything that is not refused
+            was applied.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: "Report outcomes, extend leases and fill free slots"
+      tags:
+      - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/workers:
     get:
       description: "Needs read_topic, poll_messages or manage_jobs. Lists those that\
@@ -5378,9 +5855,44 @@ paths:
         name: deliver_after
         schema:
           type: string
+      - description: "A job that has not begun this long after it was due is skipped.\
+          \ A duration such as 10m, up to 366 days."
+        in: query
+        name: expires
+        schema:
+          type: string
+      - description: "A name of 1 to 255 bytes. The job is skipped if one of the same\
+          \ task and name still waits. Without a key, the name is also the key."
+        in: query
+        name: unique
+        schema:
+          type: string
+      - description: "The same, but the older job is skipped."
+        in: query
+        name: replace
+        schema:
+          type: string
+      - description: "The last event waits until all others have ended, of which there\
+          \ can be 10,000. Needs Idempotency-Key and a single partition."
+        in: query
+        name: last
+        schema:
+          type: boolean
+      - description: "The receipt lists each event's id, partition and offset. Needs\
+          \ Idempotency-Key, and at most 100,000 events."
+        in: query
+        name: ids
+        schema:
+          type: boolean
+      - description: "The receipt of a repeat lists the jobs that are cancelled in\
+          \ this group. Needs a single event, or ids."
+        in: query
+        name: group
+        schema:
+          type: string
       - description: "Within the topic's idempotency_window, the same key with the\
-          \ same body and task stores nothing and gets the first receipt. Trace headers\
-          \ may differ. X-Idempotency-Key works too."
+          \ same body, task and job options stores nothing and gets the first receipt.\
+          \ Trace headers may differ. X-Idempotency-Key works too."
         in: header
         name: Idempotency-Key
         schema:
@@ -8258,6 +8770,11 @@ components:
         \ has succeeded."
       schema:
         type: string
+    Keptlog-Batch:
+      description: "With `Accept: application/octet-stream`: the batch of a last job,\
+        \ such as `from_offset=0, total=40, failed=1`."
+      schema:
+        type: string
     Keptlog-Claim-Id:
       description: "With `Accept: application/octet-stream`: the id of the claim."
       schema:
@@ -9059,6 +9576,12 @@ components:
           type: boolean
           description: "Only if true, or with lease_expired: whether a message of\
             \ this claim has reached max_deliveries."
+        last_reasons:
+          type: object
+          additionalProperties:
+            type: string
+          description: "Only from POST …/work. It has, by offset, the reason with\
+            \ which a job last came back."
         lease_expired:
           type: boolean
           description: "Only if true: the one message of this claim comes alone, because\
@@ -9069,6 +9592,10 @@ components:
         partition_id:
           type: integer
           format: int32
+        prefetched:
+          type: boolean
+          description: "Only if true, and only from POST …/work. If the lease runs\
+            \ out, the delivery counts for none of the jobs."
       required:
       - claim_id
       - events
@@ -9120,8 +9647,8 @@ components:
           - ack_quorum
         stored_offset:
           type:
-          - "null"
           - integer
+          - "null"
           format: int64
           description: The group's last offset with no unfinished message before it.
       required:
@@ -9232,8 +9759,8 @@ components:
       properties:
         archived_end_offset:
           type:
-          - "null"
           - integer
+          - "null"
           format: uint64
           description: Only on a server with an archive. Everything in the partition
             before it is there too.
@@ -9263,8 +9790,8 @@ components:
           minimum: 0
         entry_id:
           type:
-          - "null"
           - integer
+          - "null"
           format: int64
           description: Only in a cluster.
         epoch:
@@ -9276,8 +9803,8 @@ components:
           minimum: 0
         ledger_id:
           type:
-          - "null"
           - integer
+          - "null"
           format: int64
           description: Only in a cluster.
         message_id:
@@ -9305,6 +9832,11 @@ components:
           type: integer
           format: int32
           example: 0
+        time:
+          type: string
+          format: date-time
+          description: "Only for a single event or with ids: the time of the append.\
+            \ A repeat lacks it if its events are gone."
         topic_id:
           type: integer
           format: int32
@@ -9313,6 +9845,13 @@ components:
       type: object
       description: "Where the messages were stored, and how durable they are."
       properties:
+        cancelled:
+          type: array
+          description: "Only for a repeat with group: the indexes of the events whose\
+            \ jobs were cancelled, if there are any."
+          items:
+            type: integer
+            format: int32
         confirmations:
           type: array
           items:
@@ -9324,10 +9863,31 @@ components:
           format: uuid
           description: "Only for a request with a single event: the same id as in\
             \ its confirmation."
+        message_ids:
+          type: array
+          description: "Only with ids: each event's id, in the order of the request.\
+            \ A repeat has null for an event that is gone."
+          items:
+            type:
+            - string
+            - "null"
+            format: uuid
+        offsets:
+          type: array
+          description: "Only with ids: each event's offset."
+          items:
+            type: integer
+            format: int64
+        partition_ids:
+          type: array
+          description: "Only with ids: each event's partition."
+          items:
+            type: integer
+            format: int32
         stored_lines:
           type:
-          - "null"
           - integer
+          - "null"
           format: int64
           description: "Only for lines and CSV: the number of lines or records stored,\
             \ counted from the first. After an error, some later ones may be stored\
@@ -9335,8 +9895,8 @@ components:
           example: 100000
     ConsumerId:
       type:
-      - string
       - integer
+      - string
       description: "A number up to 4294967295, or a name."
       example: billing
     ConsumerLag:
@@ -10017,7 +10577,7 @@ components:
     Event:
       type: object
       description: "It has exactly one of data, text and base64. When it is sent,\
-        \ partition_id, offset and time are ignored."
+        \ partition_id, offset, time and job_options are ignored."
       properties:
         base64:
           type: string
@@ -10028,6 +10588,9 @@ components:
           example: application/json
         data:
           description: "The payload, if it is valid JSON and has a JSON content type."
+        deliver_after:
+          type: string
+          description: "Only in a send: a duration from now, in place of deliver_at."
         deliver_at:
           type: string
           format: date-time
@@ -10037,6 +10600,9 @@ components:
           format: int32
           description: "Only in a claim or a job: how often the event was delivered,\
             \ including this time."
+        expires:
+          type: string
+          description: "Only in a send: like the parameter of this name."
         headers:
           type: object
           additionalProperties:
@@ -10045,6 +10611,24 @@ components:
           type: string
           description: The message id as a decimal number.
           example: "42"
+        job_options:
+          type: object
+          description: The options with which the job was sent. A copy of the event
+            has none.
+          properties:
+            batch_jobs:
+              type: integer
+              format: int32
+              description: "Only for the last job of a batch: the number of its other\
+                \ jobs, which have the offsets before it."
+            expires:
+              type: string
+              example: 10m
+            replace:
+              type: string
+            unique:
+              type: string
+              example: doc-7
         key:
           $ref: "#/components/schemas/EventValue"
         offset:
@@ -10065,6 +10649,13 @@ components:
           type: integer
           format: int32
           example: 0
+        replace:
+          type: string
+          description: "Only in a send: like the parameter of this name."
+        task:
+          type: string
+          description: The name of the task that the event calls. A read shows it
+            as the header keptlog-task.
         text:
           type: string
           description: Any other payload in UTF-8.
@@ -10072,6 +10663,9 @@ components:
           type: string
           format: date-time
           description: Time of the append.
+        unique:
+          type: string
+          description: "Only in a send: like the parameter of this name."
     EventGap:
       type: object
       description: Events that the reader expected and that no longer exist.
@@ -10968,8 +11562,7 @@ components:
               \ server no longer has these details."
           failures:
             type: array
-            description: "The releases that had a detail, newest first. Only for a\
-              \ single job and in a search."
+            description: "The releases that had a detail, newest first. Not in lists."
             items:
               $ref: "#/components/schemas/JobFailure"
           group:
@@ -11056,6 +11649,54 @@ components:
         - state
       description: "An event with these members too. If its message was deleted, it\
         \ has only its partition_id and offset beside them."
+    JobAnswers:
+      type: object
+      properties:
+        jobs:
+          type: array
+          items:
+            anyOf:
+            - allOf:
+              - $ref: "#/components/schemas/Job"
+              - type: object
+                properties:
+                  index:
+                    type: integer
+                    format: int32
+                    description: "The job's number in the request, from 0. A range\
+                      \ counts with each of its jobs."
+                required:
+                - index
+            - type: object
+              properties:
+                error:
+                  type: object
+                  description: The error that a request for this job alone would get.
+                  properties:
+                    code:
+                      type: string
+                    reason:
+                      type: string
+                    status:
+                      type: integer
+                      format: int32
+                  required:
+                  - code
+                  - reason
+                  - status
+                index:
+                  type: integer
+                  format: int32
+              required:
+              - error
+              - index
+        more:
+          type: boolean
+          description: The reply has ended after about 8 MiB or 3 s. Call again for
+            the jobs that have no answer.
+      required:
+      - jobs
+      - more
     JobChoice:
       type: object
       description: "Either jobs, or a filter. A filter has a state, or for a skip,\
@@ -11384,9 +12025,9 @@ components:
       properties:
         id:
           type:
+          - integer
           - string
           - "null"
-          - integer
           description: "Up to 2^128 − 1: a number, a decimal string, 32 hex digits\
             \ or a UUID. If it is absent or 0, the server assigns one."
           example: 7
@@ -11397,8 +12038,8 @@ components:
           example: aGVsbG8=
         user_headers:
           type:
-          - "null"
           - array
+          - "null"
           items:
             $ref: "#/components/schemas/UserHeader"
     MessageHeader:
@@ -11484,6 +12125,34 @@ components:
           type: integer
           format: int64
           description: The messages that the queue had at the start.
+    NamedJobs:
+      type: array
+      items:
+        type: object
+        additionalProperties: false
+        description: "A job by its id, a job by its position, or a range of offsets."
+        properties:
+          count:
+            type: integer
+            format: int32
+            description: "Names so many jobs from the offset on. If the first has\
+              \ another id, all of them get an error."
+            minimum: 1
+          id:
+            type: string
+            description: "The id of the job's message. Without a position, it must\
+              \ be an id that the server has made. With one, the message there must\
+              \ have this id."
+          offset:
+            type: integer
+            format: int64
+            minimum: 0
+          partition_id:
+            type: integer
+            format: int32
+            minimum: 0
+      maxItems: 5000
+      minItems: 1
     NodeEndpoints:
       type: object
       description: Ports by transport; 0 when it is not available.
@@ -12287,6 +12956,10 @@ components:
           type:
           - string
           - "null"
+        expires:
+          type:
+          - string
+          - "null"
         headers:
           type: object
           additionalProperties:
@@ -12332,6 +13005,8 @@ components:
           type:
           - string
           - "null"
+        unique:
+          type: boolean
         zone:
           type: string
     ScheduleJob:
@@ -12451,6 +13126,12 @@ components:
           - "null"
           description: A duration from 1s up. The times are its multiples since 1970
             in UTC.
+        expires:
+          type:
+          - string
+          - "null"
+          description: "A job that has not begun this long after it was made is skipped,\
+            \ such as 10m."
         headers:
           type:
           - object
@@ -12481,6 +13162,12 @@ components:
           - "null"
           description: The task that each job calls. The job gets it as the header
             keptlog-task.
+        unique:
+          type:
+          - boolean
+          - "null"
+          description: "A job is skipped while an earlier one still waits. Its name\
+            \ is the schedule's, which is also its key if it has none."
         zone:
           type:
           - string

@@ -83,6 +83,87 @@ paths:
         "409":
           description: "claim_expired: the claim in ack has ended, or somebody else has its messages. Nothing was changed."
           content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/work:
+    post:
+      operationId: reportAndClaim
+      tags: [Claims]
+      summary: Report outcomes, extend leases and fill free slots
+      description: >-
+        Needs poll_messages. A worker reports all outcomes that are ready, also of several claims, and gets jobs for its free slots.
+        Each job has a verdict of its own, and the call is safe to repeat.
+      parameters:
+        - {name: slots, in: query, example: 10, description: "The number of jobs that the worker can start at once. The default is 0, and more than 1000 counts as 1000.", schema: {type: integer, format: int32, minimum: 0}}
+        - {name: prefetch, in: query, description: "Further jobs that the worker may never begin. It is ignored if the group has limits, or allows only one delivery.", schema: {type: integer, format: int32, minimum: 0}}
+        - {name: call_id, in: query, description: "A new random text of up to 64 characters. If the reply is lost, a later call can name it in unanswered.", schema: {type: string}}
+        - {name: wait, in: query, description: "How long to wait for a job, with its unit, and at most 60s. A call with outcomes, extensions or progress never waits.", schema: {type: string}}
+        - {name: max_bytes, in: query, description: "Limits the payloads, to 1MiB by default and to 16MiB at most. The first job always comes.", schema: {type: string}}
+        - {name: lease, in: query, description: "The lease of the new claims, from 1s to 1h. The default is the group's option.", schema: {type: string}}
+        - {name: partition_id, in: query, description: Claims only from this partition., schema: {type: integer, format: int64, minimum: 0, maximum: 4294967295}}
+        - {name: prefer_partition, in: query, description: "Tries this partition first. Name each partition in turn, or the others may wait.", schema: {type: integer, format: int64, minimum: 0, maximum: 4294967295}}
+        - {name: payload, in: query, description: base64 gives the exact bytes of every payload., schema: {type: string, enum: [base64]}}
+      requestBody:
+        description: Optional, and JSON whatever its content type says.
+        content:
+          application/json:
+            schema:
+              type: object
+              example: {"outcomes": []}
+              properties:
+                outcomes:
+                  type: array
+                  description: The outcomes of up to 10,000 jobs, in the order in which the jobs ended.
+                  items:
+                    type: object
+                    required: [claim_id, outcome]
+                    properties:
+                      claim_id: {type: string}
+                      offset: {type: integer, format: int64, minimum: 0}
+                      offsets: {type: array, items: {type: integer, format: int64, minimum: 0}, description: "Instead of offset, several jobs with the same outcome."}
+                      outcome: {type: string, enum: [done, retry, return, reject]}
+                      result: {description: "Any JSON, for a single job that is done. More than 64 KiB or 100 levels make the job a dead letter."}
+                      delay: {type: string, description: As for a release.}
+                      min_delay: {type: string, description: As for a release.}
+                      reason: {type: string, description: As for a release.}
+                      detail: {type: string, description: As for a release.}
+                extend: {type: array, maxItems: 10000, items: {type: string}, description: The ids of claims whose leases begin again.}
+                progress:
+                  type: array
+                  description: The progress of running jobs. It also extends their claims.
+                  items:
+                    type: object
+                    required: [claim_id, offset, progress]
+                    properties:
+                      claim_id: {type: string}
+                      offset: {type: integer, format: int64, minimum: 0}
+                      progress: {description: Any JSON of up to 1 KiB.}
+                unanswered: {type: array, maxItems: 16, items: {type: string}, description: "The call_id of earlier calls whose replies were lost. Their jobs go back, and those deliveries do not count."}
+      responses:
+        "200":
+          description: The verdicts and the new claims. Everything that is not refused was applied.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [refused, cancelled, order, max_deliveries, claims]
+                properties:
+                  refused:
+                    type: array
+                    items:
+                      type: object
+                      required: [claim_id, code, reason]
+                      properties:
+                        claim_id: {type: string}
+                        offset: {type: integer, format: int64, description: It is missing if the extension of the claim was refused.}
+                        code: {type: string, enum: [invalid_result, claim_expired, ack_out_of_order, invalid_offset, claim_not_found, unauthorized]}
+                        reason: {type: string}
+                  cancelled:
+                    type: array
+                    description: The cancelled jobs of the extended claims.
+                    items: {type: object, required: [claim_id, offset], properties: {claim_id: {type: string}, offset: {type: integer, format: int64}}}
+                  order: {type: string, enum: [none, key, partition]}
+                  max_deliveries: {type: integer, format: int32}
+                  claims: {type: array, description: At most one claim for each partition., items: {$ref: "#/components/schemas/Claim"}}
+            application/vnd.keptlog.records: {schema: {type: string, format: binary, description: The binary form of docs/formats.md.}}
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/claims/{claim_id}/ack:
     post:
       operationId: acknowledgeClaim
@@ -821,7 +902,7 @@ paths:
       tags: [Events]
       summary: Make several calls in one request
       description: >-
-        Carries up to 64 calls that send events, claim, or acknowledge, extend or release a claim, for any topics and groups. They run in
+        Carries up to 64 calls that send events, claim, report outcomes, or acknowledge, extend or release a claim, for any topics and groups. They run in
         parallel, and each has the permissions, limits and answer of a request of its own. docs/formats.md describes both bodies.
       requestBody:
         required: true
@@ -914,6 +995,8 @@ components:
         claim_id: {type: string}
         partition_id: {type: integer, format: int32}
         lease_ms: {type: integer, format: int64}
+        prefetched: {type: boolean, description: "Only if true, and only from POST …/work. If the lease runs out, the delivery counts for none of the jobs."}
+        last_reasons: {type: object, additionalProperties: {type: string}, description: "Only from POST …/work. It has, by offset, the reason with which a job last came back."}
         lease_expired: {type: boolean, description: "Only if true: the one message of this claim comes alone, because a lease on it has run out."}
         last_delivery: {type: boolean, description: "Only if true, or with lease_expired: whether a message of this claim has reached max_deliveries."}
         events: {type: array, items: {$ref: "#/components/schemas/Event"}}

@@ -16,11 +16,14 @@ import io.keptlog.domain.claims.JobValue;
 import io.keptlog.domain.claims.LimitUsage;
 import io.keptlog.domain.claims.RateLimit;
 import io.keptlog.domain.claims.ResultLoss;
+import io.keptlog.domain.claims.Worker;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Function;
+import java.util.function.LongPredicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -32,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * {@link #changes} before it answers a client. A call that throws has changed nothing. Not thread-safe.
  */
 final class ClaimMachine {
-    static final int OPEN_CLAIMS_MAX = 1_000;
+    static final int OPEN_CLAIMS_MAX = 10_000;
     /**
      * After a restart, the leases of replayed claims begin with the first call of any worker, or after this delay at
      * the latest. This keeps them from running out while the server is still starting.
@@ -288,20 +291,31 @@ final class ClaimMachine {
     }
 
     /**
-     * Returns what to pick for a claim. The worker's wish to prefetch is ignored in two cases. If the group allows only
-     * one delivery, a worker's crash would lead to a second one. And prefetched jobs would use up their keys' limits
-     * while they wait in the worker.
+     * Returns false if a worker's wish to prefetch must be ignored. If the group allows only one delivery, a worker's
+     * crash would lead to a second one. And prefetched jobs would use up their keys' limits while they wait in the
+     * worker.
      */
+    boolean mayPrefetch() {
+        return options.maxDeliveries() > 1 && !options.limitsKeys();
+    }
+
     Window.PickRequest pickRequest(ClaimCall.Claim call) {
         Integer prefetch = call.prefetch();
-        return prefetch != null && options.maxDeliveries() > 1 && !options.limitsKeys()
+        return prefetch != null && mayPrefetch()
                 ? new Window.PickRequest(call.maxMessages() + prefetch, call.maxBytes(), Kind.PREFETCH)
                 : new Window.PickRequest(call.maxMessages(), call.maxBytes(), Kind.CLAIM);
     }
 
     Window.Pick pick(Window.PickRequest wanted) {
         checkBatches();
-        return window.pick(wanted, job -> wanted.kind() != Kind.RECEIVE && comesAlone(job));
+        return window.pick(
+                wanted,
+                switch (wanted.kind()) {
+                    case CLAIM, PREFETCH -> this::comesAlone;
+                    // Each of these jobs gets an outcome of its own, so only a crash can harm its neighbours.
+                    case SLOTS, SLOTS_AND_PREFETCH -> job -> job.alone;
+                    case RECEIVE -> job -> false;
+                });
     }
 
     /**
@@ -320,21 +334,36 @@ final class ClaimMachine {
      */
     Grant claim(List<Job> jobs, ClaimCall.Claim call) {
         long leaseMillis = call.leaseMillis();
-        long token;
-        do {
-            token = random.nextLong();
-        } while (!Mark.of((int) token).isDelivery() || state.claims.get(token) != null);
+        long token = newToken(null);
         boolean leaseExpired = jobs.getFirst().isAloneAfterExpiry();
         Grant grant = JobTransitions.grant(
                 token, leaseMillis, jobs, intake.takeGaps(), leaseExpired, state.batches.countEnded(jobs));
         Claim.Status status = jobs.size() > call.maxMessages() ? Claim.Status.PREFETCHED : Claim.Status.OPEN;
         var claim = new Claim(
                 token, call.userId(), leaseMillis, OffsetRanges.of(grant.offsets()), OffsetRanges.NONE, status);
-        guardLease(leaseMillis);
-        Mark mark = claim.mark();
-        transitions.apply(jobs, job -> DeliveryState.claimed(job, mark));
-        changes.make(claim);
+        lease(jobs, token);
+        open(claim);
         return grant;
+    }
+
+    /** @param wished is returned if it can be a new claim's token */
+    long newToken(@Nullable Long wished) {
+        long token = wished == null ? random.nextLong() : wished;
+        while (!Mark.of((int) token).isDelivery() || state.claims.get(token) != null) {
+            token = random.nextLong();
+        }
+        return token;
+    }
+
+    /** Makes picked jobs run under the claim with this token. The same step must then {@link #open} that claim. */
+    void lease(List<Job> jobs, long token) {
+        Mark mark = Mark.of((int) token);
+        transitions.apply(jobs, job -> DeliveryState.claimed(job, mark));
+    }
+
+    void open(Claim claim) {
+        guardLease(claim.leaseMillis());
+        changes.make(claim);
     }
 
     // --- acknowledging, extending and releasing ---
@@ -391,32 +420,55 @@ final class ClaimMachine {
         long[] offsets = named.toArray();
         var unfinished = new ArrayList<Job>(offsets.length);
         for (long offset : offsets) {
-            Job job = window.get(offset);
-            // If this worker has released the job and it was then moved as a dead letter, it stays a dead letter.
-            if (job == null || (job.phase == Phase.MOVED && claim.released().contains(offset))) {
-                continue;
-            }
-            unfinished.add(job);
-            if (!job.mark.equals(claim.mark())) {
-                throw expired("Message " + offset
-                        + " was claimed again after this claim had lost it. Nothing was acknowledged.");
-            }
-            if (job.before != Job.NONE && !named.contains(job.before)) {
-                throw new KeptlogException(
-                        ErrorCode.ACK_OUT_OF_ORDER,
-                        "Message " + offset + " cannot be acknowledged before message " + job.before
-                                + ", because the group keeps their order. Nothing was acknowledged.",
-                        "offsets");
+            Job job = toAcknowledge(claim, offset, named::contains);
+            if (job != null) {
+                unfinished.add(job);
             }
         }
         if (!unfinished.isEmpty()) {
-            decisions.removeCopiesOf(unfinished);
-            OffsetRanges done = unfinished.size() == offsets.length ? named : OffsetRanges.of(unfinished.stream());
-            ends.done(done, call.worker(), results, notKept);
-            transitions.resetConsecutiveDead();
-            transitions.endIfEmpty(claim);
+            finish(claim, unfinished, call.worker(), results, notKept);
         }
         return offsets.length;
+    }
+
+    /**
+     * Returns the job that acknowledging this offset of the claim would finish, or null if nothing is left to do. It
+     * throws if the claim may not acknowledge the job.
+     *
+     * @param isAcknowledgedToo tells whether the same step finishes the job at an offset
+     */
+    @Nullable
+    Job toAcknowledge(Claim claim, long offset, LongPredicate isAcknowledgedToo) {
+        Job job = window.get(offset);
+        // If this worker has released the job and it was then moved as a dead letter, it stays a dead letter.
+        if (job == null || (job.phase == Phase.MOVED && claim.released().contains(offset))) {
+            return null;
+        }
+        if (!job.mark.equals(claim.mark())) {
+            throw expired(
+                    "Message " + offset + " was claimed again after this claim had lost it. Nothing was acknowledged.");
+        }
+        if (job.before != Job.NONE && !isAcknowledgedToo.test(job.before)) {
+            throw new KeptlogException(
+                    ErrorCode.ACK_OUT_OF_ORDER,
+                    "Message " + offset + " cannot be acknowledged before message " + job.before
+                            + ", because the group keeps their order. Nothing was acknowledged.",
+                    "offsets");
+        }
+        return job;
+    }
+
+    /** Ends jobs as done that {@link #toAcknowledge} has returned. */
+    void finish(
+            Claim claim,
+            List<Job> jobs,
+            @Nullable Worker worker,
+            List<JobValue> results,
+            ResultLoss.@Nullable Cause notKept) {
+        decisions.removeCopiesOf(jobs);
+        ends.done(OffsetRanges.of(jobs.stream()), worker, results, notKept);
+        transitions.resetConsecutiveDead();
+        transitions.endIfEmpty(claim);
     }
 
     /**
@@ -491,19 +543,27 @@ final class ClaimMachine {
         List<Job> jobs = transitions.leasedBy(claim).stream()
                 .filter(job -> named.contains(job.offset))
                 .toList();
-        if (jobs.isEmpty()) {
-            return 0;
+        if (!jobs.isEmpty()) {
+            release(claim, jobs, job -> call);
         }
+        return jobs.size();
+    }
+
+    /** Releases jobs that the claim holds, each in the way that {@code how} gives for it. */
+    void release(Claim claim, List<Job> jobs, Function<Job, ClaimCall.Release> how) {
         double jitter = 1 + JITTER * random.nextDouble();
+        Function<Job, DeliveryState> target = job -> released(job, how.apply(job), jitter);
         List<Job> goingOn = transitions.notCancelled(jobs);
         // A dead letter that is going to be moved or skipped does not hold back the later jobs of its key.
         List<Job> comingAgain = goingOn.stream()
-                .filter(job -> options.blocks() || released(job, call, jitter).phase() != Phase.DEAD)
+                .filter(job -> options.blocks() || target.apply(job).phase() != Phase.DEAD)
                 .toList();
-        transitions.apply(jobs, job -> released(job, call, jitter));
-        transitions.countFailed(call.outcome() == Outcome.RETURN ? 0 : goingOn.size());
+        long failed = goingOn.stream()
+                .filter(job -> how.apply(job).outcome() != Outcome.RETURN)
+                .count();
+        transitions.apply(jobs, target);
+        transitions.countFailed((int) failed);
         transitions.returnSuccessors(claim, jobs, comingAgain);
-        return jobs.size();
     }
 
     /**
@@ -555,7 +615,8 @@ final class ClaimMachine {
                 reason == null ? otherwise : stays && intake.isMemoryShort() ? REASON_NOT_KEPT : reason);
     }
 
-    private Claim find(long token, int userId) {
+    /** Returns the claim with this token, and throws if it is unknown or belongs to another user. */
+    Claim find(long token, int userId) {
         Claim claim = state.claims.get(token);
         if (claim == null) {
             throw expired(

@@ -5,9 +5,10 @@ import io.keptlog.claims.Change.Claim;
 import io.keptlog.domain.SlowTimers;
 import java.time.Duration;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -43,7 +44,10 @@ final class ClaimTable {
         }
     }
 
-    private final Map<Long, Timed> open = new HashMap<>();
+    /** The open claims by token. They are sorted by their marks, which are the lowest 32 bits of the tokens. */
+    private final NavigableMap<Long, Timed> open =
+            new TreeMap<>(Comparator.comparingLong(token -> Long.rotateLeft(token, Integer.SIZE)));
+
     private final TreeSet<Timed> leases =
             new TreeSet<>(Comparator.comparingLong(Timed::untilMillis).thenComparingLong(timed -> timed.claim.token()));
     private final LinkedHashMap<Long, Timed> ended = new LinkedHashMap<>();
@@ -97,11 +101,8 @@ final class ClaimTable {
     /** The open claim with this mark, or null. */
     @Nullable
     Claim openWithMark(Mark mark) {
-        return leases.stream()
-                .map(Timed::claim)
-                .filter(claim -> claim.mark().equals(mark))
-                .findAny()
-                .orElse(null);
+        Map.Entry<Long, Timed> next = open.ceilingEntry(Integer.toUnsignedLong(mark.stored()));
+        return next != null && next.getValue().claim.mark().equals(mark) ? next.getValue().claim : null;
     }
 
     void forgetOld(long nowMillis) {

@@ -12,6 +12,7 @@ import io.keptlog.domain.message.Slice.Gap;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -34,6 +35,8 @@ final class DeadLetterMover {
     private final ClaimEnvironment environment;
     /** Lets only one thread at a time move dead letters or pause the group. */
     private final ReentrantLock moving = new ReentrantLock();
+
+    private final AtomicBoolean hasWaitingThread = new AtomicBoolean();
 
     private record Copied(
             GroupOptions.DeadLetterTopic target, List<DeadLetter> letters, List<Optional<DeadLetterCopy>> copies) {}
@@ -119,6 +122,26 @@ final class DeadLetterMover {
             LOG.debug("Dead letters wait until their group is loaded again: {}", partition);
         } finally {
             moving.unlock();
+        }
+    }
+
+    /**
+     * Does on another thread what {@link #runIfDue} does. At most one such thread waits for its turn, and it moves all
+     * letters that have come meanwhile together.
+     */
+    void startIfDue(Group lastSeen) {
+        if (isDue(lastSeen) && hasWaitingThread.compareAndSet(false, true)) {
+            Thread.ofVirtual().name("dead-letters").start(() -> {
+                boolean isItsTurn = Deadline.in(environment.writeTimeout()).tryLock(moving);
+                hasWaitingThread.set(false);
+                if (isItsTurn) {
+                    try {
+                        runIfDue(lastSeen, Deadline.in(environment.writeTimeout()));
+                    } finally {
+                        moving.unlock();
+                    }
+                }
+            });
         }
     }
 

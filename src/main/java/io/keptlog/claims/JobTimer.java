@@ -7,6 +7,7 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.HandleResults;
+import io.keptlog.domain.claims.Reported;
 import io.keptlog.domain.claims.Settled;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -56,10 +57,17 @@ public final class JobTimer {
 
     /** Starts or stops the timing of jobs according to a call and its reply. Call it after every successful call. */
     <R> void saw(PartitionSpec partition, int groupId, ClaimCall<R> call, R reply) {
-        if (reply instanceof Grant grant && !grant.isEmpty()) {
+        Grant grant = Grant.in(reply);
+        if (grant != null) {
             grants.put(
                     new Key(partition.incarnation(), groupId, (int) grant.token()),
                     new Begun(clock.get(), new AtomicInteger(grant.offsets().length)));
+        }
+        if (reply instanceof Reported reported) {
+            for (Reported.Effect one : reported.effects()) {
+                int jobs = one.done() + one.released().size();
+                end(partition, groupId, (int) one.token(), jobs, one.done() > 0 ? listener : Listener.NONE);
+            }
         } else if (call instanceof ClaimCall.Acknowledge ack && reply instanceof Settled settled) {
             end(partition, groupId, (int) ack.token(), settled.messages(), listener);
         } else if (call instanceof ClaimCall.Release release && reply instanceof Settled settled) {

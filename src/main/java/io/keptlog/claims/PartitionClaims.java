@@ -98,6 +98,8 @@ final class PartitionClaims {
                     case ClaimCall.Acknowledge c -> workers.acknowledge(c, deadline);
                     case ClaimCall.Release c -> workers.release(c, deadline);
                     case ClaimCall.Extend c -> workers.extend(c, deadline);
+                    case ClaimCall.Fill c -> workers.fill(c, deadline);
+                    case ClaimCall.Report c -> workers.report(c, deadline);
                     case ClaimCall.Withdraw c -> workers.withdraw(c, deadline);
                     case ClaimCall.Receive c -> queue.receive(c, deadline);
                     case ClaimCall.Delete c -> queue.delete(c, deadline);

@@ -246,6 +246,10 @@ final class Window {
              * possible, because no other worker can work on those keys meanwhile.
              */
             PREFETCH,
+            /** A claim for the free slots of a worker. All its jobs start at once, so it takes no later job of a chain. */
+            SLOTS,
+            /** A claim for the free slots of a worker that prefetches. It takes its jobs as {@link #PREFETCH} does. */
+            SLOTS_AND_PREFETCH,
             /**
              * An SQS receive. It takes jobs of as few keys as possible, and keeps the jobs of each key together, as SQS
              * does.
@@ -282,6 +286,8 @@ final class Window {
         Job head = turns != null ? get(turns.getAsLong()) : next(wanted.among, wanted.fromOffset);
         long bytes = 0;
         long reach = Long.MAX_VALUE;
+        boolean prefetches =
+                wanted.kind == PickRequest.Kind.PREFETCH || wanted.kind == PickRequest.Kind.SLOTS_AND_PREFETCH;
         // A pick of failing jobs always counts as full, because reading more of the log cannot find failing jobs.
         boolean full = wanted.among == JobCategory.READY_FAILING;
         while (picked.size() < maxMessages) {
@@ -290,7 +296,7 @@ final class Window {
                     && (next == null
                             || (wanted.kind == PickRequest.Kind.CLAIM && (inRounds || head.offset < next.offset)))) {
                 next = head;
-                reach = wanted.kind == PickRequest.Kind.PREFETCH ? head.offset + PREFETCH_REACH : reach;
+                reach = prefetches ? head.offset + PREFETCH_REACH : reach;
                 head = picked.size() + 1 == maxMessages
                         ? null
                         : turns != null ? get(turns.getAsLong()) : next(wanted.among, head.offset + 1);
@@ -309,7 +315,8 @@ final class Window {
                 break;
             }
             picked.add(next);
-            if (pickedKeys != null && pickedKeys.add(next.key, 1) + 1 >= lines.limits.room(next.key)) {
+            if (wanted.kind == PickRequest.Kind.SLOTS
+                    || (pickedKeys != null && pickedKeys.add(next.key, 1) + 1 >= lines.limits.room(next.key))) {
                 continue;
             }
             if (next.after >= reach) {

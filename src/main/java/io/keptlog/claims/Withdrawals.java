@@ -30,11 +30,16 @@ final class Withdrawals {
      * fails, the worker gets only the error, so the grant is withdrawn.
      */
     Grant confirm(Grant grant, StepExecutor.Step<?> step, Deadline deadline) {
+        if (!grant.isEmpty()) {
+            ifItFails(grant, () -> executor.awaitLease(step, deadline));
+        }
+        return grant;
+    }
+
+    /** Runs a wait that comes before the grant's reply, and withdraws the grant if the wait throws. */
+    void ifItFails(Grant grant, Runnable wait) {
         try {
-            if (!grant.isEmpty()) {
-                executor.awaitLease(step, deadline);
-            }
-            return grant;
+            wait.run();
         } catch (KeptlogException failure) {
             try {
                 withdraw(

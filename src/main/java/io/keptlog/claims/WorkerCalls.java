@@ -10,24 +10,24 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.Reported;
 import io.keptlog.domain.claims.ResultLoss;
 import io.keptlog.domain.claims.Settled;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Carries out what workers ask of a group in one partition: claim, acknowledge, release and extend. A call returns once
+ * Carries out what workers ask of a group in one partition: claim, acknowledge, release and extend, alone or in one report. A call returns once
  * its record is stored. Thread-safe.
  */
 final class WorkerCalls {
-    /**
-     * An acknowledgement's step returns this instead of a count if it has acknowledged nothing, because the results in
-     * memory must first be moved to the result log.
-     */
-    private static final int NO_ROOM = -1;
+    private static final Logger LOG = LoggerFactory.getLogger(WorkerCalls.class);
 
     private final StepExecutor executor;
     private final JobFetcher fetcher;
@@ -57,9 +57,17 @@ final class WorkerCalls {
     }
 
     Grant claim(ClaimCall.Claim call, Deadline deadline) {
+        return grant(machine -> attempt(machine, call), deadline);
+    }
+
+    Grant fill(ClaimCall.Fill call, Deadline deadline) {
+        return grant(machine -> attempt(machine, call), deadline);
+    }
+
+    private Grant grant(Function<ClaimMachine, Optional<Grant>> attempt, Deadline deadline) {
         var half = Deadline.inNanos(deadline.remainingNanos() / 2);
         while (true) {
-            Step<Optional<Grant>> step = executor.step(Caller.CLAIMER, deadline, machine -> attempt(machine, call));
+            Step<Optional<Grant>> step = executor.step(Caller.CLAIMER, deadline, attempt);
             if (step.result().isPresent()) {
                 return withdrawals.confirm(step.result().get(), step, deadline);
             }
@@ -72,15 +80,27 @@ final class WorkerCalls {
 
     /** Tries to grant a claim within one step. Returns empty if the claim needs another step. */
     private Optional<Grant> attempt(ClaimMachine machine, ClaimCall.Claim call) {
-        List<Job> jobs = picker.pick(machine, machine.pickRequest(call));
-        GroupOptions options = machine.options();
-        // If the group is an SQS queue, a picked job may have had its last delivery through SQS, and is then a dead
-        // letter.
-        if (jobs == null || (options.queue() != null && machine.queue.redrive(jobs, options.maxDeliveries()) > 0)) {
+        List<Job> jobs = pick(machine, machine.pickRequest(call));
+        if (jobs == null) {
             return Optional.empty();
         }
         picker.countAsServed(machine, jobs);
         return Optional.of(jobs.isEmpty() ? Grant.NOTHING : machine.claim(jobs, call));
+    }
+
+    private Optional<Grant> attempt(ClaimMachine machine, ClaimCall.Fill call) {
+        return Optional.ofNullable(new SlotFiller(machine, call, picker, wanted -> pick(machine, wanted)).fill());
+    }
+
+    /** Returns null if picking needs another step. */
+    private @Nullable List<Job> pick(ClaimMachine machine, Window.PickRequest wanted) {
+        List<Job> jobs = picker.pick(machine, wanted);
+        GroupOptions options = machine.options();
+        // If the group is an SQS queue, a picked job may have had its last delivery through SQS, and is then a dead
+        // letter.
+        return jobs == null || (options.queue() != null && machine.queue.redrive(jobs, options.maxDeliveries()) > 0)
+                ? null
+                : jobs;
     }
 
     int withdraw(ClaimCall.Withdraw call, Deadline deadline) {
@@ -88,10 +108,32 @@ final class WorkerCalls {
     }
 
     Settled acknowledge(ClaimCall.Acknowledge call, Deadline deadline) {
-        NotKept notKept = call.results() != null && results.isDiskFull()
+        return makingRoom(call.results() != null, deadline, (fits, notKept) -> {
+            ResultLoss.Cause cause = notKept == null ? null : notKept.cause();
+            Step<Optional<Integer>> step = settle(
+                    call.token(),
+                    deadline,
+                    machine -> fits.test(machine) ? Optional.of(machine.acknowledge(call, cause)) : Optional.empty());
+            return step.result().map(count -> receipt(count, step, deadline)
+                    .withNotKept(notKept == null ? null : notKept.reason()));
+        });
+    }
+
+    /** One try at a call that can have results. */
+    private interface Attempt<T> {
+        /**
+         * @param fits must be true for the machine, or else the try changes nothing and returns empty
+         * @param notKept why the results must be dropped, or null if they are kept
+         */
+        Optional<T> run(Predicate<ClaimMachine> fits, @Nullable NotKept notKept);
+    }
+
+    /** Moves pending results to their log until those of the call fit, or drops them if there is no space. */
+    private <T> T makingRoom(boolean hasResults, Deadline deadline, Attempt<T> attempt) {
+        NotKept notKept = hasResults && results.isDiskFull()
                 ? new NotKept(ResultLoss.Cause.DISK_SPACE, "The disk is nearly full.")
                 : null;
-        while (call.results() != null && notKept == null) {
+        while (hasResults && notKept == null) {
             if (deadline.passed()) {
                 throw KeptlogException.retryable(
                         ErrorCode.TRANSIENT_NOT_ACCEPTED,
@@ -99,12 +141,9 @@ final class WorkerCalls {
                         1);
             }
             try {
-                Step<Integer> step = settle(
-                        call.token(),
-                        deadline,
-                        machine -> ResultStore.hasRoom(machine) ? machine.acknowledge(call) : NO_ROOM);
-                if (step.result() != NO_ROOM) {
-                    return receipt(step, deadline);
+                Optional<T> reply = attempt.run(ResultStore::hasRoom, null);
+                if (reply.isPresent()) {
+                    return reply.get();
                 }
                 notKept = results.makeRoom(deadline);
             } catch (KeptlogException e) {
@@ -115,31 +154,89 @@ final class WorkerCalls {
                 notKept = new NotKept(ResultLoss.Cause.DISK_SPACE, "The disk is full.");
             }
         }
-        ResultLoss.Cause cause = notKept == null ? null : notKept.cause();
-        return receipt(settle(call.token(), deadline, machine -> machine.acknowledge(call, cause)), deadline)
-                .withNotKept(notKept == null ? null : notKept.reason());
+        return attempt.run(machine -> true, notKept).orElseThrow();
+    }
+
+    /** Stores a worker's outcomes, its extensions and its new claim as one record, and waits for that record once. */
+    Reported report(ClaimCall.Report call, Deadline deadline) {
+        boolean hasResults =
+                call.outcomes().stream().anyMatch(one -> one.outcome().result() != null);
+        long[] tokens = call.outcomes().stream()
+                .mapToLong(ClaimCall.Report.Entry::token)
+                .distinct()
+                .toArray();
+        return makingRoom(hasResults, deadline, (fits, notKept) -> {
+            Step<Optional<Reported>> step = copies.stepAndRemove(Caller.WORKER, deadline, machine -> {
+                catchUp(machine, tokens, deadline);
+                return fits.test(machine) ? Optional.of(apply(machine, call, notKept)) : Optional.empty();
+            });
+            if (!call.outcomes().isEmpty() || !call.unanswered().isEmpty()) {
+                polls.wakeAll();
+            }
+            step.result().ifPresent(reply -> confirm(call, reply, step, deadline));
+            return step.result();
+        });
+    }
+
+    private Reported apply(ClaimMachine machine, ClaimCall.Report call, @Nullable NotKept notKept) {
+        int removals = machine.state().removals().size();
+        Reported reply = new ReportRules(machine, call, notKept).apply();
+        ClaimCall.Fill fill = call.fill();
+        // Removing copies from dead letter queues can take long or fail, and no new lease should run meanwhile.
+        if (fill == null || machine.state().removals().size() > removals) {
+            return reply;
+        }
+        try {
+            return reply.with(attempt(machine, fill).orElse(null));
+        } catch (KeptlogException e) {
+            LOG.debug("A report is applied without its claim, which is tried again on its own: {}", e.reason());
+            return reply;
+        }
+    }
+
+    private void confirm(ClaimCall.Report call, Reported reply, Step<?> step, Deadline deadline) {
+        // The reply does not wait for the dead letter topic, because the leases of its jobs are already running.
+        deadLetters.startIfDue(step.group());
+        Runnable wait = () -> {
+            executor.awaitLease(step, deadline);
+            if (!call.outcomes().isEmpty()) {
+                executor.await(step, deadline);
+            }
+        };
+        Grant grant = reply.grant();
+        if (grant == null || grant.isEmpty()) {
+            wait.run();
+        } else {
+            withdrawals.ifItFails(grant, wait);
+        }
     }
 
     Settled release(ClaimCall.Release call, Deadline deadline) {
         Step<Integer> step = settle(call.token(), deadline, machine -> machine.release(call));
-        Settled receipt = receipt(step, deadline);
+        Settled receipt = receipt(step.result(), step, deadline);
         // Move dead letters before replying, so that a rejected message is normally in the dead letter topic when its
         // worker gets the receipt. A failed move does not fail the release.
         deadLetters.runIfDue(step.group(), deadline);
         return receipt;
     }
 
-    private Step<Integer> settle(long token, Deadline deadline, Function<ClaimMachine, Integer> action) {
-        Step<Integer> step = copies.stepAndRemove(Caller.WORKER, deadline, machine -> {
-            fetcher.catchUp(machine, machine.keysNeededUpTo(token), deadline);
+    private <T> Step<T> settle(long token, Deadline deadline, Function<ClaimMachine, T> action) {
+        Step<T> step = copies.stepAndRemove(Caller.WORKER, deadline, machine -> {
+            catchUp(machine, new long[] {token}, deadline);
             return action.apply(machine);
         });
         polls.wakeAll();
         return step;
     }
 
-    private Settled receipt(Step<Integer> step, Deadline deadline) {
-        return new Settled(step.result(), step.written().storedOffset(), 0, executor.await(step, deadline));
+    private void catchUp(ClaimMachine machine, long[] tokens, Deadline deadline) {
+        for (long token : tokens) {
+            fetcher.catchUp(machine, machine.keysNeededUpTo(token), deadline);
+        }
+    }
+
+    private Settled receipt(int messages, Step<?> step, Deadline deadline) {
+        return new Settled(messages, step.written().storedOffset(), 0, executor.await(step, deadline));
     }
 
     private record Extended(Change.Claim claim, @Nullable String notKept, List<Long> cancelled) {}

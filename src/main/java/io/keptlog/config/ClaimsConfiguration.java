@@ -22,6 +22,7 @@ import io.keptlog.service.groups.JobIdSearch;
 import io.keptlog.service.groups.JobLookup;
 import io.keptlog.service.groups.ManyJobs;
 import io.keptlog.service.groups.QueueService;
+import io.keptlog.service.groups.WorkService;
 import io.keptlog.settings.KeptlogProperties;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.file.BootId;
@@ -47,6 +48,12 @@ class ClaimsConfiguration {
             WaitingClients waitingClients,
             KeptlogProperties properties) {
         return new ClaimService(catalog, openLogs, router, starts, waitingClients, properties.writeTimeout());
+    }
+
+    @Bean
+    WorkService workService(
+            Catalog catalog, OpenLogs openLogs, ClaimRouter router, ClaimService claims, KeptlogProperties properties) {
+        return new WorkService(catalog, openLogs, router, claims, properties.writeTimeout());
     }
 
     @Bean

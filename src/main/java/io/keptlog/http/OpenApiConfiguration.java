@@ -108,6 +108,7 @@ class OpenApiConfiguration {
             "flushMessages",
             "flushPartition",
             "claimMessages",
+            "reportAndClaim",
             "acknowledgeClaim",
             "extendClaim",
             "releaseClaim",

@@ -114,6 +114,8 @@ class RevokedCallerTest {
             new Route("readEvents", "a message", t -> t.awaitsMessage("GET", t.topic + "/events?wait=30s")),
             new Route("readByLink", "a message", t -> t.awaitsMessage("GET", t.readLink() + "?wait=30s")),
             new Route("claimMessages", "a job", t -> t.awaitsMessage("POST", t.group.path() + "/claims?wait=30s")),
+            new Route(
+                    "reportAndClaim", "a job", t -> t.awaitsMessage("POST", t.group.path() + "/work?slots=2&wait=30s")),
             new Route("makeCalls", "a job", RevokedCallerTest::callAwaitsJob),
             new Route("sqs:RECEIVE_MESSAGE", "a job", RevokedCallerTest::receiveAwaitsJob),
             new Route("getJob", "the job's end", RevokedCallerTest::awaitsEnd),

@@ -70,7 +70,7 @@ public final class ClusterClaims implements ClaimRouter {
         R reply = CallerCheck.without(() -> here.call(owned.log(), offsets.claims(groupId), groupId, call, deadline));
         // A reply that the ack quorum has confirmed is valid whoever owns the partition by now. Any other reply is
         // valid only if this broker still has its lease.
-        boolean confirmed = reply instanceof Settled || (reply instanceof Grant grant && !grant.isEmpty());
+        boolean confirmed = reply instanceof Settled || Grant.in(reply) != null;
         return confirmed ? reply : ownership.current(reply);
     }
 }

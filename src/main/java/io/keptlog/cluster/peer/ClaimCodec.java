@@ -10,6 +10,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.Reported;
 import io.keptlog.domain.message.Slice;
 import java.util.Arrays;
 import java.util.Map;
@@ -53,9 +54,11 @@ final class ClaimCodec {
 
     static <R> R reply(Report reply, ClaimCall<R> call) {
         R result = JSON.readValue(reply.getJson().newInput(), call.replyType());
-        if (result instanceof Grant grant && reply.hasMessages()) {
+        Grant grant = Grant.in(result);
+        if (grant != null && reply.hasMessages()) {
             var messages = PeerCodec.parse(io.keptlog.cluster.peer.proto.Slice.parser(), reply.getMessages());
-            return call.replyType().cast(grant.with(PeerCodec.slice(messages)));
+            Grant whole = grant.with(PeerCodec.slice(messages));
+            return call.replyType().cast(result instanceof Reported reported ? reported.with(whole) : whole);
         }
         return result;
     }

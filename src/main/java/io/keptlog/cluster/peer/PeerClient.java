@@ -310,7 +310,10 @@ public final class PeerClient implements AutoCloseable {
     }
 
     public <R> R claims(String address, PartitionSpec spec, int groupId, ClaimCall<R> call, Deadline deadline) {
-        boolean write = call instanceof ClaimCall.Claim || call instanceof ClaimCall.Settling;
+        boolean write = call instanceof ClaimCall.Claim
+                || call instanceof ClaimCall.Fill
+                || call instanceof ClaimCall.Report
+                || call instanceof ClaimCall.Settling;
         ClaimsRequest request = ClaimCodec.request(partition(spec), groupId, call);
         Supplier<Report> alone = () -> call(address, PeerGrpc.getClaimsMethod(), request, deadline, write);
         if (write || call instanceof ClaimCall.Receive || call instanceof ClaimCall.Delete) {

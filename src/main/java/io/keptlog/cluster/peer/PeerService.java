@@ -341,9 +341,8 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
         Object result = partitions.claims(
                 ref(partition), partition.getIncarnation(), request.getGroupId(), ClaimCodec.call(request), deadline);
         Report reply = ClaimCodec.reply(result);
-        return result instanceof Grant grant && !grant.isEmpty()
-                ? withMessages(reply, partition, grant.offsets())
-                : reply;
+        Grant grant = Grant.in(result);
+        return grant == null ? reply : withMessages(reply, partition, grant.offsets());
     }
 
     /** Saves the caller a read. This neither waits nor fails, because only the caller can take the grant back. */

@@ -95,6 +95,47 @@ public sealed interface ClaimCall<R> {
         }
     }
 
+    /**
+     * Claims jobs for the free slots of a worker that reports an outcome for each job. Brokers know this call and the
+     * next one from the format {@code MANAGE_JOBS} on.
+     *
+     * @param slots the most jobs to take without prefetching. All of them can start at once
+     * @param prefetch further jobs, which the worker may never begin
+     * @param token the token that the claim should get, so that {@link Report#unanswered} can name it; null for any
+     * @param first whether the worker's reply has no job yet. Only then can the claim have a job that must come
+     *     alone, or one that exceeds {@code maxBytes}
+     */
+    record Fill(
+            int userId, int slots, int prefetch, long maxBytes, long leaseMillis, @Nullable Long token, boolean first)
+            implements ClaimCall<Grant> {
+        @Override
+        public Class<Grant> replyType() {
+            return Grant.class;
+        }
+    }
+
+    /**
+     * Has all that a worker says about its claims in this partition, and is stored as one record. It is safe to repeat.
+     *
+     * @param outcomes in the order in which the jobs ended
+     * @param unanswered the tokens of claims that may have been granted, but have never reached the worker
+     * @param fill is carried out in the same step, after the rest; null for none
+     */
+    record Report(
+            Worker worker, List<Entry> outcomes, List<Extend> extensions, List<Long> unanswered, @Nullable Fill fill)
+            implements ClaimCall<Reported> {
+        public record Entry(long token, JobOutcome outcome) {}
+
+        public int userId() {
+            return worker.userId();
+        }
+
+        @Override
+        public Class<Reported> replyType() {
+            return Reported.class;
+        }
+    }
+
     /** Receives messages of a queue, each under a lease of its own. The lowest 32 bits of the grant's token are the mark of their handles. */
     record Receive(int userId, int maxMessages, long maxBytes, long leaseMillis) implements ClaimCall<Grant> {
         @Override

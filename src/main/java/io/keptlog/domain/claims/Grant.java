@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param past what happened to these messages before; null if nothing special did
  * @param messages contains all of these, if another broker has sent them with the grant. It pins no memory, and is not
  *     part of the JSON
+ * @param filled null unless this is the reply to a {@link ClaimCall.Fill}
  */
 public record Grant(
         long token,
@@ -25,7 +26,8 @@ public record Grant(
         int[] deliveries,
         List<Gap> gaps,
         @Nullable Past past,
-        @Nullable Slice messages) {
+        @Nullable Slice messages,
+        @Nullable Filled filled) {
     public static final Grant NOTHING = new Grant(0, 0, new long[0], new int[0], List.of(), null);
 
     /**
@@ -47,12 +49,25 @@ public record Grant(
         }
     }
 
+    /**
+     * @param prefetched whether the end of the lease would count as a delivery for none of the jobs
+     * @param alone whether the claim's one job must be the only one of the worker's reply
+     * @param lastReasons by offset, the reason with which a job last came back, where it has one
+     */
+    public record Filled(boolean prefetched, boolean alone, long payloadBytes, Map<Long, String> lastReasons) {}
+
     public Grant(long token, long leaseMillis, long[] offsets, int[] deliveries, List<Gap> gaps, @Nullable Past past) {
-        this(token, leaseMillis, offsets, deliveries, gaps, past, null);
+        this(token, leaseMillis, offsets, deliveries, gaps, past, null, null);
+    }
+
+    /** Returns the grant in the reply to any call, or null if the reply hands out no job. */
+    public static @Nullable Grant in(Object reply) {
+        Object part = reply instanceof Reported reported ? reported.grant() : reply;
+        return part instanceof Grant grant && !grant.isEmpty() ? grant : null;
     }
 
     public Grant with(Slice all) {
-        return new Grant(token, leaseMillis, offsets, deliveries, gaps, past, all);
+        return new Grant(token, leaseMillis, offsets, deliveries, gaps, past, all, filled);
     }
 
     public Past pastOrNone() {

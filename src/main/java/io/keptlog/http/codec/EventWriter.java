@@ -17,15 +17,22 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.StringJoiner;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.json.JsonWriteFeature;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * Writes a page of events ({@link EventJson}) as one object, as lines or as server-sent events. Thread-safe. All methods leave the page and the
  * stream open, and fail as those of {@link PollWriter} do.
  */
 public final class EventWriter {
+    /** A {@link ReplyBuffer} takes only texts of ASCII. */
+    private static final JsonMapper ASCII =
+            JsonMapper.builder().enable(JsonWriteFeature.ESCAPE_NON_ASCII).build();
+
     private final BufferPool pool;
 
     public EventWriter(BufferPool pool) {
@@ -45,32 +52,61 @@ public final class EventWriter {
 
     /** The reply to a claim. Its gaps include claimed messages that are gone by now. */
     public void writeClaim(Claimed claimed, boolean exactBytes, OutputStream out) throws IOException {
-        Grant grant = claimed.grant();
         try (var buffer = new ReplyBuffer(pool, out)) {
-            var json = new EventJson(buffer, pool, exactBytes);
-            buffer.put("{" + claimMembers(claimed) + ",\"events\":[");
-            boolean[] any = {false};
-            List<Gap> missing = claimed.messages().forEach((index, message, attributes) -> {
-                buffer.put(any[0] ? "," : "");
-                any[0] = true;
-                json.open(claimed.partitionId(), grant.offsets()[index], message, attributes);
-                buffer.put(",\"delivery_count\":");
-                buffer.number(grant.deliveries()[index]);
-                buffer.put('}');
-            });
-            buffer.put("]," + claimGaps(claimed, missing) + "}");
+            claim(claimed, new EventJson(buffer, pool, exactBytes), buffer);
             buffer.finish();
         }
+    }
+
+    /** Writes an object with these members, which must not be empty, and with the list {@code claims}. */
+    public void writeClaims(Map<String, Object> members, List<Claimed> claims, boolean exactBytes, OutputStream out)
+            throws IOException {
+        try (var buffer = new ReplyBuffer(pool, out)) {
+            var json = new EventJson(buffer, pool, exactBytes);
+            buffer.put(beforeClaims(members));
+            for (int i = 0; i < claims.size(); i++) {
+                buffer.put(i == 0 ? "" : ",");
+                claim(claims.get(i), json, buffer);
+            }
+            buffer.put("]}");
+            buffer.finish();
+        }
+    }
+
+    /** Returns the beginning of an object with these members, up to the first element of its list {@code claims}. */
+    static String beforeClaims(Map<String, Object> members) {
+        String object = ASCII.writeValueAsString(members);
+        return object.substring(0, object.length() - 1) + ",\"claims\":[";
+    }
+
+    private static void claim(Claimed claimed, EventJson json, ReplyBuffer buffer) throws IOException {
+        Grant grant = claimed.grant();
+        buffer.put("{" + claimMembers(claimed) + ",\"events\":[");
+        boolean[] any = {false};
+        List<Gap> missing = claimed.messages().forEach((index, message, attributes) -> {
+            buffer.put(any[0] ? "," : "");
+            any[0] = true;
+            json.open(claimed.partitionId(), grant.offsets()[index], message, attributes);
+            buffer.put(",\"delivery_count\":");
+            buffer.number(grant.deliveries()[index]);
+            buffer.put('}');
+        });
+        buffer.put("]," + claimGaps(claimed, missing) + "}");
     }
 
     /** Those that come before the events. */
     static String claimMembers(Claimed claimed) {
         Grant grant = claimed.grant();
         boolean leaseExpired = grant.pastOrNone().leaseExpired();
+        Grant.Filled filled = grant.filled();
         return "\"claim_id\":\"" + claimed.claimId() + "\",\"partition_id\":" + claimed.partitionId()
                 + ",\"lease_ms\":" + grant.leaseMillis()
+                + (filled != null && filled.prefetched() ? ",\"prefetched\":true" : "")
                 + (leaseExpired ? ",\"lease_expired\":true" : "")
                 + (leaseExpired || claimed.isLastDelivery() ? ",\"last_delivery\":" + claimed.isLastDelivery() : "")
+                + (filled == null || filled.lastReasons().isEmpty()
+                        ? ""
+                        : ",\"last_reasons\":" + ASCII.writeValueAsString(filled.lastReasons()))
                 + batches(grant.pastOrNone().batches());
     }
 

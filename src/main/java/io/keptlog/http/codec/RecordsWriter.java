@@ -13,7 +13,9 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.StringJoiner;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
 import org.jspecify.annotations.Nullable;
@@ -63,25 +65,44 @@ public final class RecordsWriter {
     }
 
     public void writeClaim(Claimed claimed, OutputStream out) throws IOException {
-        Grant grant = claimed.grant();
         try (var reply = new Reply(out)) {
             reply.begin();
-            List<Gap> missing = claimed.messages().forEach((index, message, attributes) -> {
-                MemorySegment record = message.recordWith(attributes);
-                reply.section(BinaryForm.RUN, BinaryForm.RUN_HEAD_BYTES + record.byteSize());
-                reply.position(
-                        claimed.partitionId(),
-                        1,
-                        grant.offsets()[index],
-                        message.timestampMicros(),
-                        grant.deliveries()[index]);
-                reply.bytes(record);
-            });
-            reply.text(
-                    BinaryForm.SUMMARY,
-                    "{" + EventWriter.claimMembers(claimed) + "," + EventWriter.claimGaps(claimed, missing) + "}");
+            reply.text(BinaryForm.SUMMARY, writeJobs(claimed, reply));
             reply.finish();
         }
+    }
+
+    /**
+     * Writes the jobs of all claims, and then a summary with these members and the list {@code claims}. Each claim must
+     * be of another partition, because only that tells the client whose jobs they are.
+     */
+    public void writeClaims(Map<String, Object> members, List<Claimed> claims, OutputStream out) throws IOException {
+        try (var reply = new Reply(out)) {
+            reply.begin();
+            var summary = new StringJoiner(",", EventWriter.beforeClaims(members), "]}");
+            for (Claimed claimed : claims) {
+                summary.add(writeJobs(claimed, reply));
+            }
+            reply.text(BinaryForm.SUMMARY, summary.toString());
+            reply.finish();
+        }
+    }
+
+    /** Returns the claim as JSON, without its events. */
+    private static String writeJobs(Claimed claimed, Reply reply) throws IOException {
+        Grant grant = claimed.grant();
+        List<Gap> missing = claimed.messages().forEach((index, message, attributes) -> {
+            MemorySegment record = message.recordWith(attributes);
+            reply.section(BinaryForm.RUN, BinaryForm.RUN_HEAD_BYTES + record.byteSize());
+            reply.position(
+                    claimed.partitionId(),
+                    1,
+                    grant.offsets()[index],
+                    message.timestampMicros(),
+                    grant.deliveries()[index]);
+            reply.bytes(record);
+        });
+        return "{" + EventWriter.claimMembers(claimed) + "," + EventWriter.claimGaps(claimed, missing) + "}";
     }
 
     private static String summary(EventPage page) {

@@ -37,7 +37,8 @@ public final class ClosedByClient extends ValveBase {
         String query = request.getQueryString();
         if ((query != null
                         && (query.contains("auto_commit=true")
-                                || request.getRequestURI().endsWith("/claims")))
+                                || request.getRequestURI().endsWith("/claims")
+                                || request.getRequestURI().endsWith("/work")))
                 || (request.getRequestURI() != null && request.getRequestURI().endsWith(ApiPaths.CALLS))
                 || SignatureV4.isIn(request.getHeader(HttpHeaders.AUTHORIZATION))) {
             request.setAttribute(ATTRIBUTE, (BooleanSupplier) () -> isClosed(request.getCoyoteRequest()));

@@ -7,7 +7,6 @@ import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
-import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.Worker;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
@@ -21,7 +20,6 @@ import io.keptlog.http.headers.Warning;
 import io.keptlog.service.groups.ClaimService;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.groups.ClaimService.Receipt;
-import io.keptlog.service.groups.GroupOption;
 import io.keptlog.service.groups.JobAddress;
 import io.keptlog.service.groups.JobLookup;
 import io.keptlog.service.workers.WorkerRegistry;
@@ -29,12 +27,7 @@ import io.swagger.v3.oas.annotations.Operation;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.CharBuffer;
-import java.nio.charset.CodingErrorAction;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -57,6 +50,7 @@ class ClaimController {
 
     private final ClaimService claims;
     private final ClaimHandler handler;
+    private final WorkHandler work;
     private final WorkerRegistry workers;
     private final FailureDetails details;
     private final WorkerBodies bodies;
@@ -68,6 +62,7 @@ class ClaimController {
     ClaimController(
             ClaimService claims,
             ClaimHandler handler,
+            WorkHandler work,
             WorkerRegistry workers,
             FailureDetails details,
             WorkerBodies bodies,
@@ -77,6 +72,7 @@ class ClaimController {
             JsonMapper mapper) {
         this.claims = claims;
         this.handler = handler;
+        this.work = work;
         this.workers = workers;
         this.details = details;
         this.bodies = bodies;
@@ -92,6 +88,14 @@ class ClaimController {
     void claim(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
         handler.serve(group(request, AccessControl::pollMessages), request, response);
+    }
+
+    @Operation(hidden = true)
+    @FastRoute(body = FastRoute.Body.JOB_VALUES, shareable = true)
+    @PostMapping("/work")
+    void work(HttpServletRequest request, HttpServletResponse response)
+            throws IOException, HttpMediaTypeNotAcceptableException {
+        work.serve(group(request, AccessControl::pollMessages), request, response);
     }
 
     record Ack(@Nullable List<@Nullable Long> offsets) {}
@@ -122,7 +126,7 @@ class ClaimController {
         GroupName group = group(request, AccessControl::pollMessages);
         WorkerBodies.Report body = bodies.withProgress(request, response, List.of("lease", WorkerBodies.PROGRESS));
         OptionText lease = bind(body, request, Extend.class).lease();
-        Long leaseMillis = ClaimHandler.leaseMillis(lease == null ? null : lease.text());
+        Long leaseMillis = ClaimHandler.leaseMillis(textOf(lease));
         int userId = access.caller().userId();
         String claimId = variable(request, "claim_id");
         Receipt receipt =
@@ -146,23 +150,21 @@ class ClaimController {
     void release(HttpServletRequest request, HttpServletResponse response) throws IOException {
         GroupName group = group(request, AccessControl::pollMessages);
         Release body = body(request, Release.class, "outcome", OFFSETS, "delay", "min_delay", "reason", "detail");
-        Outcome outcome = outcome(Objects.requireNonNullElse(body.outcome(), "retry"));
-        List<Long> offsets = offsets(body.offsets());
-        Long delayMillis = pauseMillis(body.delay(), "delay", outcome);
-        Long minDelayMillis = pauseMillis(body.minDelay(), "min_delay", outcome);
-        if (delayMillis != null && minDelayMillis != null) {
+        Outcome outcome = Releases.outcome(Objects.requireNonNullElse(body.outcome(), "retry"));
+        if (outcome == null) {
             throw new KeptlogException(
-                    ErrorCode.BAD_REQUEST,
-                    "Send 'delay', which replaces the back-off, or 'min_delay', which can only lengthen it, but not both.",
-                    "min_delay");
+                    ErrorCode.INVALID_FORMAT, "'outcome' must be retry, return or reject.", "outcome");
         }
-        String reason = reason(body.reason(), response);
+        List<Long> offsets = offsets(body.offsets());
+        Releases.Pause pause = Releases.pause(outcome, textOf(body.delay()), textOf(body.minDelay()));
+        String reason = Releases.reason(body.reason(), response);
         int userId = access.caller().userId();
         String claimId = variable(request, "claim_id");
         Receipt receipt = claims.settle(
                 group,
                 claimId,
-                token -> new ClaimCall.Release(userId, token, outcome, offsets, delayMillis, reason, minDelayMillis));
+                token -> new ClaimCall.Release(
+                        userId, token, outcome, offsets, pause.delayMillis(), reason, pause.minDelayMillis()));
         String detail = body.detail();
         // A repeated release has no messages.
         if (detail != null && !detail.isBlank() && receipt.settled().messages() > 0) {
@@ -172,17 +174,8 @@ class ClaimController {
         reply(response, receipt);
     }
 
-    private static @Nullable Long pauseMillis(@Nullable OptionText sent, String member, Outcome outcome) {
-        if (sent == null) {
-            return null;
-        }
-        if (outcome == Outcome.REJECT) {
-            throw new KeptlogException(
-                    ErrorCode.BAD_REQUEST,
-                    "'" + member + "' cannot be combined with reject, which makes a dead letter at once.",
-                    member);
-        }
-        return GroupOption.millis(sent.text(), member, 0, GroupOptions.PAUSE_MAX_MILLIS, ErrorCode.INVALID_FORMAT);
+    private static @Nullable String textOf(@Nullable OptionText sent) {
+        return sent == null ? null : sent.text();
     }
 
     @Operation(hidden = true)
@@ -245,35 +238,6 @@ class ClaimController {
                     OFFSETS);
         }
         return sent.stream().map(Objects::requireNonNull).toList();
-    }
-
-    private static Outcome outcome(String text) {
-        return switch (text.toLowerCase(Locale.ROOT)) {
-            case "retry" -> Outcome.RETRY;
-            case "return" -> Outcome.RETURN;
-            case "reject" -> Outcome.REJECT;
-            default ->
-                throw new KeptlogException(
-                        ErrorCode.INVALID_FORMAT, "'outcome' must be retry, return or reject.", "outcome");
-        };
-    }
-
-    /** A long reason is cut rather than refused: a worker that reports a stack trace must still get rid of its message. */
-    private static @Nullable String reason(@Nullable String sent, HttpServletResponse response) {
-        if (sent == null || sent.isEmpty()) {
-            return null;
-        }
-        CharBuffer rest = CharBuffer.wrap(sent);
-        ByteBuffer kept = ByteBuffer.allocate(ClaimCall.REASON_MAX_BYTES);
-        if (StandardCharsets.UTF_8
-                .newEncoder()
-                .onMalformedInput(CodingErrorAction.REPLACE)
-                .encode(rest, kept, true)
-                .isOverflow()) {
-            Warning.REASON_CUT.add(
-                    response, "Only the first " + ClaimCall.REASON_MAX_BYTES + " bytes of 'reason' are kept.");
-        }
-        return new String(kept.array(), 0, kept.position(), StandardCharsets.UTF_8);
     }
 
     /** Also to a worker that accepts only octet streams, because it sends the same headers as with its claim. */

@@ -51,6 +51,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
@@ -62,7 +63,7 @@ import org.springframework.web.HttpMediaTypeNotAcceptableException;
 @Component
 class ClaimHandler {
 
-    private static final String PREFER = "prefer_partition";
+    static final String PREFER = "prefer_partition";
     private static final String WAIT_ONLY = "wait_only";
     private static final Extras.Known KNOWN = new Extras.Known(
             Set.of(
@@ -237,19 +238,33 @@ class ClaimHandler {
 
     private @Nullable Claimed await(
             ClaimRequest wanted, boolean waitOnly, HttpServletRequest request, HttpServletResponse response) {
-        Consumer<Runnable> sleepWrapper = sleep -> {
-            budget.whileWaiting(wanted.userId(), sleep);
-            if (ClosedByClient.test(request)) {
-                throw new Gone();
-            }
-        };
-        try {
+        return unlessClientLeaves(budget, wanted.userId(), request, response, sleepWrapper -> {
             if (waitOnly) {
                 claims.awaitWork(wanted, sleepWrapper);
                 return null;
             }
             return claims.claim(wanted, sleepWrapper);
+        });
+    }
 
+    /**
+     * Runs a search for jobs, and returns null if the client hangs up during one of its waits.
+     *
+     * @param search gets the function that must run each of its waits
+     */
+    static <T> @Nullable T unlessClientLeaves(
+            RequestBudget budget,
+            int userId,
+            HttpServletRequest request,
+            HttpServletResponse response,
+            Function<Consumer<Runnable>, @Nullable T> search) {
+        try {
+            return search.apply(sleep -> {
+                budget.whileWaiting(userId, sleep);
+                if (ClosedByClient.test(request)) {
+                    throw new Gone();
+                }
+            });
         } catch (Gone e) {
             Warning.NOT_CLAIMED.add(
                     response, "The client closed its side of the connection during the wait, so nothing was claimed.");
@@ -268,8 +283,6 @@ class ClaimHandler {
                     "max_messages");
         }
         Duration waitFor = waitFor(request.getParameter("wait"));
-        String partition = request.getParameter("partition_id");
-        String preferred = request.getParameter(PREFER);
         return new ClaimRequest(
                 group,
                 access.caller().userId(),
@@ -278,8 +291,13 @@ class ClaimHandler {
                 maxBytes(request.getParameter("max_bytes")),
                 waitFor,
                 leaseMillis(request.getParameter("lease")),
-                partition == null ? null : Long.valueOf(WireValues.u32(partition, "partition_id")),
-                preferred == null ? null : Long.valueOf(WireValues.u32(preferred, PREFER)));
+                partition(request, "partition_id"),
+                partition(request, PREFER));
+    }
+
+    static @Nullable Long partition(HttpServletRequest request, String parameter) {
+        String text = request.getParameter(parameter);
+        return text == null ? null : Long.valueOf(WireValues.u32(text, parameter));
     }
 
     static Worker worker(int userId, HttpServletRequest request) {
@@ -316,7 +334,7 @@ class ClaimHandler {
         return (int) Math.min(prefetch, ClaimCall.MESSAGES_MAX - 1);
     }
 
-    private static long maxBytes(@Nullable String text) {
+    static long maxBytes(@Nullable String text) {
         if (text == null) {
             return PollHandler.POLL_MAX_BYTES;
         }

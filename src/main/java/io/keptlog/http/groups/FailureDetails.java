@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.groups;
 
+import com.google.common.primitives.Longs;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.http.headers.Warning;
 import io.keptlog.service.groups.ClaimService.GroupName;
@@ -45,14 +46,25 @@ class FailureDetails {
                     response, "This server does not remember the claim's messages. Send 'offsets' with 'detail'.");
             return;
         }
-        String kept = Failure.shortened(detail);
+        keep(
+                group,
+                List.of(new Report(claimId, Longs.asList(offsets), Objects.requireNonNullElse(reason, ""), detail)),
+                response);
+    }
+
+    record Report(String claimId, List<Long> offsets, String reason, String detail) {}
+
+    void keep(GroupName group, List<Report> reports, HttpServletResponse response) {
         try {
-            failures.add(group, claimId, offsets, Objects.requireNonNullElse(reason, ""), kept);
-            if (!kept.equals(detail)) {
-                Warning.DETAIL_CUT.add(
-                        response,
-                        "Only the beginning and the end of 'detail' are kept, " + Failure.DETAIL_MAX_BYTES
-                                + " bytes in all.");
+            for (Report one : reports) {
+                String kept = Failure.shortened(one.detail);
+                failures.add(group, one.claimId, Longs.toArray(one.offsets), one.reason, kept);
+                if (!kept.equals(one.detail)) {
+                    Warning.DETAIL_CUT.add(
+                            response,
+                            "Only the beginning and the end of 'detail' are kept, " + Failure.DETAIL_MAX_BYTES
+                                    + " bytes in all.");
+                }
             }
         } catch (IOException | KeptlogException e) {
             LOG.debug("The detail of a failure was not kept.", e);

@@ -30,7 +30,7 @@ import tools.jackson.core.json.JsonFactory;
  */
 record JobValues(List<JobValue> values, String rest) {
     /** Below the limits of common JSON parsers, which must be able to read the job that shows the value. */
-    private static final int DEPTH_MAX = 100;
+    static final int DEPTH_MAX = 100;
 
     /** The body, the list and its element surround each value. */
     private static final int OUTER_LEVELS = 3;

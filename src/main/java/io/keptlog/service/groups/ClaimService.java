@@ -116,17 +116,18 @@ public final class ClaimService {
      * @return null if there was nothing to claim in time, or the server stops
      */
     public @Nullable Claimed claim(ClaimRequest request, Consumer<Runnable> sleepWrapper) {
-        List<WorkFinder.Taken> found =
-                finder.find(searchFor(request), sleepWrapper, (options, maxJobs) -> callFor(request, options, maxJobs));
+        List<WorkFinder.Taken> found = finder.find(
+                searchFor(request, false), sleepWrapper, (options, maxJobs) -> callFor(request, options, maxJobs));
         return found.isEmpty() ? null : claimed(found.getFirst());
     }
 
     /** Waits as {@link #claim} does, until a claim is worth trying. It claims nothing, so its caller may leave at any time. */
     public void awaitWork(ClaimRequest request, Consumer<Runnable> sleepWrapper) {
-        finder.awaitWork(searchFor(request), sleepWrapper);
+        finder.awaitWork(searchFor(request, false), sleepWrapper);
     }
 
-    private WorkFinder.Request searchFor(ClaimRequest request) {
+    /** @param fills whether the jobs may come from several partitions */
+    WorkFinder.Request searchFor(ClaimRequest request, boolean fills) {
         Group group = beginClaims(request.name);
         int only = request.partitionId == null
                 ? ClaimWaiters.ANY_PARTITION
@@ -141,10 +142,10 @@ public final class ClaimService {
                 request.userId,
                 request.waitFor,
                 request.maxMessages,
-                false);
+                fills);
     }
 
-    private static ClaimCall.Claim callFor(ClaimRequest request, GroupOptions options, int maxJobs) {
+    static ClaimCall.Claim callFor(ClaimRequest request, GroupOptions options, int maxJobs) {
         // The lease of a queue can be shorter or longer than a claim allows.
         long leaseMillis = request.leaseMillis != null
                 ? request.leaseMillis
@@ -155,7 +156,7 @@ public final class ClaimService {
                 request.userId, maxJobs, request.maxBytes, leaseMillis, options.hasLimits() ? null : request.prefetch);
     }
 
-    private Claimed claimed(WorkFinder.Taken taken) {
+    Claimed claimed(WorkFinder.Taken taken) {
         Grant grant = taken.grant();
         int partitionId = taken.partition().ref().partitionId();
         return new Claimed(

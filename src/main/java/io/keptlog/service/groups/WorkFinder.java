@@ -77,6 +77,11 @@ final class WorkFinder {
     /** Makes the claim or the receive for one partition. */
     interface Taker {
         ClaimCall<Grant> call(GroupOptions options, int maxJobs);
+
+        /** Returns the taker for a further partition of a request that has these jobs, or null if it wants no more. */
+        default @Nullable Taker after(List<Taken> found) {
+            return this;
+        }
     }
 
     /** The jobs that one partition has granted. */
@@ -146,7 +151,7 @@ final class WorkFinder {
     /** One request's attempts. A partition that fails does not keep the others from being served. */
     private final class Search {
         private final Request request;
-        private final Taker taker;
+        private Taker taker;
         private final ClaimId.Group groupId;
         private final List<Taken> found = new ArrayList<>(1);
         private int partitions;
@@ -234,6 +239,11 @@ final class WorkFinder {
             }
             var deadline = Deadline.inMillis(FILLING_MAX_MILLIS);
             for (int tried = 1; tried < partitions && foundJobs() < request.maxJobs && !deadline.passed(); tried++) {
+                Taker further = taker.after(found);
+                if (further == null) {
+                    return;
+                }
+                taker = further;
                 tryPartition((lastTried + 1) % partitions, request.maxJobs - foundJobs());
             }
         }

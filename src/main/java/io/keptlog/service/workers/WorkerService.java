@@ -73,10 +73,22 @@ public final class WorkerService {
         ClaimId.Group group = idOf(name);
         Claimed got = registry.whileWaiting(group, worker, claim);
         if (got != null) {
-            Grant grant = got.grant();
-            registry.granted(group, worker, got.claimId(), got.partitionId(), grant.offsets(), grant.leaseMillis());
+            remember(group, worker, got);
         }
         return got;
+    }
+
+    /** The same for a call that fills a worker's slots with several claims. */
+    public List<Claimed> filling(GroupName name, Worker worker, Supplier<List<Claimed>> fill) {
+        ClaimId.Group group = idOf(name);
+        List<Claimed> got = registry.whileWaiting(group, worker, fill);
+        got.forEach(claim -> remember(group, worker, claim));
+        return got;
+    }
+
+    private void remember(ClaimId.Group group, Worker worker, Claimed claim) {
+        Grant grant = claim.grant();
+        registry.granted(group, worker, claim.claimId(), claim.partitionId(), grant.offsets(), grant.leaseMillis());
     }
 
     /** The same for a receive from a queue. The handle of each message counts as the id of a claim. */

@@ -1,0 +1,366 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import com.google.common.hash.Hashing;
+import io.keptlog.claims.ClaimRouter;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.ClaimId;
+import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.JobOutcome;
+import io.keptlog.domain.claims.JobValue;
+import io.keptlog.domain.claims.Reported;
+import io.keptlog.domain.claims.Worker;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.FormatGate;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.service.groups.ClaimService.ClaimRequest;
+import io.keptlog.service.groups.ClaimService.Claimed;
+import io.keptlog.service.groups.ClaimService.Group;
+import io.keptlog.service.groups.WorkFinder.Taken;
+import io.keptlog.service.send.ParallelTasks;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
+import io.keptlog.storage.PartitionLog;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Serves the call with which a worker reports outcomes, extends leases and fills its free slots. Each partition gets
+ * its part of the report in one step, and all partitions get theirs at the same time, so that they share a sync.
+ * Thread-safe.
+ */
+public final class WorkService {
+    private static final Logger LOG = LoggerFactory.getLogger(WorkService.class);
+
+    private final Catalog catalog;
+    private final OpenLogs openLogs;
+    private final ClaimRouter router;
+    private final ClaimService claims;
+    private final Duration writeTimeout;
+
+    public WorkService(
+            Catalog catalog, OpenLogs openLogs, ClaimRouter router, ClaimService claims, Duration writeTimeout) {
+        this.catalog = catalog;
+        this.openLogs = openLogs;
+        this.router = router;
+        this.claims = claims;
+        this.writeTimeout = writeTimeout;
+    }
+
+    /**
+     * @param wanted has the number of free slots as its {@code maxMessages}, which can be 0
+     * @param callId lets a later call take back the jobs of this one; null if the worker has sent none
+     */
+    public record Slots(ClaimRequest wanted, @Nullable String callId) {}
+
+    public record Outcome(String claimId, JobOutcome outcome) {}
+
+    /**
+     * @param outcomes in the order in which the jobs ended
+     * @param extensions the ids of the claims to extend, each with the progress of some of its jobs
+     * @param unanswered the ids of earlier calls whose replies have not reached the worker
+     */
+    public record Report(
+            Worker worker, List<Outcome> outcomes, Map<String, List<JobValue>> extensions, List<String> unanswered) {
+        /** Returns whether the worker waits for a verdict, which a wait for jobs must not delay. */
+        public boolean needsVerdict() {
+            return !outcomes.isEmpty() || !extensions.isEmpty();
+        }
+    }
+
+    /** @param offset null if the extension of the claim was refused */
+    public record Refusal(String claimId, @Nullable Long offset, String code, String reason) {}
+
+    public record Effect(String claimId, Reported.Effect effect) {}
+
+    /**
+     * @param failure null unless a partition has failed. Its part of the report may then have been applied or not
+     * @param claimed null unless the step of the report has also filled the slots
+     */
+    public record Verdict(
+            List<Refusal> refused,
+            List<Effect> effects,
+            @Nullable String resultsNotKept,
+            @Nullable String progressNotKept,
+            @Nullable RuntimeException failure,
+            @Nullable List<Claimed> claimed) {}
+
+    public GroupOptions optionsOf(ClaimService.GroupName name) {
+        return Group.find(catalog.state(), name).entry().options();
+    }
+
+    /** Applies a report. If it throws, it has changed nothing. */
+    public Verdict report(Report report, Slots slots) {
+        new FormatGate(catalog).require(Format.MANAGE_JOBS, "Calls of POST …/work");
+        ClaimRequest wanted = slots.wanted;
+        boolean claimsJobs = wanted.maxMessages() > 0 || !report.unanswered.isEmpty();
+        Group group = claimsJobs ? claims.searchFor(wanted, false).group() : Group.find(catalog.state(), wanted.name());
+        var sorted = new SortedReport(report, wanted.name(), group);
+        List<Part> parts = List.copyOf(sorted.parts.values());
+        Part only = parts.size() == 1 && canFillInOneStep(parts.getFirst(), wanted, group) ? parts.getFirst() : null;
+        ClaimCall.Fill fill = only == null
+                ? null
+                : new SlotTaker(slots, wanted.maxBytes(), true)
+                        .call(group.entry().options(), wanted.maxMessages());
+        ParallelTasks.start(parts.size(), index -> parts.get(index).send(report, group, fill))
+                .close();
+        if (!report.outcomes.isEmpty() || !report.unanswered.isEmpty()) {
+            new Permits(router, group).leasesEnded();
+        }
+        return verdict(sorted.refused, parts, only == null ? null : only.claimed(group));
+    }
+
+    /**
+     * A step can claim only from its own partition. If the worker may claim from others too, they must get their turn.
+     * A group with limits needs a permit, for which the outcomes must first make room.
+     */
+    private static boolean canFillInOneStep(Part part, ClaimRequest wanted, Group group) {
+        Long named = wanted.partitionId();
+        return wanted.maxMessages() > 0
+                && part.needsVerdict()
+                && !group.entry().options().hasLimits()
+                && (named == null
+                        ? group.topic().partitions().size() == 1
+                        : named == part.partition.ref().partitionId());
+    }
+
+    private Verdict verdict(List<Refusal> refused, List<Part> parts, @Nullable List<Claimed> claimed) {
+        var effects = new ArrayList<Effect>();
+        String resultsNotKept = null;
+        String progressNotKept = null;
+        RuntimeException failure = null;
+        for (Part part : parts) {
+            Reported reply = part.reply;
+            if (reply != null) {
+                reply.refused()
+                        .forEach(one -> refused.add(new Refusal(
+                                part.idOf(one.token()), one.offset(), one.code().code(), one.reason())));
+                reply.effects().forEach(one -> effects.add(new Effect(part.idOf(one.token()), one)));
+                resultsNotKept = resultsNotKept == null ? reply.resultsNotKept() : resultsNotKept;
+                progressNotKept = progressNotKept == null ? reply.progressNotKept() : progressNotKept;
+            } else if (part.failure instanceof KeptlogException e
+                    && e.code() == ErrorCode.PARTITION_NOT_FOUND
+                    && !catalog.latest().has(part.partition)) {
+                part.refuseAll(refused, partitionIsGone());
+            } else if (part.needsVerdict()) {
+                failure = part.failure;
+            } else {
+                // A partition that is down must not stop the worker from claiming in the others.
+                LOG.debug("Jobs of a lost reply may wait for their lease: {}", part.partition.ref(), part.failure);
+            }
+        }
+        return new Verdict(refused, effects, resultsNotKept, progressNotKept, failure, claimed);
+    }
+
+    private static KeptlogException partitionIsGone() {
+        return new KeptlogException(ErrorCode.CLAIM_EXPIRED, "The partition of this claim was purged or deleted.");
+    }
+
+    /**
+     * Claims jobs for the free slots, with at most one claim in each partition.
+     *
+     * @param sleepWrapper as for {@link ClaimService#claim}
+     */
+    public List<Claimed> fill(Slots slots, Consumer<Runnable> sleepWrapper) {
+        ClaimRequest wanted = slots.wanted;
+        return claims
+                .finder()
+                .find(
+                        claims.searchFor(wanted, wanted.partitionId() == null),
+                        sleepWrapper,
+                        new SlotTaker(slots, wanted.maxBytes(), true))
+                .stream()
+                .map(claims::claimed)
+                .toList();
+    }
+
+    /** Derives the token of a call's claims from its id, so that a restart or a failover cannot forget the link. */
+    private static long tokenOf(int userId, String callId) {
+        return Hashing.farmHashFingerprint64()
+                .hashUnencodedChars(userId + " " + callId)
+                .asLong();
+    }
+
+    private record SlotTaker(Slots slots, long maxBytes, boolean isFirst) implements WorkFinder.Taker {
+        @Override
+        public ClaimCall.Fill call(GroupOptions options, int maxJobs) {
+            ClaimRequest wanted = slots.wanted;
+            ClaimCall.Claim claim = ClaimService.callFor(wanted, options, maxJobs);
+            String callId = slots.callId;
+            return new ClaimCall.Fill(
+                    wanted.userId(),
+                    maxJobs,
+                    Objects.requireNonNullElse(claim.prefetch(), 0),
+                    maxBytes,
+                    claim.leaseMillis(),
+                    callId == null ? null : Long.valueOf(tokenOf(wanted.userId(), callId)),
+                    isFirst);
+        }
+
+        @Override
+        public WorkFinder.@Nullable Taker after(List<Taken> found) {
+            List<Grant.Filled> filled = found.stream()
+                    .map(taken -> Objects.requireNonNull(taken.grant().filled()))
+                    .toList();
+            long bytesLeft = slots.wanted.maxBytes()
+                    - filled.stream().mapToLong(Grant.Filled::payloadBytes).sum();
+            return bytesLeft <= 0 || filled.getFirst().alone() ? null : new SlotTaker(slots, bytesLeft, false);
+        }
+    }
+
+    /** Sorts a report by partition, and refuses what belongs to no partition of the group. */
+    private final class SortedReport {
+        final Map<Integer, Part> parts = new TreeMap<>();
+        final List<Refusal> refused = new ArrayList<>();
+
+        private final ClaimService.GroupName name;
+        private final Group group;
+        private final Map<String, Place> places = new HashMap<>();
+
+        private record Place(Part part, long token) {}
+
+        SortedReport(Report report, ClaimService.GroupName name, Group group) {
+            this.name = name;
+            this.group = group;
+            for (Outcome one : report.outcomes) {
+                try {
+                    Place place = places.computeIfAbsent(one.claimId, this::find);
+                    place.part.outcomes.add(new ClaimCall.Report.Entry(place.token, one.outcome));
+                } catch (NoSuchClaim e) {
+                    refuse(refused, one.claimId, one.outcome, e.why);
+                }
+            }
+            report.extensions.forEach((claimId, progress) -> {
+                try {
+                    Place place = places.computeIfAbsent(claimId, this::find);
+                    place.part.extensions.add(
+                            new ClaimCall.Extend(report.worker.userId(), place.token, null, progress));
+                } catch (NoSuchClaim e) {
+                    refused.add(new Refusal(claimId, null, e.why.code().code(), e.why.reason()));
+                }
+            });
+            for (int id = 0;
+                    !report.unanswered.isEmpty()
+                            && id < group.topic().partitions().size();
+                    id++) {
+                parts.putIfAbsent(id, new Part(CatalogLookup.partition(group.topic(), id)));
+            }
+        }
+
+        private Place find(String claimId) {
+            ClaimId id;
+            try {
+                id = ClaimId.parse(claimId, group.id());
+            } catch (KeptlogException e) {
+                throw e.code() == ErrorCode.CLAIM_NOT_FOUND ? new NoSuchClaim(e) : e;
+            }
+            PartitionSpec partition = claims.findPartition(name, group, id.partitionId(), id.incarnation());
+            if (partition == null) {
+                throw new NoSuchClaim(partitionIsGone());
+            }
+            Part part = parts.get(id.partitionId());
+            // A purge can replace the partition while the report is being sorted.
+            if (part != null && part.partition.incarnation() != partition.incarnation()) {
+                throw KeptlogException.retryable(
+                        ErrorCode.TRANSIENT_NOT_ACCEPTED, "The topic was purged just now. Nothing was changed.", 1);
+            }
+            part = parts.computeIfAbsent(id.partitionId(), first -> new Part(partition));
+            part.claimIds.put(id.token(), claimId);
+            return new Place(part, id.token());
+        }
+    }
+
+    private static final class NoSuchClaim extends RuntimeException {
+        final KeptlogException why;
+
+        NoSuchClaim(KeptlogException why) {
+            super(null, null, false, false);
+            this.why = why;
+        }
+    }
+
+    private static void refuse(List<Refusal> refused, String claimId, JobOutcome outcome, KeptlogException why) {
+        if (why.code() != ErrorCode.CLAIM_EXPIRED || outcome.release() != ClaimCall.Release.Outcome.RETURN) {
+            outcome.offsets()
+                    .forEach(offset ->
+                            refused.add(new Refusal(claimId, offset, why.code().code(), why.reason())));
+        }
+    }
+
+    /** One partition's part of a report, and then its reply. The end of the parallel tasks publishes the reply. */
+    private final class Part {
+        final PartitionSpec partition;
+        final Map<Long, String> claimIds = new HashMap<>();
+        final List<ClaimCall.Report.Entry> outcomes = new ArrayList<>();
+        final List<ClaimCall.Extend> extensions = new ArrayList<>();
+
+        @Nullable
+        PartitionLog log;
+
+        @Nullable
+        Reported reply;
+
+        @Nullable
+        RuntimeException failure;
+
+        Part(PartitionSpec partition) {
+            this.partition = partition;
+        }
+
+        boolean needsVerdict() {
+            return !claimIds.isEmpty();
+        }
+
+        String idOf(long token) {
+            return Objects.requireNonNull(claimIds.get(token));
+        }
+
+        Part send(Report report, Group group, ClaimCall.@Nullable Fill fill) {
+            int userId = report.worker.userId();
+            List<Long> unanswered =
+                    report.unanswered.stream().map(id -> tokenOf(userId, id)).toList();
+            var call = new ClaimCall.Report(report.worker, outcomes, extensions, unanswered, fill);
+            var deadline = Deadline.in(writeTimeout);
+            try {
+                if (fill != null) {
+                    log = openLogs.require(partition, deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
+                }
+                reply = router.call(partition, group.entry().id(), call, deadline);
+            } catch (RuntimeException e) {
+                failure = e;
+            }
+            return this;
+        }
+
+        @Nullable
+        List<Claimed> claimed(Group group) {
+            Grant grant = reply == null ? null : reply.grant();
+            if (grant == null) {
+                return null;
+            }
+            return grant.isEmpty()
+                    ? List.of()
+                    : List.of(claims.claimed(new Taken(group, partition, Objects.requireNonNull(log), grant)));
+        }
+
+        void refuseAll(List<Refusal> refused, KeptlogException why) {
+            outcomes.forEach(one -> refuse(refused, idOf(one.token()), one.outcome(), why));
+            extensions.forEach(one ->
+                    refused.add(new Refusal(idOf(one.token()), null, why.code().code(), why.reason())));
+        }
+    }
+}
