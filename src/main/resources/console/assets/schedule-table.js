@@ -65,12 +65,13 @@ export function schedulesTable(schedules, refresh) {
 /** @param {Schedule} schedule */
 function nameCell({name, topic, topicName, problem, declared_by: declarer, dropped}) {
   const source = declarer === 'file' ? 'a definitions file' : "a worker's code";
+  const origin = declarer === 'runtime' ? 'Set by an application' : `Declared in ${source}`;
   return h(
     'div',
     {},
     h('span', {class: 'strong'}, name),
     topicName && h('p', {class: 'hint'}, h('a', {href: `#${topic}/schedules`}, topicName)),
-    declarer && h('p', {class: 'hint'}, dropped ? `Paused, because ${source} has dropped it` : `Declared in ${source}`),
+    declarer && h('p', {class: 'hint'}, dropped ? `Paused, because ${source} has dropped it` : origin),
     problem && h('p', {class: 'hint'}, pill('problem', 'bad'), ` ${problem}`),
   );
 }

@@ -135,7 +135,10 @@ final class JobDecisions {
                 retry(found.jobs(), false);
             }
         }
-        return new Decided(found.jobs().size(), found.nextOffset(), null);
+        long[] counted = call.dryRun()
+                ? found.jobs().stream().mapToLong(job -> job.offset).toArray()
+                : null;
+        return new Decided(found.jobs().size(), found.nextOffset(), null, counted);
     }
 
     /**

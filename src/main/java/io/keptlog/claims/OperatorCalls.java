@@ -249,7 +249,7 @@ final class OperatorCalls {
                     limit != null && choice.beforeOffset() != null && !call.dryRun() && decided.count() > 0;
             return hasMadeRoom
                     ? new Decided(decided.count(), Objects.requireNonNullElse(decided.nextOffset(), unread), null)
-                    : new Decided(decided.count(), decided.nextOffset(), limit);
+                    : new Decided(decided.count(), decided.nextOffset(), limit, decided.counted());
         });
         if (!call.dryRun()) {
             polls.wakeAll();

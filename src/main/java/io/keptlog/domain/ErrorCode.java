@@ -217,6 +217,11 @@ public enum ErrorCode {
      * {@code reason} counts them. Choose a later time, or add {@code include_skipped}.
      */
     JOB_ENDS_FORGOTTEN(409),
+    /**
+     * An application has tried to set or delete a schedule that belongs to another task, to code or to a file. Or code has declared the name of a
+     * schedule that was set at run time. Choose another name, or delete the schedule first. Nothing was changed.
+     */
+    SCHEDULE_NAME_TAKEN(409),
     /** The claim's id is damaged, or belongs to another group. */
     CLAIM_NOT_FOUND(404),
     /**

@@ -115,6 +115,23 @@ class GroupCommandTest {
     }
 
     @Test
+    void skipsJustTheJobsOfATaskThatItHasCounted() {
+        for (String task : List.of("mail", "mail_digest", "mail")) {
+            root.send("POST", group.topic() + "/events?task=" + task, "x").expect(201);
+        }
+        assertThat(done("jobs", "--exact-task mail")).contains("0/0", "0/2").doesNotContain("0/1");
+        String bound = Output.JSON
+                .readTree(done("skip", "--state ready --task mail --dry-run -o json"))
+                .path("bound")
+                .asString();
+        root.send("POST", group.topic() + "/events?task=mail", "x").expect(201);
+
+        assertThat(done("skip", "--state ready --task mail --yes --bound " + bound))
+                .isEqualTo("2 jobs skipped.\n");
+        assertThat(WorkGroup.offsets(group.claim("max_messages=9"))).containsExactly(1L, 3L);
+    }
+
+    @Test
     void skipsABacklogButNoJobForLater() {
         group.fill("a", "b", "c");
         root.send("POST", group.topic() + "/events?deliver_after=1h", "x").expect(201);

@@ -198,7 +198,34 @@ class ClientAdminTest extends ClientFixture {
         };
         proxy.next("/jobs/retry", Collections.nCopies(10, endless).toArray(FaultyProxy.Fault[]::new));
         assertThat(client.admin().retryJobs(stream, TOPIC, "any", JobFilter.in(Job.State.DEAD)))
-                .isEqualTo(6);
+                .isEqualTo(8);
+    }
+
+    @Test
+    void aLongRetryContinuesWithTheBoundOfEachReply() {
+        FaultyProxy.Fault inTwoParts = (exchange, body) -> {
+            byte[] reply = (new String(body, UTF_8).contains("\"bound\":\"rest\"")
+                            ? "{\"count\": 3, \"more\": false}"
+                            : "{\"count\": 0, \"more\": true, \"bound\": \"rest\"}")
+                    .getBytes(UTF_8);
+            exchange.sendResponseHeaders(200, reply.length);
+            exchange.getResponseBody().write(reply);
+        };
+        proxy.next("/jobs/retry", inTwoParts, inTwoParts);
+        assertThat(client.admin().retryJobs(stream, TOPIC, "any", JobFilter.in(Job.State.DEAD)))
+                .isEqualTo(3);
+    }
+
+    @Test
+    void aFilterMatchesTheWholeNameOfATask() throws Exception {
+        Admin admin = client.admin();
+        admin.createGroup(stream, TOPIC, "mail", Map.of());
+        call("POST", "~/events?task=mail", "{}");
+        call("POST", "~/events?task=mail_digest", "{}");
+        JobFilter mail = JobFilter.in(Job.State.READY).withTask("mail");
+
+        assertThat(admin.jobs(stream, TOPIC, "mail", mail)).hasSize(1);
+        assertThat(admin.skipJobs(stream, TOPIC, "mail", mail)).isOne();
     }
 
     @Test

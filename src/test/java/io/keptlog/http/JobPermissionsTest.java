@@ -132,6 +132,27 @@ class JobPermissionsTest {
     }
 
     @Test
+    void anAdminPageNeedsOnlyManageJobsOnTheTopicOfItsQueue() {
+        String stream = Client.streamOf(root.newTopic(1));
+        Reply created = root.post(stream + "/queues", "{'name': 'docs'}").expect(200);
+        String topic = stream + "/topics/" + created.number("/topic_id");
+        root.send("POST", topic + "/events?task=ocr", "{}").expect(201);
+        Client user =
+                userOn(topic, "{'global': {}, 'streams': {'STREAM': {'topics': {'TOPIC': {'manage_jobs': true}}}}}");
+        String byName = "/streams/" + root.get(stream).text("/name");
+
+        Reply queue = user.get(byName + "/queues/docs").has("/group/ready", 1);
+        String group =
+                byName + "/topics/" + queue.number("/topic_id") + "/consumer-groups/" + queue.number("/group/id");
+        user.get(group + "/jobs?state=ready&exact_task=ocr").has("/jobs/0/task", "ocr");
+        user.get(group + "/workers").expect(200);
+        user.put(group, "{'options': {'paused': true}}").expect(204);
+        user.put(group, "{'options': {'paused': false}}").expect(204);
+        user.post(group + "/jobs/retry", "{'state': 'dead', 'task': 'ocr'}").has("/count", 0);
+        user.post(group + "/jobs/skip", "{'state': 'ready', 'task': 'ocr'}").has("/count", 1);
+    }
+
+    @Test
     void schedulesAreManagedWithManageJobsOnlyIfTheUserMaySend() {
         String topic = root.newTopic(1);
         String schedule = topic + "/schedules/daily";

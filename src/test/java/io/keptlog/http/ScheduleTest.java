@@ -48,6 +48,33 @@ class ScheduleTest {
     }
 
     @Test
+    void anApplicationAndCodeCannotChangeEachOthersSchedules() {
+        String all = root.newTopic(1) + "/schedules";
+        String body = "{'cron': '@yearly', 'payload': '{}', 'task': '%s', 'declared_by': '%s'}";
+        root.put(all + "/acme", body.formatted("report", "runtime")).has("/declared_by", "runtime");
+        root.put(all + "/nightly", body.formatted("report", "code")).expect(200);
+
+        for (Reply refused : List.of(
+                root.put(all + "/acme", body.formatted("report", "code")),
+                root.put(all + "/acme", body.formatted("cleanup", "runtime")),
+                root.put(all + "/nightly", body.formatted("report", "runtime")),
+                root.delete(all + "/acme?declared_by=runtime&task=cleanup"),
+                root.delete(all + "/nightly?declared_by=runtime&task=report"))) {
+            refused.refused(409, 409, "schedule_name_taken");
+        }
+        root.post(all + "/acme/pause", "{'dropped_by': 'code'}").has("/paused", false);
+        assertThat(root.get(all + "?declared_by=code,file,none").json().findValuesAsString("name"))
+                .containsExactly("nightly");
+        assertThat(root.get(all + "?task=cleanup").json()).isEmpty();
+        root.get(all + "?declared_by=nobody").refused(400);
+        root.delete(all + "/acme?task=report").refused(400);
+
+        root.post(all + "/nightly/pause", "{'dropped_by': 'code'}").has("/dropped", true);
+        root.put(all + "/nightly", body.formatted("report", "runtime")).has("/paused", false);
+        root.delete(all + "/acme?declared_by=runtime&task=report").expect(204);
+    }
+
+    @Test
     void aScheduleShowsItsLocalTimesAndRunsNowWhileItIsPaused() {
         String topic = root.newTopic(1);
         String path = topic + "/schedules/yearly";

@@ -100,10 +100,10 @@ final class JobCommands {
             }
             // An unset variable of a script must not choose all jobs.
             if (value.isEmpty()) {
-                throw new Misuse("--" + name + " must not be empty.");
+                throw new Misuse("--" + name.replace('_', '-') + " must not be empty.");
             }
             if (value.contains("\uFFFD")) {
-                throw new Misuse("--" + name + " is not text in this locale. Set LC_ALL=C.UTF-8.");
+                throw new Misuse("--" + name.replace('_', '-') + " is not text in this locale. Set LC_ALL=C.UTF-8.");
             }
             members.put(name, value);
         }
@@ -112,7 +112,7 @@ final class JobCommands {
     @Command(
             name = "jobs",
             description =
-                    "Lists the jobs that run, wait or are dead letters. Ready jobs need --state ready, --id or --task. Finished jobs need their --state, such as done. With -o json, also their payloads.",
+                    "Lists the jobs that run, wait or are dead letters. Ready jobs need --state ready, --id or a task. Finished jobs need their --state, such as done. With -o json, also their payloads.",
             footer = "Example: keptlog group jobs shop orders billing --state dead --reason timeout")
     static final class Jobs extends GroupCommand.Subcommand {
         @Option(
@@ -143,19 +143,26 @@ final class JobCommands {
         private @Nullable String task;
 
         @Option(
+                names = "--exact-task",
+                paramLabel = "NAME",
+                description = "Only the jobs of the task with exactly this name, as retry and skip choose them.")
+        private @Nullable String exactTask;
+
+        @Option(
                 names = {"--detail", "--details"},
                 description =
                         "Also show a task's ID and arguments, and what workers have said about each failure, such as a stack trace.")
         private boolean detail;
 
         @Override
-        protected void run(ServerClient client) throws IOException {
+        protected void run(ServerClient client) throws IOException, InterruptedException {
             if (limit < 1) {
                 throw new Misuse("--limit must be at least 1.");
             }
             Map<String, Object> query = filter.members(state);
             Filter.put(query, "id", id);
             Filter.put(query, "task", task);
+            Filter.put(query, "exact_task", exactTask);
             ArrayNode jobs = Output.JSON.createArrayNode();
             boolean more = true;
             while (more && jobs.size() < limit) {
@@ -169,10 +176,8 @@ final class JobCommands {
                 query.put("cursor", page.path("cursor").asString(""));
             }
             boolean detailed = detail || id != null;
-            if (detailed && output.isJson()) {
-                for (JsonNode job : jobs) {
-                    job.asObject().set("failures", failures(client, job));
-                }
+            if (detailed) {
+                addFailures(client, jobs);
             }
             if (state != null && JobEnd.WIRE_NAMES.contains(state)) {
                 output.print(jobs, JobText.FINISHED, JobText::finished);
@@ -184,7 +189,7 @@ final class JobCommands {
             if (detailed && !output.isJson()) {
                 for (JsonNode job : jobs) {
                     System.out.print(GroupText.task(job));
-                    failures(client, job).forEach(failure -> System.out.print(GroupText.failure(job, failure)));
+                    job.path("failures").forEach(failure -> System.out.print(GroupText.failure(job, failure)));
                 }
             }
             if (!output.isJson() && jobs.valueStream().anyMatch(GroupText::hasOutlivedLease)) {
@@ -192,17 +197,37 @@ final class JobCommands {
             }
             if (more) {
                 Output.warn("there may be more jobs. Raise --limit to see them.");
-            } else if (state == null && filter.reason == null && id == null && task == null && !output.isJson()) {
+            } else if (state == null
+                    && filter.reason == null
+                    && id == null
+                    && task == null
+                    && exactTask == null
+                    && !output.isJson()) {
                 mentionReadyJobs(client);
             }
         }
 
-        private JsonNode failures(ServerClient client, JsonNode job) throws IOException {
-            JsonNode found = client.get(path() + "/jobs/" + GroupText.message(job) + "/failures");
-            if (!found.path("complete").asBoolean(true)) {
-                Output.warn("a broker did not answer, so details of " + GroupText.message(job) + " may be missing.");
+        private void addFailures(ServerClient client, ArrayNode jobs) throws IOException, InterruptedException {
+            List<JsonNode> answers = JobCalls.lookUp(
+                    jobs.valueStream()
+                            .map(job -> Decision.place(GroupText.message(job)))
+                            .toList(),
+                    Map.of("payload", "none"),
+                    body -> {
+                        JsonNode reply = client.json("POST", path() + "/jobs/lookup", body);
+                        if (reply.path("failures_incomplete").asBoolean(false)) {
+                            Output.warn("a broker did not answer, so details of failures may be missing.");
+                        }
+                        return reply;
+                    });
+            for (int i = 0; i < answers.size(); i++) {
+                JsonNode answer = answers.get(i);
+                if (answer.has("error")) {
+                    Output.warn("the details of " + GroupText.message(jobs.get(i)) + " are missing. "
+                            + GroupText.safe(answer.at("/error/reason")));
+                }
+                jobs.get(i).asObject().set("failures", answer.asObject().withArrayProperty("failures"));
             }
-            return found.path("failures");
         }
 
         /** The SQS protocol has no way to say why a job has failed. */
@@ -255,6 +280,18 @@ final class JobCommands {
         @Mixin
         final Filter filter = new Filter();
 
+        @Option(names = "--task", paramLabel = "NAME", description = "Only those of the task with exactly this name.")
+        @Nullable
+        String task;
+
+        @Option(
+                names = "--bound",
+                paramLabel = "BOUND",
+                description =
+                        "Only those that a dry run with the same options has counted. With -o json, it prints this bound.")
+        @Nullable
+        String bound;
+
         @Option(names = "--dry-run", description = "Only count the jobs.")
         boolean dryRun;
 
@@ -287,10 +324,7 @@ final class JobCommands {
                         "Nothing was changed. Add --yes to " + verb + " these jobs, or --dry-run to count them.");
             }
             requireUnambiguous(client);
-            List<Map<String, Object>> named = new ArrayList<>();
-            for (String message : messages) {
-                named.add(PLACE.matcher(message).matches() ? place(message) : find(client, message));
-            }
+            List<Map<String, Object>> named = named(client);
             if (!named.isEmpty()) {
                 choice.put("jobs", named);
             }
@@ -300,9 +334,14 @@ final class JobCommands {
                 JsonNode counted = JobCalls.dryRun(choice, post);
                 long count = counted.path("count").asLong(0);
                 boolean more = counted.path("more").asBoolean(false);
-                output.print(
-                        more ? Map.of("count", count, "more", true) : Map.of("count", count),
-                        "Would " + verb + (more ? " at least " : " ") + Output.count(count, "job") + ".");
+                var shown = Output.JSON.createObjectNode().put("count", count);
+                if (more) {
+                    shown.put("more", true);
+                }
+                if (counted.has("bound")) {
+                    shown.set("bound", counted.path("bound"));
+                }
+                output.print(shown, "Would " + verb + (more ? " at least " : " ") + Output.count(count, "job") + ".");
             } else if (named.size() == 1) {
                 decideOne(client, named.getFirst(), post);
             } else {
@@ -313,12 +352,14 @@ final class JobCommands {
         /** Returns the members that choose the jobs. There are none if the user has named the jobs. */
         private Map<String, Object> filters() throws Misuse {
             Map<String, Object> members = filter.members(state == null ? null : state.wireName());
+            Filter.put(members, "task", task);
+            Filter.put(members, "bound", bound);
             Map<String, Object> backlog = backlog();
             members.putAll(backlog);
             if (messages.isEmpty() ? state == null && backlog.isEmpty() : !members.isEmpty()) {
                 throw new Misuse(
                         "Either name messages by ID or as PARTITION/OFFSET, or choose jobs with --state and, if"
-                                + " you like, --key and --reason. A skip can also choose them with --before or --before-offset.");
+                                + " you like, --task, --key and --reason. A skip can also choose them with --before or --before-offset.");
             }
             if (messages.size() > REQUEST_JOBS_MAX) {
                 throw new Misuse("Name at most " + REQUEST_JOBS_MAX + " messages, or choose jobs with --state.");
@@ -338,7 +379,37 @@ final class JobCommands {
                     new BigInteger(message.substring(slash + 1)));
         }
 
-        private Map<String, Object> find(ServerClient client, String id) throws IOException, InterruptedException {
+        /** One lookup finds the messages whose ids the server has made. Any other id needs a search of its own. */
+        private List<Map<String, Object>> named(ServerClient client) throws IOException, InterruptedException {
+            Iterator<JsonNode> answers = JobCalls.lookUp(
+                            messages.stream()
+                                    .filter(MESSAGE_ID.asMatchPredicate())
+                                    .map(id -> Map.of("id", id))
+                                    .toList(),
+                            Map.of("payload", "none", "details", false),
+                            body -> client.json("POST", path() + "/jobs/lookup", body))
+                    .iterator();
+            List<Map<String, Object>> named = new ArrayList<>();
+            for (String message : messages) {
+                if (PLACE.matcher(message).matches()) {
+                    named.add(place(message));
+                } else {
+                    JsonNode answer = answers.next();
+                    boolean isUnfinished =
+                            JobState.WIRE_NAMES.contains(answer.path("state").asString(""));
+                    named.add(withId(isUnfinished ? answer : find(client, message), message));
+                }
+            }
+            return named;
+        }
+
+        private static Map<String, Object> withId(JsonNode found, String id) {
+            Map<String, Object> job = new HashMap<>(place(GroupText.message(found)));
+            job.put("id", found.path("message_id").asString(id));
+            return job;
+        }
+
+        private JsonNode find(ServerClient client, String id) throws IOException, InterruptedException {
             List<JsonNode> found =
                     JobCalls.find(path(), id, Map.of(), client::get).jobs();
             if (found.isEmpty()) {
@@ -350,9 +421,7 @@ final class JobCommands {
                         "The jobs " + found.stream().map(GroupText::message).toList() + " all have the ID " + id
                                 + ". Nothing was changed. Name one as PARTITION/OFFSET.");
             }
-            Map<String, Object> job = new HashMap<>(place(GroupText.message(found.getFirst())));
-            job.put("id", found.getFirst().path("message_id").asString(id));
-            return job;
+            return found.getFirst();
         }
 
         /** Every server has the route for a blocked message, and it explains a message that is no job. */
@@ -411,7 +480,7 @@ final class JobCommands {
     @Command(
             name = "retry",
             description = "Hands out dead letters again, or waiting jobs now. Only this group gets them."
-                    + " With --state, it ends after as many jobs as there were at its start.",
+                    + " A job that fails again meanwhile is not retried twice.",
             footer = "Example: keptlog group retry shop orders billing --state dead")
     static final class RetryJobs extends Decision {
         RetryJobs() {

@@ -8,5 +8,7 @@ public enum Declarer {
     /** A definitions file. */
     FILE,
     /** The code of a worker. */
-    CODE
+    CODE,
+    /** An application, at run time. It never drops a schedule, and a worker's code cannot take its schedules over. */
+    RUNTIME
 }

@@ -114,7 +114,7 @@ public record ScheduleEntry(
 
     /** Returns the id that this schedule had before it was last assigned to a partition. */
     public long previousId() {
-        return newestId - ScheduleStamp.SLOTS;
+        return newestId - ScheduleStamp.ID_STEP;
     }
 
     /** Returns the number that no other schedule of the topic has; see {@link ScheduleStamp#SLOTS}. */
@@ -179,7 +179,7 @@ public record ScheduleEntry(
         }
         // The schedule may have used this partition before. A new id keeps a job from back then from being taken for
         // its last one.
-        long id = newestId + ScheduleStamp.SLOTS;
+        long id = newestId + ScheduleStamp.ID_STEP;
         var all = new ArrayList<>(places);
         all.add(new Place(wanted, id));
         var moved = new ScheduleEntry(name, settings, userId, since, lost, id, all, declarer, dropped);

@@ -2,6 +2,7 @@
 package io.keptlog.domain.message;
 
 import java.time.Duration;
+import java.util.random.RandomGenerator;
 
 /**
  * Says for which schedule and time a job was made. It is written in the same frame as the job, so a crash cannot keep
@@ -16,11 +17,20 @@ import java.time.Duration;
  */
 public record ScheduleStamp(long id, long timeMillis, long times, long missed) {
     /**
-     * How many stamps a partition remembers. A schedule's slot is the remainder of its id by this number, and no two
-     * schedules of a topic have the same slot. The partition keeps the newest stamp for each slot, so its memory is
-     * limited and it never has to drop the stamp of an existing schedule.
+     * How many stamps a partition remembers. A schedule's id names its slot, and no two schedules of a topic have the same
+     * slot. The partition keeps the newest stamp for each slot, so its memory is limited and it never has to drop the
+     * stamp of an existing schedule.
      */
-    public static final int SLOTS = 1_024;
+    public static final int SLOTS = 16 * 1_024;
+
+    /** Ids that differ by this number have the same slot. Releases before 0.9.0 have only this many slots. */
+    public static final int ID_STEP = 1_024;
+
+    /** The ids of the later slots have this bit, and have the slot's quotient by {@link #ID_STEP} from the next shift on. */
+    private static final long LATER_SLOT = 1L << 62;
+
+    private static final int QUOTIENT_SHIFT = 58;
+    private static final int RANDOM_BITS = 47;
 
     private static final long AHEAD_MAX_MILLIS = Duration.ofMinutes(5).toMillis();
     private static final long COUNT_MAX = 0xFFFF_FFFFL;
@@ -31,7 +41,16 @@ public record ScheduleStamp(long id, long timeMillis, long times, long missed) {
     }
 
     public static int slotOf(long id) {
-        return Math.floorMod(id, SLOTS);
+        long quotient = id >= LATER_SLOT ? (id - LATER_SLOT) >>> QUOTIENT_SHIFT : 0;
+        return (int) quotient * ID_STEP + Math.floorMod(id, ID_STEP);
+    }
+
+    /** Returns a random id with this slot. It leaves room for adding {@link #ID_STEP} any number of times. */
+    public static long newId(int slot, RandomGenerator random) {
+        long quotient = slot / ID_STEP;
+        return (quotient == 0 ? 0 : LATER_SLOT | quotient << QUOTIENT_SHIFT)
+                + random.nextLong(1L << RANDOM_BITS) * ID_STEP
+                + slot % ID_STEP;
     }
 
     public int slot() {

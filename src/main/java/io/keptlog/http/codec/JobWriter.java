@@ -111,14 +111,18 @@ public final class JobWriter {
                 buffer.put(i == 0 ? "" : ",");
                 job(jobs.get(i), view, json, buffer);
             }
-            buffer.put(']');
-            for (Map.Entry<String, JsonNode> member : members.properties()) {
-                buffer.put(",\"" + member.getKey() + "\":");
-                buffer.put(JsonMapper.shared().writeValueAsBytes(member.getValue()));
-            }
-            buffer.put('}');
-            buffer.finish();
+            endPage(members, buffer);
         }
+    }
+
+    private static void endPage(ObjectNode members, ReplyBuffer buffer) throws IOException {
+        buffer.put(']');
+        for (Map.Entry<String, JsonNode> member : members.properties()) {
+            buffer.put(",\"" + member.getKey() + "\":");
+            buffer.put(JsonMapper.shared().writeValueAsBytes(member.getValue()));
+        }
+        buffer.put('}');
+        buffer.finish();
     }
 
     private static void job(JobDetails.Report report, View view, EventJson json, ReplyBuffer buffer)
@@ -140,8 +144,10 @@ public final class JobWriter {
      *
      * @param jobs by partition and offset, so that their messages can be read together
      * @param errors the answers for the other jobs
+     * @param members the members of the reply beside {@code jobs}
      */
-    public void writeAnswers(List<Answer> jobs, List<ObjectNode> errors, boolean more, View view, OutputStream out)
+    public void writeAnswers(
+            List<Answer> jobs, List<ObjectNode> errors, ObjectNode members, View view, OutputStream out)
             throws IOException {
         try (var buffer = new ReplyBuffer(pool, out)) {
             var json = new EventJson(buffer, pool, view.exactBytes);
@@ -161,8 +167,7 @@ public final class JobWriter {
                 buffer.put(i == 0 && jobs.isEmpty() ? "" : ",");
                 buffer.put(JsonMapper.shared().writeValueAsBytes(errors.get(i)));
             }
-            buffer.put("],\"more\":" + more + "}");
-            buffer.finish();
+            endPage(members, buffer);
         }
     }
 

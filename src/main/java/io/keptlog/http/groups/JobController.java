@@ -21,6 +21,7 @@ import io.keptlog.http.headers.Warning;
 import io.keptlog.service.groups.Backlogs;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.groups.FoundJob;
+import io.keptlog.service.groups.JobBound;
 import io.keptlog.service.groups.JobCancellation;
 import io.keptlog.service.groups.JobService;
 import io.keptlog.service.groups.JobService.Outcome;
@@ -54,6 +55,7 @@ public class JobController {
     private static final String JOBS = "jobs";
     private static final String STATE = "state";
     private static final String KEY = "key";
+    private static final String TASK = "task";
     private static final String REASON = "reason";
     private static final Extras.Known NO_PARAMETERS = new Extras.Known(Set.of(), List.of());
 
@@ -86,6 +88,8 @@ public class JobController {
             @Nullable String state,
             @Nullable JsonNode key,
             @Nullable String reason,
+            @Nullable String task,
+            @Nullable String bound,
             @Nullable String before,
             @Nullable Long beforeOffset,
             @Nullable Long partitionId,
@@ -100,7 +104,10 @@ public class JobController {
     }
 
     record DecisionReply(
-            long count, boolean more, @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String before) {}
+            long count,
+            boolean more,
+            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String before,
+            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String bound) {}
 
     @Operation(hidden = true)
     @PostMapping("/retry")
@@ -198,8 +205,15 @@ public class JobController {
                                         + Objects.requireNonNullElse(before.time(), "offset " + body.beforeOffset()))
                         + (selection.key() == null ? "" : ", by key")
                         + (selection.reason() == null ? "" : ", by reason")
+                        + (selection.task() == null ? "" : ", by task")
+                        + (selection.bound() == null ? "" : ", within a bound")
                         + (body.onlyCounts() ? ", dry run" : ""));
-        return new DecisionReply(outcome.count(), outcome.more(), before == null ? null : before.time());
+        JobBound bound = outcome.bound();
+        return new DecisionReply(
+                outcome.count(),
+                outcome.more(),
+                before == null ? null : before.time(),
+                bound == null ? null : bound.text());
     }
 
     private Decision body(HttpServletRequest request) throws IOException {
@@ -212,6 +226,8 @@ public class JobController {
                         STATE,
                         KEY,
                         REASON,
+                        TASK,
+                        JobBound.MEMBER,
                         Backlogs.BEFORE,
                         Backlogs.BEFORE_OFFSET,
                         Backlogs.PARTITION_ID,
@@ -232,22 +248,36 @@ public class JobController {
             if (body.state() == null && !body.hasLimit()) {
                 throw new KeptlogException(
                         ErrorCode.BAD_REQUEST,
-                        "Choose the jobs by 'jobs', or by 'state', 'before' or 'before_offset', with 'key' and 'reason' if you like.",
+                        "Choose the jobs by 'jobs', or by 'state', 'before' or 'before_offset', with 'task', 'key' and 'reason' if you like.",
                         STATE);
             }
-            return new Selection(null, state(body.state()), key, body.reason(), limit(name, body));
+            String bound = body.bound();
+            return new Selection(
+                    null,
+                    state(body.state()),
+                    key,
+                    body.reason(),
+                    limit(name, body),
+                    body.task(),
+                    bound == null ? null : JobBound.parse(bound));
         }
-        if (body.state() != null || key != null || body.reason() != null || body.hasLimit()) {
+        if (body.state() != null
+                || key != null
+                || body.reason() != null
+                || body.task() != null
+                || body.bound() != null
+                || body.hasLimit()) {
             throw new KeptlogException(
                     ErrorCode.BAD_REQUEST,
-                    "'jobs' cannot be combined with 'state', 'key', 'reason', 'before' or 'before_offset'.",
+                    "'jobs' cannot be combined with 'state', 'task', 'key', 'reason', 'bound', 'before' or 'before_offset'.",
                     JOBS);
         }
         if (!named.isArray() || named.isEmpty() || named.size() > JobService.JOBS_MAX) {
             throw invalid(JOBS, "'jobs' must list 1 to " + JobService.JOBS_MAX + " jobs. Choose more by 'state'.");
         }
         // Other members are allowed, so that the jobs of a list can be sent back as they are.
-        return new Selection(named.valueStream().map(JobController::named).toList(), null, null, null, null);
+        return new Selection(
+                named.valueStream().map(JobController::named).toList(), null, null, null, null, null, null);
     }
 
     private Backlogs.@Nullable Limit limit(GroupName name, Decision body) {

@@ -58,12 +58,13 @@ class JobQueryController {
     private static final String REASON = "reason";
     private static final String ID = "id";
     private static final String TASK = "task";
+    private static final String EXACT_TASK = "exact_task";
     private static final String SCAN = "scan";
     private static final String CURSOR = "cursor";
     private static final String PAYLOAD = "payload";
     private static final String WAIT = "wait";
     private static final Extras.Known OF_A_LIST =
-            new Extras.Known(Set.of(STATE, KEY, REASON, ID, TASK, "limit", CURSOR, PAYLOAD), List.of());
+            new Extras.Known(Set.of(STATE, KEY, REASON, ID, TASK, EXACT_TASK, "limit", CURSOR, PAYLOAD), List.of());
     private static final Extras.Known OF_ONE_JOB = new Extras.Known(Set.of(WAIT, PAYLOAD, ID), List.of());
     private static final Extras.Known OF_A_SEARCH = new Extras.Known(Set.of(ID, KEY, SCAN, CURSOR, PAYLOAD), List.of());
     private static final Pattern UNFINISHED_CURSOR = Pattern.compile("j(\\d{1,9})-(\\d{1,18})");
@@ -236,7 +237,12 @@ class JobQueryController {
         String idText = parameter(request, ID);
         PastedId id = idText == null ? null : PastedId.of(idText);
         String task = parameter(request, TASK);
-        return new MessageSearch(id == null ? null : messageId(id), id, task == null ? null : task.strip());
+        return new MessageSearch(
+                id == null ? null : messageId(id),
+                id,
+                task == null ? null : task.strip(),
+                parameter(request, EXACT_TASK),
+                null);
     }
 
     private static Position position(@Nullable String cursor) {

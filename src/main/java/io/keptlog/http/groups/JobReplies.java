@@ -82,13 +82,19 @@ class JobReplies {
     void many(ManyJobs.Answers answers, ManyJobsBody asked, HttpServletResponse response) throws IOException {
         List<ManyJobs.Found> found = answers.found();
         List<FoundJob> jobs = found.stream().map(ManyJobs.Found::job).toList();
-        List<JobDetails.Report> reports = asked.details() ? details.ofFirst(jobs) : details.without(jobs);
+        JobDetails.Reports all = asked.details() ? details.ofFirst(jobs) : details.without(jobs);
+        List<JobDetails.Report> reports = all.jobs();
+        ObjectNode members =
+                JsonMapper.shared().createObjectNode().put("more", answers.more() || reports.size() < found.size());
+        if (!all.hasAllFailures()) {
+            members.put("failures_incomplete", true);
+        }
         writer.writeAnswers(
                 IntStream.range(0, reports.size())
                         .mapToObj(i -> new JobWriter.Answer(found.get(i).index(), reports.get(i)))
                         .toList(),
                 answers.failed().stream().map(JobReplies::error).toList(),
-                answers.more() || reports.size() < found.size(),
+                members,
                 view(asked.withPayloads(), asked.exactBytes(), false),
                 json(response));
     }

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.schedules;
 
+import com.google.common.base.Splitter;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.Declarer;
+import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.ScheduleEntry.Settings;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
@@ -26,6 +28,8 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpStatus;
 import org.springframework.web.bind.annotation.DeleteMapping;
@@ -34,6 +38,7 @@ import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.PutMapping;
 import org.springframework.web.bind.annotation.RequestMapping;
+import org.springframework.web.bind.annotation.RequestParam;
 import org.springframework.web.bind.annotation.ResponseStatus;
 import org.springframework.web.bind.annotation.RestController;
 import tools.jackson.databind.json.JsonMapper;
@@ -43,6 +48,8 @@ import tools.jackson.databind.json.JsonMapper;
 @RestController
 @RequestMapping(ApiPaths.TOPIC + "/schedules")
 class ScheduleController {
+    private static final String TASK = "task";
+    private static final String DECLARED_BY = "declared_by";
     private static final List<String> MEMBERS = List.of(
             "cron",
             "every",
@@ -73,9 +80,29 @@ class ScheduleController {
             summary = "List the schedules of a topic",
             description = "Needs read_topic, poll_messages or manage_jobs.")
     @GetMapping
-    List<ScheduleInfo> listSchedules(HttpServletRequest http) {
+    List<ScheduleInfo> listSchedules(
+            HttpServletRequest http,
+            @Parameter(description = "Only the schedules of exactly this task.")
+                    @RequestParam(name = TASK, required = false)
+                    @Nullable
+                    String task,
+            @Parameter(
+                            description =
+                                    "Only the schedules of these declarers, with commas between them: code, file, runtime or none.")
+                    @RequestParam(name = DECLARED_BY, required = false)
+                    @Nullable
+                    String declaredBy) {
         Topic at = resources.unambiguousTopic(http, AccessControl::readJobs);
-        return schedules.list(at.stream(), at.topic()).stream()
+        List<Declarer> declarers = declaredBy == null
+                ? List.of(Declarer.values())
+                : Splitter.on(',')
+                        .trimResults()
+                        .splitToStream(declaredBy)
+                        .map(one -> declarer(one, DECLARED_BY, Declarer.values()))
+                        .toList();
+        Predicate<ScheduleEntry> wanted = one -> declarers.contains(one.declarer())
+                && (task == null || task.equals(one.settings().task()));
+        return schedules.list(at.stream(), at.topic(), wanted).stream()
                 .map(ScheduleInfo::of)
                 .toList();
     }
@@ -112,7 +139,7 @@ class ScheduleController {
                 at.topic(),
                 name,
                 request.written(),
-                declarer(request.declaredBy(), "declared_by"),
+                declarer(request.declaredBy(), DECLARED_BY, Declarer.CODE, Declarer.RUNTIME),
                 access.caller().userId());
         Warning.addEach(response, saved.warnings());
         return ScheduleInfo.of(saved.view());
@@ -132,7 +159,7 @@ class ScheduleController {
             throws IOException {
         Topic at = resources.unambiguousTopic(http, ScheduleController::manageAndSend);
         PauseSchedule request = StrictBody.read(http, json, PauseSchedule.class, List.of("dropped_by"), List::of);
-        Declarer declarer = declarer(request.droppedBy(), "dropped_by");
+        Declarer declarer = declarer(request.droppedBy(), "dropped_by", Declarer.CODE);
         int userId = access.caller().userId();
         return ScheduleInfo.of(
                 declarer == Declarer.NONE
@@ -153,11 +180,15 @@ class ScheduleController {
                 at.stream(), at.topic(), name, false, access.caller().userId()));
     }
 
-    private static Declarer declarer(@Nullable String written, String member) {
-        if (written != null && !written.equals(WireValues.word(Declarer.CODE))) {
-            throw new KeptlogException(ErrorCode.BAD_REQUEST, "'" + member + "' can only be 'code'.", member);
+    private static Declarer declarer(@Nullable String written, String member, Declarer... allowed) {
+        List<String> words = Stream.of(allowed).map(WireValues::word).toList();
+        if (written != null && !words.contains(written)) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "'" + member + "' can only be '" + String.join("' or '", words) + "'.",
+                    member);
         }
-        return written == null ? Declarer.NONE : Declarer.CODE;
+        return written == null ? Declarer.NONE : allowed[words.indexOf(written)];
     }
 
     @Operation(
@@ -178,9 +209,24 @@ class ScheduleController {
             description = "Needs manage_jobs and send_messages. The jobs that it has made stay.")
     @DeleteMapping("/{name}")
     @ResponseStatus(HttpStatus.NO_CONTENT)
-    void deleteSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name) {
+    void deleteSchedule(
+            HttpServletRequest http,
+            @Parameter(example = "daily") @PathVariable("name") String name,
+            @Parameter(
+                            description =
+                                    "With runtime, the call is refused if the schedule belongs to code, to a file or to another task.")
+                    @RequestParam(name = DECLARED_BY, required = false)
+                    @Nullable
+                    String declaredBy,
+            @Parameter(description = "The schedule's task, for declared_by.")
+                    @RequestParam(name = TASK, required = false)
+                    @Nullable
+                    String task) {
         Topic at = resources.unambiguousTopic(http, ScheduleController::manageAndSend);
-        schedules.delete(at.stream(), at.topic(), name);
+        if (task != null && declaredBy == null) {
+            throw new KeptlogException(ErrorCode.BAD_REQUEST, "'task' needs declared_by=runtime.", TASK);
+        }
+        schedules.delete(at.stream(), at.topic(), name, declarer(declaredBy, DECLARED_BY, Declarer.RUNTIME), task);
     }
 
     private static void manageAndSend(AccessControl access, int streamId, int topicId) {
@@ -225,8 +271,8 @@ class ScheduleController {
             @Nullable
                     @Schema(
                             description =
-                                    "Says that a worker's code declares the schedule, which lifts the pause of a dropped one.",
-                            allowableValues = "code")
+                                    "Says that a worker's code declares the schedule, or that an application sets it at run time. Neither can change a schedule of the other.",
+                            allowableValues = {"code", "runtime"})
                     String declaredBy) {
         ScheduleRules.Written written() {
             Map<String, String> given = Objects.requireNonNullElse(headers, Map.of());
@@ -271,7 +317,7 @@ class ScheduleController {
             @Nullable String expires,
             boolean unique,
             boolean paused,
-            @Nullable @Schema(description = "Who has last declared it: file or code. It is null if neither has.")
+            @Nullable @Schema(description = "Who has last declared it: file, code or runtime. It is null if none has.")
                     String declaredBy,
             @Schema(description = "Whether it is paused only because its declarer has dropped it.") boolean dropped,
             @Nullable @Schema(description = "The user with whose permissions it sends; null if that user was deleted.")

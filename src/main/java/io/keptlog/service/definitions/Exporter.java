@@ -4,6 +4,7 @@ package io.keptlog.service.definitions;
 import io.keptlog.domain.Quantities;
 import io.keptlog.domain.catalog.AccessKeyEntry;
 import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.Declarer;
 import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -153,9 +154,10 @@ final class Exporter {
         var schedules = new Tree();
         if (!topic.schedules().isEmpty()
                 && includes(held.on(topic.streamId(), topic.id()).manageTopic(), "schedules")) {
-            // Applying the export would resume a dropped schedule, beside the one that has replaced it.
+            // Applying the export would resume a dropped schedule, beside the one that has replaced it. It would also
+            // take over the schedules that an application has set, which could then no longer change them.
             topic.schedules().values().stream()
-                    .filter(schedule -> !schedule.dropped())
+                    .filter(schedule -> !schedule.dropped() && schedule.declarer() != Declarer.RUNTIME)
                     .forEach(
                             schedule -> schedules.entry(schedule.name(), SchedulePlanner.written(schedule.settings())));
         }

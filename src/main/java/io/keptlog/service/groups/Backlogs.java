@@ -114,7 +114,7 @@ public final class Backlogs {
             }
             count += passed;
         }
-        return new Outcome(count, false, group.entry().options().paused());
+        return new Outcome(count, false, group.entry().options().paused(), null);
     }
 
     private boolean storesOffsets(Group group) {

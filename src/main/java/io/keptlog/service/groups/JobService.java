@@ -12,7 +12,6 @@ import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Decide.Action;
 import io.keptlog.domain.claims.DeadLetterCopy;
-import io.keptlog.domain.claims.Decided;
 import io.keptlog.domain.claims.JobChoice;
 import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobPage.Listed;
@@ -216,20 +215,37 @@ public final class JobService {
      * @param named null to choose by the other components
      * @param state with named jobs, only those of this state
      * @param before without a state, it chooses the backlog; see {@link JobChoice#beforeOffset}
+     * @param task the whole name of the jobs' task
+     * @param bound null for any offset
      */
     public record Selection(
             @Nullable List<Named> named,
             @Nullable JobState state,
             byte @Nullable [] key,
             @Nullable String reason,
-            Backlogs.@Nullable Limit before) {
+            Backlogs.@Nullable Limit before,
+            @Nullable String task,
+            @Nullable JobBound bound) {
         boolean isWholeBacklog() {
-            return before != null && state == null && key == null && reason == null;
+            return before != null && state == null && key == null && reason == null && groupCanChoose();
+        }
+
+        /** Returns whether the group knows enough to choose the jobs, without their messages or a bound. */
+        boolean groupCanChoose() {
+            return task == null && bound == null;
+        }
+
+        Selection withState(JobState other) {
+            return new Selection(named, other, key, reason, before, task, bound);
         }
     }
 
-    /** @param more whether the time was over before all jobs were looked at */
-    public record Outcome(long count, boolean more, boolean groupIsPaused) {}
+    /**
+     * @param more whether the time was over before all jobs were looked at
+     * @param bound the jobs that a dry run has counted, or those that another call has not reached. It is null for named
+     *     jobs, for a call that is complete, and during an upgrade
+     */
+    public record Outcome(long count, boolean more, boolean groupIsPaused, @Nullable JobBound bound) {}
 
     /** One call passes each job once, so it does not retry again what fails meanwhile. */
     public Outcome decide(GroupName name, Action action, Selection selection, boolean dryRun) {
@@ -241,41 +257,39 @@ public final class JobService {
 
     private Outcome decideInSteps(GroupName name, Action action, Selection selection, boolean dryRun) {
         Group group = Group.find(catalog.state(), name);
-        if (selection.before != null) {
-            new FormatGate(catalog).require(Format.MANAGE_JOBS, "Decisions about the jobs before a time or an offset");
+        var format = new FormatGate(catalog);
+        if (selection.before != null || !selection.groupCanChoose()) {
+            format.require(Format.MANAGE_JOBS, "Decisions by a task, a bound, a time or an offset");
         }
         Map<PartitionSpec, JobChoice> choices = choices(group, selection);
         boolean paused = group.entry().options().paused();
         if (!dryRun && !group.entry().claimed()) {
             // A decision that is about nothing must not make the group hold back retention.
             Outcome tried = decide(name, action, selection, true);
-            if (tried.count == 0) {
-                return tried;
+            if (tried.count == 0 && !tried.more) {
+                return new Outcome(0, false, paused, null);
             }
             group = claims.beginDecisions(name);
         }
-        var enough = Deadline.inMillis(DECIDING_MAX_MILLIS);
-        long count = 0;
-        String limit = null;
-        for (Map.Entry<PartitionSpec, JobChoice> choice : choices.entrySet()) {
-            for (Long next = 0L; next != null; ) {
-                if (enough.passed()) {
-                    return new Outcome(count, true, paused);
-                }
-                Decided decided =
-                        call(group, choice.getKey(), new ClaimCall.Decide(action, choice.getValue(), next, dryRun));
-                count += decided.count();
-                next = decided.nextOffset();
-                limit = decided.limit() == null ? limit : decided.limit();
-            }
-        }
-        if (limit != null && count == 0) {
+        Group deciding = group;
+        var decision = new Decision(
+                action, selection, dryRun, (partition, call) -> call(deciding, partition, call), this::messages);
+        boolean inTime = decision.run(choices, Deadline.inMillis(DECIDING_MAX_MILLIS));
+        String limit = decision.limit();
+        if (inTime && limit != null && decision.count() == 0) {
             throw KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY,
                     "The chosen jobs may be among those that the group cannot read yet. " + limit,
                     1);
         }
-        return new Outcome(count, limit != null && (!dryRun || selection.before != null), paused);
+        boolean more = !inTime || (limit != null && (!dryRun || selection.before != null));
+        boolean hasBound = (dryRun || more) && selection.named == null && format.isOpen(Format.MANAGE_JOBS);
+        return new Outcome(decision.count(), more, paused, hasBound ? decision.bound() : null);
+    }
+
+    private JobMessages messages(PartitionSpec partition, long[] offsets) {
+        PartitionLog log = openLogs.require(partition, Deadline.in(writeTimeout), ErrorCode.TRANSIENT_NOT_ACCEPTED);
+        return new JobMessages(catalog, openLogs, log, offsets, Map.of());
     }
 
     /**
@@ -284,8 +298,7 @@ public final class JobService {
      * @param refusal is thrown if the selection has others
      */
     public Outcome cancel(GroupName name, Selection selection, boolean dryRun, KeptlogException refusal) {
-        var scheduled =
-                new Selection(selection.named, JobState.SCHEDULED, selection.key, selection.reason, selection.before);
+        Selection scheduled = selection.withState(JobState.SCHEDULED);
         boolean allowed = selection.named == null
                 ? selection.state == JobState.SCHEDULED
                 : decide(name, Action.SKIP, scheduled, true).count >= decide(name, Action.SKIP, selection, true).count;

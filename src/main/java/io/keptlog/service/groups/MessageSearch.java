@@ -19,18 +19,27 @@ import org.jspecify.annotations.Nullable;
  *     which one they have. It is null if {@code idText} has no UUID
  * @param idText the same id as it was written, because a sender can choose a task id of any form
  * @param task a part of the task's name, or its whole id. Case is ignored
+ * @param exactTask the whole name of the task, with its case
  * @param key the whole key of the message
  */
 public record MessageSearch(
-        @Nullable UUID id, @Nullable PastedId idText, @Nullable String task, byte @Nullable [] key) {
+        @Nullable UUID id,
+        @Nullable PastedId idText,
+        @Nullable String task,
+        @Nullable String exactTask,
+        byte @Nullable [] key) {
     public static final MessageSearch ANY = new MessageSearch(null, null, null);
 
     public MessageSearch(@Nullable UUID id, @Nullable PastedId idText, @Nullable String task) {
-        this(id, idText, task, null);
+        this(id, idText, task, null, null);
     }
 
     public static MessageSearch forKey(String key) {
-        return new MessageSearch(null, null, null, key.getBytes(UTF_8));
+        return new MessageSearch(null, null, null, null, key.getBytes(UTF_8));
+    }
+
+    static MessageSearch forTask(String name) {
+        return new MessageSearch(null, null, null, name, null);
     }
 
     boolean matches(RecordReader message) {
@@ -38,12 +47,13 @@ public record MessageSearch(
             return false;
         }
         boolean hasId = idText == null || isIdOf(message) || (id != null && PublishedId.isIn(message, id));
-        if (hasId && task == null) {
+        if (hasId && task == null && exactTask == null) {
             return true;
         }
         FrameworkTask found = FrameworkTask.of(message);
         return found != null
                 && (hasId || isIdOf(found))
+                && (exactTask == null || exactTask.equals(found.name()))
                 && (task == null || hasId(found, task) || hasInName(found, task));
     }
 

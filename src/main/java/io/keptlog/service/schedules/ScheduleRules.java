@@ -39,7 +39,9 @@ public final class ScheduleRules {
      * This must not exceed {@link ScheduleStamp#SLOTS}, the number of schedules whose last job a partition can
      * remember.
      */
-    public static final int SCHEDULES_PER_TOPIC_MAX = 1_000;
+    public static final int SCHEDULES_PER_TOPIC_MAX = 10_000;
+    /** A broker before 0.9.0 remembers the last jobs of only a few more schedules than these. */
+    private static final int BEFORE_THE_UPGRADE_MAX = 1_000;
     /** The limit for the payload, key, headers and content type of one schedule together. */
     public static final int JOB_MAX_CHARS = 32 << 10;
     /** The limit for those texts in all schedules of a topic together. Every server keeps them in memory. */
@@ -90,6 +92,12 @@ public final class ScheduleRules {
     public ScheduleEntry set(
             CatalogState state, TopicEntry topic, String name, Written written, Declarer declarer, int userId) {
         ScheduleEntry old = topic.schedules().get(name);
+        if (declarer == Declarer.RUNTIME) {
+            format.require(Format.MANAGE_JOBS, "Schedules that are set at run time");
+        }
+        if (old != null) {
+            requireOwn(old, declarer, written.task);
+        }
         boolean declares = declarer != Declarer.NONE && format.isOpen(Format.MANAGE_JOBS);
         boolean staysPaused = old != null && old.settings().paused() && !(declares && old.dropped());
         Settings settings = check(written, Objects.requireNonNullElse(written.paused, staysPaused));
@@ -103,6 +111,33 @@ public final class ScheduleRules {
             return entry.withDeclarer(declarer, false);
         }
         return written.paused == null ? entry : afterUserDecided(entry);
+    }
+
+    /**
+     * Keeps code and applications from changing each other's schedules, and an application from changing those of
+     * another task. Users and files may change any schedule.
+     *
+     * @param task the task for which the schedule is to be set or deleted
+     * @throws KeptlogException SCHEDULE_NAME_TAKEN
+     */
+    static void requireOwn(ScheduleEntry old, Declarer by, @Nullable String task) {
+        String holder = null;
+        if (by == Declarer.CODE && old.declarer() == Declarer.RUNTIME) {
+            holder = "was set at run time, so code cannot declare it";
+        } else if (by == Declarer.RUNTIME && !Objects.equals(old.settings().task(), task)) {
+            String other = old.settings().task();
+            holder = other == null ? "belongs to no task" : "belongs to the task '" + other + "'";
+        } else if (by == Declarer.RUNTIME && old.declarer() == Declarer.CODE && !old.dropped()) {
+            holder = "is declared in a worker's code";
+        } else if (by == Declarer.RUNTIME && old.declarer() == Declarer.FILE && !old.dropped()) {
+            holder = "is declared in a definitions file";
+        }
+        if (holder != null) {
+            throw new KeptlogException(
+                    ErrorCode.SCHEDULE_NAME_TAKEN,
+                    "The schedule '" + old.name() + "' " + holder + ". Nothing was changed.",
+                    "name");
+        }
     }
 
     /** Returns the entry that results when a user pauses or resumes a schedule. */
@@ -321,7 +356,10 @@ public final class ScheduleRules {
         }
     }
 
-    private static void requireRoom(TopicEntry topic, Settings settings) {
+    private void requireRoom(TopicEntry topic, Settings settings) {
+        if (topic.schedules().size() >= BEFORE_THE_UPGRADE_MAX) {
+            format.require(Format.MANAGE_JOBS, "More than " + BEFORE_THE_UPGRADE_MAX + " schedules in a topic");
+        }
         if (topic.schedules().size() >= SCHEDULES_PER_TOPIC_MAX) {
             throw invalid(
                     "A topic can have at most " + SCHEDULES_PER_TOPIC_MAX + " schedules; delete one first.", "name");
@@ -341,7 +379,7 @@ public final class ScheduleRules {
     private static long newId(TopicEntry topic) {
         var taken = new BitSet();
         topic.schedules().values().forEach(one -> taken.set(one.slot()));
-        return ThreadLocalRandom.current().nextLong(1L << 52) * ScheduleStamp.SLOTS + taken.nextClearBit(0);
+        return ScheduleStamp.newId(taken.nextClearBit(0), ThreadLocalRandom.current());
     }
 
     private static KeptlogException invalid(String reason, String field) {

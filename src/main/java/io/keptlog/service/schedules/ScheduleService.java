@@ -95,14 +95,15 @@ public final class ScheduleService {
     /** @param states the job's state in each group that has it, by the group's name */
     public record Job(String scheduledFor, int partitionId, long offset, Map<String, String> states) {}
 
-    /** Returns the topic's schedules, sorted by name. */
-    public List<View> list(Identifier stream, Identifier topic) {
+    /** Returns the topic's schedules that the predicate accepts, sorted by name. */
+    public List<View> list(Identifier stream, Identifier topic, Predicate<ScheduleEntry> wanted) {
         CatalogState state = catalog.state();
         TopicEntry found = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
-        return found.schedules().isEmpty()
+        List<ScheduleEntry> schedules =
+                found.schedules().values().stream().filter(wanted).toList();
+        return schedules.isEmpty()
                 ? List.of()
-                : LongComputation.run(
-                        () -> views(state, found, found.schedules().values(), Deadline.in(STATES_MAX)));
+                : LongComputation.run(() -> views(state, found, schedules, Deadline.in(STATES_MAX)));
     }
 
     /** The schedules of one topic, sorted by name. */
@@ -204,11 +205,15 @@ public final class ScheduleService {
         return get(stream, topic, name);
     }
 
-    public void delete(Identifier stream, Identifier topic, String name) {
+    /**
+     * @param by {@link Declarer#NONE} for a user, who may delete any schedule
+     * @param task the task to which an application's schedule must belong
+     */
+    public void delete(Identifier stream, Identifier topic, String name, Declarer by, @Nullable String task) {
         catalog.change(state -> {
             TopicEntry parent = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
-            return new CatalogChange.ScheduleDeleted(
-                    parent.streamId(), parent.id(), require(parent, name).name());
+            ScheduleRules.requireOwn(require(parent, name), by, task);
+            return new CatalogChange.ScheduleDeleted(parent.streamId(), parent.id(), name);
         });
     }
 

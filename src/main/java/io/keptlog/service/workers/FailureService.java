@@ -41,8 +41,11 @@ public final class FailureService {
 
     record Jobs(String group, List<FailureCodec.Job> jobs) {}
 
-    /** @param failures those of each of the first jobs */
-    record OfJobs(List<List<Failure>> failures) {}
+    /**
+     * @param failures those of each of the first jobs
+     * @param complete false if a broker did not answer
+     */
+    record OfJobs(List<List<Failure>> failures, boolean complete) {}
 
     record Job(String group, int partitionId, long incarnation, long offset) {}
 
@@ -101,23 +104,27 @@ public final class FailureService {
     }
 
     /** Returns the failures of each of the first jobs. It leaves out the later jobs if those failures are large. */
-    List<List<Failure>> findFirst(NamedGroup group, List<FailureCodec.Job> jobs, Deadline deadline) {
+    OfJobs findFirst(NamedGroup group, List<FailureCodec.Job> jobs, Deadline deadline) {
         if (!catalog.uses(Format.MANAGE_JOBS)) {
             // A broker before 0.9.0 must be asked for each job.
-            List<List<Failure>> found = new ArrayList<>();
+            List<Found> found = new ArrayList<>();
             do {
-                found.add(find(group, jobs.get(found.size()), deadline).failures);
+                found.add(find(group, jobs.get(found.size()), deadline));
             } while (found.size() < Math.min(jobs.size(), ASKED_SINGLY_MAX)
                     && deadline.remainingNanos() > ONE_QUERY_NANOS);
-            return found;
+            return new OfJobs(
+                    found.stream().map(Found::failures).toList(), found.stream().allMatch(Found::complete));
         }
-        List<OfJobs> replies =
-                queryForMany.ask(new Jobs(group.fileName(), jobs), deadline).replies();
-        int answered =
-                replies.stream().mapToInt(reply -> reply.failures.size()).min().orElse(jobs.size());
-        return IntStream.range(0, answered)
-                .mapToObj(index -> newest(replies.stream().map(reply -> reply.failures.get(index))))
-                .toList();
+        AllBrokers.Replies<OfJobs> all = queryForMany.ask(new Jobs(group.fileName(), jobs), deadline);
+        int answered = all.replies().stream()
+                .mapToInt(reply -> reply.failures.size())
+                .min()
+                .orElse(jobs.size());
+        return new OfJobs(
+                IntStream.range(0, answered)
+                        .mapToObj(index -> newest(all.replies().stream().map(reply -> reply.failures.get(index))))
+                        .toList(),
+                all.complete());
     }
 
     private static List<Failure> newest(Stream<List<Failure>> ofBrokers) {
@@ -130,7 +137,7 @@ public final class FailureService {
 
     private static OfJobs findHere(DetailFiles log, Jobs asked) {
         try {
-            return new OfJobs(FailureCodec.find(log, asked.group, asked.jobs, LISTED_MAX, REPLY_MAX_CHARS));
+            return new OfJobs(FailureCodec.find(log, asked.group, asked.jobs, LISTED_MAX, REPLY_MAX_CHARS), true);
         } catch (IOException e) {
             throw KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY, "The details of failures cannot be read: " + e.getMessage() + ".", 1);

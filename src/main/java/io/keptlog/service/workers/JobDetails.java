@@ -48,6 +48,9 @@ public final class JobDetails {
     public record Report(
             FoundJob job, EndingLog.@Nullable Detail ending, @Nullable String user, @Nullable List<Failure> failures) {}
 
+    /** @param hasAllFailures false if a broker did not answer, so that failures may be missing */
+    public record Reports(List<Report> jobs, boolean hasAllFailures) {}
+
     public JobDetails(Catalog catalog, EndingLog endings, FailureService failures, Optional<AllBrokers> brokers) {
         this.catalog = catalog;
         this.failures = failures;
@@ -70,23 +73,25 @@ public final class JobDetails {
      *
      * @param jobs of one group
      */
-    public List<Report> ofFirst(List<FoundJob> jobs) {
-        if (jobs.size() <= 1) {
-            return of(jobs, true);
+    public Reports ofFirst(List<FoundJob> jobs) {
+        if (jobs.isEmpty()) {
+            return without(jobs);
         }
-        List<List<Failure>> found = failures.findFirst(
+        FailureService.OfJobs found = failures.findFirst(
                 groupOf(jobs.getFirst()),
                 jobs.stream()
                         .map(job -> new FailureCodec.Job(
                                 job.partitionId(), job.partition().incarnation(), job.offset()))
                         .toList(),
                 Deadline.inMillis(ASKING_MAX_MILLIS));
-        return reports(jobs.subList(0, found.size()), found::get, Deadline.inMillis(ASKING_MAX_MILLIS));
+        List<FoundJob> first = jobs.subList(0, found.failures().size());
+        return new Reports(
+                reports(first, found.failures()::get, Deadline.inMillis(ASKING_MAX_MILLIS)), found.complete());
     }
 
     /** Returns a report for each job that has only what its group knows. It asks no broker, and reads no file. */
-    public List<Report> without(List<FoundJob> jobs) {
-        return jobs.stream().map(job -> report(job, null, null)).toList();
+    public Reports without(List<FoundJob> jobs) {
+        return new Reports(jobs.stream().map(job -> report(job, null, null)).toList(), true);
     }
 
     private List<Report> reports(List<FoundJob> jobs, IntFunction<@Nullable List<Failure>> failed, Deadline deadline) {

@@ -44,7 +44,7 @@ class ErrorWriterTest {
             408: 408 request_timeout
             409: 409 sequence_gap, 409 sequence_reused, 409 sequence_not_compared, 409 producer_fenced
             409: 409 claim_expired, 409 inbox_name_already_exists, 409 ack_out_of_order
-            409: 409 group_takes_no_offset, 409 nothing_to_repeat, 409 job_ends_forgotten
+            409: 409 group_takes_no_offset, 409 nothing_to_repeat, 409 job_ends_forgotten, 409 schedule_name_taken
             409: 409 access_key_name_already_exists, 409 user_still_sends
             409: 409 unfinished_jobs, 409 several_groups
             412: 412 precondition_failed, 412 offset_mismatch

@@ -458,12 +458,14 @@ final class CarryNode implements AutoCloseable {
     }
 
     long decide(String group, Action action, JobState state) {
-        return jobs.decide(name(group), action, new JobService.Selection(null, state, null, null, null), false)
+        return jobs.decide(
+                        name(group), action, new JobService.Selection(null, state, null, null, null, null, null), false)
                 .count();
     }
 
     long skipBefore(String group, String time) {
-        var backlog = new JobService.Selection(null, null, null, null, backlogs.beforeTime(name(group), time, null));
+        var backlog = new JobService.Selection(
+                null, null, null, null, backlogs.beforeTime(name(group), time, null), null, null);
         return backlogs.skip(name(group), backlog, false).count();
     }
 

@@ -3,6 +3,7 @@ package io.keptlog.service.schedules;
 
 import static io.keptlog.service.ServiceFixture.id;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
@@ -341,7 +342,7 @@ class SchedulerTest {
     void aNewScheduleOfTheSameNameBeginsAfresh() {
         set("1h", null, false);
         runAfter("PT3H");
-        service().delete(id(0), id(0), "tick");
+        service().delete(id(0), id(0), "tick", Declarer.NONE, null);
         set("1h", null, false);
         assertThat(service().get(id(0), id(0), "tick").last()).isNull();
         runAfter("PT1H");
@@ -437,6 +438,31 @@ class SchedulerTest {
             assertThat(stored).doesNotContain("dropped");
             assertThat(CatalogJson.decode(CatalogJson.encode(change))).isEqualTo(change);
         }
+    }
+
+    @Test
+    void schedulesBeyondTheSlotsOfEarlierReleasesWaitForTheUpgradeAndThenKeepTheirOwnLastJobs() {
+        var cluster = new UpgradingCatalog(server.catalogStore);
+        var rules = new ScheduleRules(new FormatGate(cluster), server.clock);
+        var written = new ScheduleRules.Written(null, "1h", null, null, "x", null, Map.of(), null, null, null, false);
+        int count = ScheduleStamp.ID_STEP + 10;
+        for (int i = 0; i < count; i++) {
+            ScheduleEntry entry =
+                    rules.set(cluster.state(), topic(), "s" + i, written, Declarer.RUNTIME, UserEntry.ROOT_ID);
+            server.catalogStore.change(state -> new CatalogChange.ScheduleSaved(0, 0, entry));
+        }
+        cluster.upgrading(true);
+        assertThatThrownBy(() -> rules.set(cluster.state(), topic(), "more", written, Declarer.NONE, UserEntry.ROOT_ID))
+                .hasMessageContaining("More than 1000 schedules");
+        assertThatThrownBy(
+                        () -> rules.set(cluster.state(), topic(), "s0", written, Declarer.RUNTIME, UserEntry.ROOT_ID))
+                .hasMessageContaining("every broker");
+
+        runAfter("PT1H");
+        scheduler = newScheduler();
+        runAfter("PT1S");
+
+        assertThat(jobs()).isEqualTo(count);
     }
 
     @Test

@@ -187,7 +187,7 @@ public final class Admin {
     /** The jobs that a filter from {@link JobFilter#in} chooses. The stream fetches them page by page, as it is read. */
     public Stream<Job> jobs(String stream, String topic, String group, JobFilter filter) {
         Job.State state = filter.state("listed");
-        return listed(ClientContext.groupPath(stream, topic, group), filter.members())
+        return listed(ClientContext.groupPath(stream, topic, group), filter.query())
                 .map(job -> new Job(job, state));
     }
 

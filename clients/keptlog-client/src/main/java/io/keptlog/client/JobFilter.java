@@ -64,6 +64,11 @@ public final class JobFilter {
         return with("key", key);
     }
 
+    /** Only the jobs of the task with exactly this name. */
+    public JobFilter withTask(String task) {
+        return with("task", task);
+    }
+
     /** Only the jobs whose reason contains this text. */
     public JobFilter withReason(String part) {
         return with("reason", part);
@@ -86,6 +91,13 @@ public final class JobFilter {
 
     Map<String, Object> members() {
         return members;
+    }
+
+    /** Returns the parameters of a list, whose {@code task} would also match a part of a name. */
+    Map<String, Object> query() {
+        Map<String, Object> query = new LinkedHashMap<>();
+        members.forEach((name, value) -> query.put(name.equals("task") ? "exact_task" : name, value));
+        return query;
     }
 
     @Override

@@ -11,9 +11,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.StringJoiner;
+import java.util.TreeMap;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
@@ -25,6 +27,11 @@ public final class JobCalls {
 
     /** The states of jobs that have not ended and are no dead letters. */
     private static final Set<String> WILL_RUN = Set.of("ready", "scheduled", "held", "retrying", "running");
+
+    /** The members that keep a retry or a skip from finding ever new jobs. */
+    private static final List<String> BOUNDS = List.of("jobs", "bound", "before", "before_offset");
+
+    private static final int LOOKED_UP_MAX = 5_000;
 
     private JobCalls() {}
 
@@ -90,6 +97,32 @@ public final class JobCalls {
         return JsonText.readJob(send.send("POST", job.path("/cancel"), Duration.ZERO));
     }
 
+    /**
+     * Looks up any number of jobs with a few requests, and returns the answer for each in the same order. An answer is a job, or has an {@code error}.
+     *
+     * @param jobs each has an id, a position or both
+     * @param members the other members of each request
+     */
+    public static List<JsonNode> lookUp(List<? extends Map<String, ?>> jobs, Map<String, Object> members, Post post)
+            throws IOException, InterruptedException {
+        var answers = new TreeMap<Integer, JsonNode>();
+        while (answers.size() < jobs.size()) {
+            List<Integer> asked = IntStream.range(0, jobs.size())
+                    .filter(index -> !answers.containsKey(index))
+                    .limit(LOOKED_UP_MAX)
+                    .boxed()
+                    .toList();
+            Map<String, Object> body = new HashMap<>(members);
+            body.put("jobs", asked.stream().map(jobs::get).toList());
+            JsonNode found = post.send(body).path("jobs");
+            if (found.isEmpty()) {
+                throw new IOException("The server has answered for none of the jobs.");
+            }
+            found.forEach(answer -> answers.put(asked.get(answer.path("index").asInt()), answer));
+        }
+        return List.copyOf(answers.values());
+    }
+
     /** @param unsearched a sentence for each partition that could not be searched; empty if the search was complete */
     public record Found(List<JsonNode> jobs, Set<String> unsearched) {}
 
@@ -127,19 +160,17 @@ public final class JobCalls {
     }
 
     /**
-     * Retries or skips all chosen jobs, and returns their number. If only a filter chooses them, it ends after as many as there were at the start,
-     * because jobs that fail again meanwhile would keep it going for ever.
+     * Retries or skips all chosen jobs, and returns their number. Each request continues where the previous one has stopped, so jobs that fail again
+     * meanwhile do not keep it going. A cluster cannot do that during an upgrade, and the call then ends after as many jobs as it has counted.
      *
      * @param progress gets the count of each request
      */
     public static long changeAll(Map<String, Object> choice, Post post, LongConsumer progress)
             throws IOException, InterruptedException {
         long changed = 0;
-        boolean isBounded = Stream.of("jobs", "before", "before_offset").anyMatch(choice::containsKey);
-        long atStart =
-                isBounded ? Long.MAX_VALUE : dryRun(choice, post).path("count").asLong(0);
+        long enough = Long.MAX_VALUE;
         Map<String, Object> body = new HashMap<>(choice);
-        for (boolean more = true; more && changed < atStart; ) {
+        for (boolean more = true; more && changed < enough; ) {
             JsonNode reply = post.send(body);
             // An age, or "now", would mean a later time in each request.
             body.computeIfPresent("before", (name, asked) -> reply.path(name).asString(asked.toString()));
@@ -147,6 +178,12 @@ public final class JobCalls {
             changed += count;
             progress.accept(count);
             more = reply.path("more").asBoolean(false);
+            if (reply.hasNonNull("bound")) {
+                body.put("bound", reply.path("bound").asString());
+            }
+            if (more && enough == Long.MAX_VALUE && BOUNDS.stream().noneMatch(body::containsKey)) {
+                enough = changed + dryRun(body, post).path("count").asLong(0);
+            }
         }
         return changed;
     }

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import com.google.common.base.Splitter;
+import com.google.common.collect.Range;
+import com.google.common.collect.RangeSet;
+import com.google.common.collect.TreeRangeSet;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The offsets to which a retry or a skip is limited: those that a dry run has counted, or those that an earlier call has
+ * not reached. The caller keeps them as text, so any broker can continue. A partition is named by its incarnation, so
+ * none of its offsets is in the bound after a purge. Not thread-safe.
+ *
+ * <p>The text is a {@code b}, and for each partition an underscore, its incarnation, and the distances between the
+ * beginnings and ends of its ranges. The numbers are in base 36, with a dot between them.
+ */
+public final class JobBound {
+    public static final String MEMBER = "bound";
+
+    /** Further offsets stretch their partition's last range, so that the text fits into a request. */
+    private static final int RANGES_MAX = 5_000;
+
+    private static final String PREFIX = "b";
+
+    private final Map<Long, RangeSet<Long>> byIncarnation = new TreeMap<>();
+    private int ranges;
+
+    /** Returns a bound that has every offset of these partitions. */
+    static JobBound all(Collection<PartitionSpec> partitions) {
+        var all = new JobBound();
+        partitions.forEach(partition -> all.of(partition.incarnation()).add(Range.closedOpen(0L, Long.MAX_VALUE)));
+        return all;
+    }
+
+    JobBound copy() {
+        var copy = new JobBound();
+        byIncarnation.forEach((incarnation, offsets) -> copy.of(incarnation).addAll(offsets));
+        return copy;
+    }
+
+    private RangeSet<Long> of(long incarnation) {
+        return byIncarnation.computeIfAbsent(incarnation, first -> TreeRangeSet.create());
+    }
+
+    /** @param offsets ascending, and behind all that this partition has in the bound */
+    void add(PartitionSpec partition, long[] offsets) {
+        RangeSet<Long> present = of(partition.incarnation());
+        int from = 0;
+        for (int to = 1; to <= offsets.length; to++) {
+            if (to == offsets.length || offsets[to] != offsets[to - 1] + 1) {
+                long begin = ranges >= RANGES_MAX && !present.isEmpty()
+                        ? present.span().upperEndpoint()
+                        : offsets[from];
+                ranges += present.contains(begin - 1) ? 0 : 1;
+                present.add(Range.closedOpen(begin, offsets[to - 1] + 1));
+                from = to;
+            }
+        }
+    }
+
+    void removeBefore(PartitionSpec partition, long offset) {
+        of(partition.incarnation()).remove(Range.lessThan(offset));
+    }
+
+    boolean contains(PartitionSpec partition, long offset) {
+        return of(partition.incarnation()).contains(offset);
+    }
+
+    /** Returns the closed-open range from the partition's first offset in the bound to its last, or null if it has none. */
+    @Nullable
+    Range<Long> span(PartitionSpec partition) {
+        RangeSet<Long> offsets = of(partition.incarnation());
+        return offsets.isEmpty() ? null : offsets.span();
+    }
+
+    public String text() {
+        var text = new StringBuilder(PREFIX);
+        byIncarnation.forEach((incarnation, offsets) -> {
+            if (!offsets.isEmpty()) {
+                text.append('_').append(Long.toUnsignedString(incarnation, Character.MAX_RADIX));
+            }
+            long at = 0;
+            for (Range<Long> range : offsets.asRanges()) {
+                for (long next : List.of(range.lowerEndpoint(), range.upperEndpoint())) {
+                    text.append('.').append(Long.toString(next - at, Character.MAX_RADIX));
+                    at = next;
+                }
+            }
+        });
+        return text.toString();
+    }
+
+    /** @throws KeptlogException INVALID_FORMAT if it is not a result of {@link #text} */
+    public static JobBound parse(String text) {
+        List<String> parts = Splitter.on('_').splitToList(text);
+        var bound = new JobBound();
+        try {
+            parts.stream()
+                    .skip(1)
+                    .forEach(part -> bound.parsePartition(Splitter.on('.').splitToList(part)));
+        } catch (IllegalArgumentException | ArithmeticException e) {
+            throw invalid();
+        }
+        if (!bound.text().equals(text)) {
+            throw invalid();
+        }
+        return bound;
+    }
+
+    private void parsePartition(List<String> numbers) {
+        RangeSet<Long> offsets = of(Long.parseUnsignedLong(numbers.getFirst(), Character.MAX_RADIX));
+        long at = 0;
+        for (int i = 1; i + 1 < numbers.size(); i += 2) {
+            long from = Math.addExact(at, distance(numbers.get(i)));
+            at = Math.addExact(from, distance(numbers.get(i + 1)));
+            offsets.add(Range.closedOpen(from, at));
+        }
+    }
+
+    private static long distance(String text) {
+        // The text of a negative number does not match the bound's own text afterwards.
+        return Math.absExact(Long.parseLong(text, Character.MAX_RADIX));
+    }
+
+    private static KeptlogException invalid() {
+        return new KeptlogException(
+                ErrorCode.INVALID_FORMAT, "'bound' must be that of an earlier reply, as it is.", MEMBER);
+    }
+}
