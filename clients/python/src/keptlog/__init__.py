@@ -19,6 +19,7 @@ from ._options import QueueOptions, SendOptions
 from ._queue import Queue, work
 from ._running import RunningJob, current_job
 from ._task import Task
+from ._task_options import TaskOptions
 
 __all__ = [
     "Client",
@@ -40,6 +41,7 @@ __all__ = [
     "SendUnconfirmed",
     "Snooze",
     "Task",
+    "TaskOptions",
     "current_job",
     "work",
 ]

@@ -2,6 +2,7 @@
 """A queue with its tasks."""
 
 import contextlib
+import inspect
 import os
 import re
 import threading
@@ -16,15 +17,17 @@ from ._job import Job
 from ._latest import Latest
 from ._options import QueueOptions, SendOptions, check_names, option_text
 from ._remote import RemoteQueue
+from ._running import RunningJob
 from ._schedules import Schedule
 from ._signature import encode_plain_arguments
 from ._task import Task
+from ._task_options import TaskOptions
 from ._worker import CONCURRENCY, SHUTDOWN_TIMEOUT, WorkerQueue, work_in_threads
 
 P = ParamSpec("P")
 R = TypeVar("R")
+Hook = TypeVar("Hook", bound=Callable[[RunningJob], Iterator[None]])
 
-TIME_LIMIT = "1h"
 _DEFAULT_CLIENT = Client()
 
 
@@ -56,6 +59,7 @@ class Queue:
         self._client = client or _DEFAULT_CLIENT
         self._options = {option: option_text(option, value) for option, value in options.items()}
         self._tasks: dict[str, Task[..., Any, Any]] = {}
+        self._hooks: list[Callable[[RunningJob], contextlib.AbstractContextManager[None]]] = []
         self._schedules: dict[str, Schedule] = {}
         self._workers: list[object] = []
         """Has an entry for each worker of this process that runs the queue's jobs."""
@@ -69,26 +73,32 @@ class Queue:
     @overload
     def task(self, function: Callable[P, R], /) -> Task[P, R, R]: ...
     @overload
-    def task(self, /, *, name: str | None = None, time_limit: Duration = TIME_LIMIT) -> _TaskDecorator: ...
-    def task(
-        self,
-        function: Callable[..., Any] | None = None,
-        /,
-        *,
-        name: str | None = None,
-        time_limit: Duration = TIME_LIMIT,
-    ) -> Any:
+    def task(self, /, **options: Unpack[TaskOptions]) -> _TaskDecorator: ...
+    def task(self, function: Callable[..., Any] | None = None, /, **options: Unpack[TaskOptions]) -> Any:
         """Declares a function as a task, as in `@queue.task` or `@queue.task(name="resize", time_limit="5m")`."""
+        check_names(options, TaskOptions)
 
         def declare(function: Callable[..., Any]) -> Task[..., Any, Any]:
             if not callable(function):
                 raise TypeError(f"A task must be a function. To name one, write task(name={function!r}).")
-            task: Task[..., Any, Any] = Task(self, function, name or function.__name__, time_limit)
+            task: Task[..., Any, Any] = Task(self, function, options)
             if self._tasks.setdefault(task.name, task) is not task:
                 raise ValueError(f"The queue {self.name} already has a task named {task.name!r}.")
             return task
 
         return declare if function is None else declare(function)
+
+    def around(self, hook: Hook) -> Hook:
+        """Declares a generator that runs around each try of this queue's tasks, also in other queues.
+
+        It gets the job, and yields once. The yield raises what the handler has raised. A later hook runs inside the
+        earlier ones.
+        """
+        is_generator: bool = inspect.isgeneratorfunction(hook)
+        if not is_generator:
+            raise TypeError("A hook must be a plain `def` that yields once. It surrounds async handlers too.")
+        self._hooks.append(contextlib.contextmanager(hook))
+        return hook
 
     def send(self, task: str, arguments: Mapping[str, Any] | None = None, **options: Unpack[SendOptions]) -> Job[Any]:
         """Stores a job for a task whose code this program need not have."""

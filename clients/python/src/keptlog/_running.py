@@ -30,6 +30,8 @@ class RunningJob:
         """The number of this try, from 1."""
         self.last_delivery = last_delivery
         """Whether the job becomes a dead letter if this try fails."""
+        self.reason: str | None = None
+        """In a task's `on_dead`, this says why the job has failed for good. It is None in a handler."""
 
     def __repr__(self) -> str:
         return f"<RunningJob {self.id}>"
@@ -39,9 +41,18 @@ class RunningJob:
         return str(uuid.UUID(int=int(self._event["id"])))
 
     @property
+    def task(self) -> str:
+        return str(self._event["headers"].get("keptlog-task", ""))
+
+    @property
     def key(self) -> str | None:
-        key: str | dict[str, str] | None = self._event.get("key")
-        return base64.b64decode(key["base64"]).decode(errors="surrogateescape") if isinstance(key, dict) else key
+        return None if (key := self._event.get("key")) is None else _text(key)
+
+    @property
+    def headers(self) -> dict[str, str]:
+        """The headers that the job was sent with, without those that begin with `keptlog-`."""
+        headers = self._event["headers"].items()
+        return {name: _text(value) for name, value in headers if not name.startswith("keptlog-")}
 
     @property
     def sent_at(self) -> datetime:
@@ -67,6 +78,10 @@ class RunningJob:
             self._report(self, to_json(value, "The progress", _PROGRESS_MAX_BYTES))
         except (TypeError, ValueError) as error:
             log.warning("The progress of the job %s is dropped. %s", self.id, error)
+
+
+def _text(value: Any) -> str:
+    return base64.b64decode(value["base64"]).decode(errors="surrogateescape") if isinstance(value, dict) else str(value)
 
 
 def current_job() -> RunningJob:

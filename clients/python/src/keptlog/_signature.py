@@ -16,7 +16,7 @@ RESULT_MAX_BYTES = 64 << 10
 
 class Signature:
     def __init__(self, name: str, function: Callable[..., Any]) -> None:
-        signature = _signature_of(function)
+        signature = signature_of(function)
         namespace = getattr(inspect.unwrap(function), "__globals__", {})
         self._name = name
         self._positional: list[str] = []
@@ -100,7 +100,7 @@ def _payload(task: str, members: dict[str, Any]) -> bytes:
     return written_to_json(dict(sorted(members.items())), f"The arguments of {task}", ARGUMENTS_MAX_BYTES)
 
 
-def _signature_of(function: Callable[..., Any]) -> inspect.Signature:
+def signature_of(function: Callable[..., Any]) -> inspect.Signature:
     if sys.version_info >= (3, 14):
         import annotationlib
 

@@ -8,11 +8,12 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Self, TypeVar, Unpack
 
 from ._async import in_thread
-from ._durations import Duration, seconds, to_wire
+from ._durations import Duration, to_wire
 from ._job import Job
 from ._options import SendOptions, check_names
 from ._schedules import Schedule
 from ._signature import Signature
+from ._task_options import TaskOptions, limits_of, on_dead_of, retry_on_of
 
 if TYPE_CHECKING:
     from ._queue import Queue
@@ -29,14 +30,16 @@ class Task(Generic[P, R, C]):
     only for an `async def`.
     """
 
-    def __init__(self, queue: "Queue", function: Callable[P, C], name: str, time_limit: Duration) -> None:
+    def __init__(self, queue: "Queue", function: Callable[P, C], options: TaskOptions) -> None:
         functools.update_wrapper(self, function, updated=())
         self.queue = queue
         self.function = function
-        self.name = name
-        self.time_limit = seconds(time_limit)
-        if not self.time_limit:
-            raise ValueError("The time limit of a task must be longer than 0.")
+        self.name = name = options.get("name") or function.__name__
+        self._limits = limits_of(options)
+        self._retry_on = retry_on_of(options)
+        self._on_dead = on_dead_of(options, name, function)
+        self._hooks = queue._hooks
+        self.time_limit = self._limits.time_limit
         self._options: SendOptions = {}
         # This refuses unsuitable parameters at once. The annotations may name classes that are defined further down,
         # so the signature that counts is read at the first use.

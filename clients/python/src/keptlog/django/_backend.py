@@ -34,9 +34,10 @@ from .._client import Client
 from .._codec import to_json
 from .._errors import JobNotFound, Reject, RequestFailed, ResultGone
 from .._job import Job, JobStatus
-from .._queue import TIME_LIMIT, Queue
+from .._queue import Queue
 from .._running import current_job
 from .._signature import RESULT_MAX_BYTES
+from .._task_options import TIME_LIMIT
 from .._transport import log
 from .._worker._outcomes import Misfit, of_exception
 

@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The options of a task, which decide how long and how often its jobs are tried."""
+
+import functools
+import math
+from collections.abc import Callable
+from typing import Any, NamedTuple, TypedDict
+
+from ._durations import Duration, seconds
+from ._signature import signature_of
+
+TIME_LIMIT = "1h"
+
+
+class TaskOptions(TypedDict, total=False):
+    name: str | None
+    """The function's name by default."""
+    time_limit: Duration
+    """For each try. An hour by default."""
+    max_deliveries: int | None
+    """After so many tries, a job is a dead letter. Crashes and time limits count too. At most the queue's limit."""
+    backoff: Duration | None
+    """The pause before the first retry, which doubles with each further one. The queue's by default."""
+    retry_on: type[BaseException] | tuple[type[BaseException], ...] | None
+    """Any other exception makes a dead letter at once."""
+    on_dead: Callable[..., object] | None
+    """Runs with the job's arguments when it has failed for good, also by a crash or a time limit."""
+
+
+class TaskLimits(NamedTuple):
+    """The options that a worker enforces without the task's code. Times are in seconds."""
+
+    time_limit: float = math.inf
+    max_deliveries: int | None = None
+    backoff: float | None = None
+    has_on_dead: bool = False
+
+    @property
+    def counts_tries(self) -> bool:
+        """Whether the worker makes the task's dead letters, because they are due before the server would make them."""
+        return self.has_on_dead or self.max_deliveries is not None
+
+    def last_try(self, queue_limit: float) -> float:
+        """Returns the number of the last delivery in which the handler runs. `on_dead` may need one more."""
+        return min(self.max_deliveries or math.inf, max(1, queue_limit - self.has_on_dead))
+
+
+def limits_of(options: TaskOptions) -> TaskLimits:
+    time_limit = seconds(options.get("time_limit", TIME_LIMIT))
+    if not time_limit:
+        raise ValueError("The time limit of a task must be longer than 0.")
+    limit, backoff = options.get("max_deliveries"), options.get("backoff")
+    if limit is not None and (isinstance(limit, bool) or not isinstance(limit, int) or limit < 1):
+        raise ValueError(f"A task's max_deliveries must be a whole number of at least 1, but it is {limit!r}.")
+    pause = None if backoff is None else seconds(backoff)
+    return TaskLimits(time_limit, limit, pause, options.get("on_dead") is not None)
+
+
+def retry_on_of(options: TaskOptions) -> tuple[type[BaseException], ...]:
+    given = options.get("retry_on")
+    kinds = (BaseException,) if given is None else given if isinstance(given, tuple) else (given,)
+    if not all(isinstance(kind, type) and issubclass(kind, BaseException) for kind in kinds):
+        raise TypeError(f"retry_on must be a class of exceptions or a tuple of them, but it is {given!r}.")
+    return kinds
+
+
+def on_dead_of(options: TaskOptions, task: str, function: Callable[..., Any]) -> Callable[..., object] | None:
+    """Returns the hook, which also gets the task's defaults for the arguments that a job leaves out."""
+    if (hook := options.get("on_dead")) is None:
+        return None
+    named = [one for one in signature_of(function).parameters.values() if one.kind is not one.VAR_KEYWORD]
+    try:
+        signature_of(hook).bind(**{one.name: None for one in named})
+    except TypeError as error:
+        raise TypeError(f"on_dead must be a function that takes the arguments of the task {task}: {error}") from None
+    return functools.partial(hook, **{one.name: one.default for one in named if one.default is not one.empty})
