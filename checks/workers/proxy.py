@@ -8,7 +8,8 @@ import sys
 import threading
 from collections.abc import Callable
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import NamedTuple
+from typing import Any, NamedTuple
+from urllib.parse import parse_qs, urlsplit
 
 NOT_COPIED = {"connection", "content-length", "host", "transfer-encoding"}
 
@@ -23,11 +24,6 @@ class Reply(NamedTuple):
 def page(status: int, *headers: tuple[str, str]) -> Reply:
     """Returns a proxy's own reply."""
     return Reply(status, b"<html>Maintenance</html>", (("Content-Type", "text/html"), *headers))
-
-
-def refusal(status: int, code: str, reason: str) -> Reply:
-    """Returns an error in Keptlog's form."""
-    return Reply(status, json.dumps({"id": 0, "code": code, "reason": reason, "field": None}).encode(), (("Content-Type", "application/json"),))
 
 
 def exchange(port: int, method: str, path: str, body: bytes, headers: dict[str, str]) -> Reply:
@@ -55,12 +51,27 @@ class Request(BaseHTTPRequestHandler):
 
     do_GET = do_PUT = do_POST
 
-    def forward(self) -> Reply:
+    def forward(self, path: str | None = None, body: bytes | None = None) -> Reply:
+        """Sends this request to the server, or another one with the same credentials."""
         headers = {name: value for name, value in self.headers.items() if name.lower() not in NOT_COPIED}
-        return exchange(self.server.target, self.command, self.path, self.body, headers)
+        return exchange(self.server.target, self.command, path or self.path, self.body if body is None else body, headers)
+
+    def is_work(self) -> bool:
+        return urlsplit(self.path).path.endswith("/work")
+
+    def listed(self, member: str) -> list[Any]:
+        """Returns a list in the body of a worker's call."""
+        return (json.loads(self.body).get(member) or []) if self.is_work() and self.body else []
+
+    def claims(self) -> bool:
+        return self.is_work() and parse_qs(urlsplit(self.path).query).get("slots", ["0"]) != ["0"]
 
     def acknowledges(self) -> bool:
-        return self.path.endswith("/ack") or "&ack=" in self.path or "?ack=" in self.path
+        return any(one["outcome"] == "done" for one in self.listed("outcomes"))
+
+    def extends(self) -> set[str]:
+        """Returns the ids of the claims that this request extends."""
+        return {*self.listed("extend"), *(one["claim_id"] for one in self.listed("progress"))}
 
 
 class Proxy(ThreadingHTTPServer):

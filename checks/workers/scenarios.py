@@ -19,7 +19,7 @@ import subprocess
 import time
 from collections.abc import Callable
 
-from proxy import Reply, Request, page, refusal
+from proxy import Reply, Request, page
 from stage import PASSWORD, PATIENCE_SECONDS, USER, Stage, wait
 
 # Each scenario has its languages. The slowest come first, so that the others run while those wait.
@@ -36,7 +36,7 @@ def retry_after_is_cut_to_30_seconds(stage: Stage) -> None:
     refused: list[float] = []
 
     def fault(request: Request) -> Reply | None:
-        if "/claims" not in request.path or (refused and time.monotonic() > refused[0] + 5):
+        if not request.claims() or (refused and time.monotonic() > refused[0] + 5):
             return None
         refused.append(time.monotonic())
         return page(503, ("Retry-After", "3600"))
@@ -53,7 +53,7 @@ def retry_after_is_cut_to_30_seconds(stage: Stage) -> None:
 @scenario()
 def a_job_keeps_its_lease_beyond_its_time_limit(stage: Stage) -> None:
     extended_at = [0]
-    stage.proxy.fault = lambda request: extended_at.append(stage.said().count("runs slow 1")) if request.path.endswith("/extend") else None
+    stage.proxy.fault = lambda request: extended_at.append(stage.said().count("runs slow 1")) if request.extends() else None
     stage.queue(lease="1h", max_in_flight_per_key="1")
     slow, following = stage.send("slow", "linger", 11, "task=act&key=k"), stage.send("next", query="task=act&key=k")
     stage.start(time_limit=3)
@@ -93,14 +93,32 @@ def the_jobs_of_a_killed_worker_run_alone_in_their_last_delivery(stage: Stage) -
 
 @scenario()
 def an_acknowledgement_outlasts_an_outage(stage: Stage) -> None:
-    # A worker may first acknowledge with its next claim, so that request gets the first fault again.
-    faults = [Reply(200, b"{", missing_bytes=9), page(200), page(404), page(521), page(503), page(503)]
+    faults = [Reply(200, b"{", missing_bytes=9), page(200), page(404), page(400), page(521), page(503)]
     stage.proxy.fault = lambda request: faults.pop() if faults and request.acknowledges() else None
     stage.queue(lease="1h")
     job = stage.send("a", value=7)
     stage.start()
     job.becomes("done", result=7, delivery_count=1)
     assert not faults and stage.said() == ["began a 1"], stage.said()
+
+
+@scenario()
+def the_jobs_of_a_lost_reply_run_without_waiting_for_their_lease(stage: Stage) -> None:
+    lost = []
+
+    def fault(request: Request) -> Reply | None:
+        if lost or not request.claims():
+            return None
+        lost.append(request.forward())
+        return page(502)
+
+    stage.proxy.fault = fault
+    stage.queue(lease="1h", max_deliveries="1")
+    jobs = [stage.send(name) for name in "abc"]
+    stage.start()
+    for job in jobs:
+        job.becomes("done", delivery_count=1)
+    assert b"claim_id" in lost[0].body, "The lost reply has had no job."
 
 
 @scenario()
@@ -123,7 +141,7 @@ def retry_after_does_not_delay_an_extension(stage: Stage) -> None:
     extensions = []
 
     def fault(request: Request) -> Reply | None:
-        if not request.path.endswith("/extend"):
+        if not request.extends():
             return None
         extensions.append(request.path)
         return page(503, ("Retry-After", "3600"))
@@ -146,7 +164,12 @@ def a_handler_is_told_of_a_cancellation_and_a_lost_lease(stage: Stage) -> None:
     cancelled.cancel()
     cancelled.becomes("skipped")
     stage.says("told cancelled")
-    stage.proxy.fault = lambda request: refusal(409, "claim_expired", "The lease has ended.") if request.path.endswith("/extend") else None
+
+    def end_claims(request: Request) -> None:
+        for claim in request.extends():
+            request.forward(f"{request.path.partition('/work')[0]}/claims/{claim}/release", b'{"outcome": "reject"}')
+
+    stage.proxy.fault = end_claims
     stage.send("lost", "work", 3_600)
     stage.says("told lost")
 
@@ -170,7 +193,7 @@ def the_handler_decides_how_a_try_ends(stage: Stage) -> None:
 def a_refused_result_makes_a_dead_letter(stage: Stage) -> None:
     def fault(request: Request) -> Reply | None:
         if b"INVALID" in request.body:
-            return refusal(400, "invalid_command", "The scenario refuses it.")
+            request.body = request.body.replace(b'"INVALID"', b"[" * 101 + b"]" * 101)
         if b"DROPPED" in request.body:
             reply = request.forward()
             return reply._replace(headers=(*reply.headers, ("Keptlog-Warning", "result_not_kept; The disk is full.")))
@@ -183,7 +206,7 @@ def a_refused_result_makes_a_dead_letter(stage: Stage) -> None:
     stage.start()
     for n, job in enumerate(jobs):
         if n in (25, 30):
-            job.becomes("dead", "The scenario refuses it." if n == 25 else "413", delivery_count=1)
+            job.becomes("dead", "101 levels" if n == 25 else "413", delivery_count=1)
         else:
             job.becomes("done", result=n, delivery_count=1)
     stage.send("dropped", value="DROPPED").becomes("done")
