@@ -2,6 +2,10 @@
 package io.keptlog.model;
 
 import io.keptlog.system.harness.Reply;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
 
 /** A user cancels jobs in any state. */
@@ -18,6 +22,10 @@ final class Cancellations {
         Group group = running == null ? dice.pick(model.groups()) : running.group();
         JsonNode event = dice.pick(group.topic.events().stream()
                 .filter(one -> running == null || running.jobs().contains(group.job(group.topic.identify(one)))));
+        if (dice.oneIn(2)) {
+            cancelWithOthers(group, event, dice);
+            return;
+        }
         Job job = group.job(group.topic.identify(event));
         // With shrunk thresholds, a group may be at its limit of jobs.
         int[] refusals = model.swarm.has("small thresholds") ? new int[] {404, 503} : new int[] {404};
@@ -33,24 +41,53 @@ final class Cancellations {
             mayBeSkipped(job);
             return;
         }
+        cancelled(job, reply.json(), reply);
+    }
+
+    private static void cancelWithOthers(Group group, JsonNode event, Dice dice) {
+        List<JsonNode> all = group.topic.events();
+        List<JsonNode> events = Stream.concat(
+                        Stream.of(event), IntStream.range(0, dice.below(3)).mapToObj(i -> dice.pick(all.stream())))
+                .toList();
+        Reply reply = group.topic
+                .model
+                .api
+                .http(
+                        "POST",
+                        group.path + "/jobs/cancel",
+                        Map.of("jobs", events.stream().map(Lookups::position).toList()))
+                .once();
+        Map<Integer, JsonNode> answers = Api.isDone(reply) ? Lookups.answers(group, reply, events.size()) : Map.of();
+        for (int i = 0; i < events.size(); i++) {
+            Job job = group.job(group.topic.identify(events.get(i)));
+            JsonNode answer = answers.get(i);
+            if (answer == null || answer.has("error")) {
+                mayBeSkipped(job);
+            } else {
+                cancelled(job, answer, reply);
+            }
+        }
+    }
+
+    private static void cancelled(Job job, JsonNode shown, Reply reply) {
         boolean isSingle = job.appends() == 1 && job.message.addressedAppends == 0;
-        switch (reply.text("/state")) {
+        switch (shown.path("state").asString()) {
             case "skipped" -> {
                 mayBeSkipped(job);
                 if (isSingle) {
-                    job.finish(group.syncsAnswers());
+                    job.finish(job.group.syncsAnswers());
                     job.skipped = true;
                 }
             }
             case "running" -> {
                 Rule.CANCELLED_STAYS_AWAY.require(
-                        reply.at("/cancelled").asBoolean(false), "%s runs on, and is not marked as cancelled", job);
+                        shown.path("cancelled").asBoolean(false), "%s runs on, and is not marked as cancelled", job);
                 mayBeSkipped(job);
                 job.cancel(isSingle);
             }
             case "ready", "retrying", "scheduled", "held" ->
                 Rule.CANCELLED_STAYS_AWAY.require(false, "%s still waits: %s", job, reply);
-            default -> job.results.require(reply);
+            default -> job.results.require(shown, reply);
         }
     }
 

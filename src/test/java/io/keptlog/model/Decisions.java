@@ -74,6 +74,56 @@ final class Decisions {
                 .forEach(job -> decided(job, action, state.equals("dead"), asListed));
     }
 
+    /** An operator counts jobs, perhaps those of one task, and confirms later. Meanwhile, other jobs are sent or die. */
+    static void asCounted(Model model, Dice dice) {
+        Group group = dice.pick(model.groups());
+        String state = dice.of("dead", "dead", "scheduled", Rule.isOff("ready") ? "dead" : "ready");
+        String action = state.equals("ready") || dice.oneIn(2) ? "skip" : "retry";
+        String task = model.swarm.has("tasks", 3) && !dice.oneIn(3) ? dice.of("task-0", "task-1", "task") : null;
+        var filter = new TreeMap<String, Object>(Map.of("state", state, "dry_run", true));
+        if (task != null) {
+            filter.put("task", task);
+        }
+        Map<Job, JsonNode> listed = group.list("&state=" + state + (task == null ? "" : "&exact_task=" + task));
+        Rule.STATE_IS_NO_GUESS.require(
+                task == null
+                        || listed.values().stream()
+                                .allMatch(job -> task.equals(job.path("task").asString(""))),
+                "the list for %s has other tasks",
+                task);
+        int[] refusals = model.swarm.has("small thresholds") ? new int[] {503} : new int[0];
+        Reply counted =
+                model.api.http("POST", group.path + "/jobs/" + action, filter).once(refusals);
+        if (!Api.isDone(counted)) {
+            return;
+        }
+        boolean isKnown = counted.number("/count") == listed.size() && !model.isTroubled() && model.moveTask == null;
+        List<Job> candidates = group.jobs()
+                .filter(job -> isKnown
+                        ? listed.containsKey(job)
+                        : task == null || job.message.copy || task.equals(job.message.task))
+                .toList();
+        int crashes = model.crashes;
+        if (state.equals("dead")) {
+            Workers.fail(model, dice);
+        } else {
+            Sends.events(model, dice);
+        }
+        filter.remove("dry_run");
+        filter.put("bound", counted.text("/bound"));
+        Reply reply =
+                model.api.http("POST", group.path + "/jobs/" + action, filter).once(refusals);
+        Rule.NOTHING_VANISHES.require(
+                !Api.isDone(reply) || reply.number("/count") <= counted.number("/count"),
+                "a bound has let more jobs through than were counted: %s",
+                reply);
+        boolean asListed =
+                isKnown && Api.isDone(reply) && reply.number("/count") == listed.size() && !model.isTroubled();
+        // After a power cut, a counted offset can belong to a new message.
+        (model.crashes == crashes ? candidates : group.jobs().toList())
+                .forEach(job -> decided(job, action, state.equals("dead"), asListed && model.crashes == crashes));
+    }
+
     /** The id is that of another message, as after a purge, so the job must stay as it is. */
     static void withAnotherId(Model model, Dice dice) {
         Group group = dice.pick(model.groups());

@@ -40,9 +40,11 @@ enum Operation {
 
     DECIDE_ONE(2, 2, Decisions::one, "retryBlockedMessage", "skipBlockedMessage"),
     DECIDE_BY_STATE(2, 2, Decisions::byState, "retryJobs", "skipJobs"),
+    DECIDE_AS_COUNTED(3, 2, Decisions::asCounted),
     DECIDE_WITH_ANOTHER_ID(6, 1, Decisions::withAnotherId),
     SKIP_BACKLOG(4, 1, Decisions::skipBacklog),
-    CANCEL(3, 3, Cancellations::cancel, "cancelJob"),
+    CANCEL(3, 3, Cancellations::cancel, "cancelJob", "cancelJobs"),
+    LOOK_UP(3, 2, Lookups::lookUp, "lookUpJobs"),
     CLEAR_LOST(6, 1, Decisions::clearLost, "clearLostJobs"),
     MOVE_TASK(
             2,

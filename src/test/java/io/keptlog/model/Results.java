@@ -148,7 +148,11 @@ final class Results {
 
     /** Checks the reply of a call for this one job. */
     void require(Reply reply) {
-        JsonNode shown = reply.json();
+        require(reply.json(), reply);
+    }
+
+    /** @param reply has the job among others. Its text shows the result with all its digits */
+    void require(JsonNode shown, Reply reply) {
         boolean isDone = shown.path("state").asString().equals("done");
         Rule.RESULT_IS_THE_JOBS_OWN.require(isDone || !shown.has("result"), "%s is not done, but has a result", job);
         if (!isDone || !isKnown()) {

@@ -48,13 +48,19 @@ final class Schedules {
 
         private boolean clockWentBack;
 
-        /** Either file or code, or empty if nobody has declared the schedule. */
+        /** One of file, code and runtime, or empty if nobody has declared the schedule. */
         private String declarer = "";
         /** Whether it is paused only because its declarer has dropped it. */
         private boolean dropped;
 
         Schedule(String payload) {
             this.payload = payload;
+        }
+
+        boolean isTakenFor(String by) {
+            return by.equals("runtime")
+                    ? Set.of("file", "code").contains(declarer) && !dropped
+                    : by.equals("code") && declarer.equals("runtime");
         }
 
         boolean isPaused() {
@@ -100,9 +106,11 @@ final class Schedules {
         return model.stream + "/topics/" + TOPIC;
     }
 
-    /** An export is a file that declares every schedule, except for the dropped ones. */
+    /** An export is a file that declares every schedule, except for the dropped ones and those of applications. */
     void exportWasApplied() {
-        all.values().stream().filter(schedule -> !schedule.dropped).forEach(schedule -> schedule.declarer = "file");
+        all.values().stream()
+                .filter(schedule -> !schedule.dropped && !schedule.declarer.equals("runtime"))
+                .forEach(schedule -> schedule.declarer = "file");
     }
 
     static void act(Model model, Dice dice) {
@@ -149,7 +157,7 @@ final class Schedules {
                         Map.of("from", "model"),
                         "content_type",
                         "text/plain"));
-        String declarer = dice.of("", "file", "code");
+        String declarer = dice.of("", "file", "code", "runtime");
         boolean namesPause = dice.oneIn(2);
         boolean paused = namesPause ? dice.oneIn(3) : schedule.isPaused() && !(schedule.dropped && !declarer.isEmpty());
         var body = new TreeMap<String, Object>(settings);
@@ -167,8 +175,12 @@ final class Schedules {
                     .filter(other -> !other.equals(schedule))
                     .forEach(other -> other.droppedBy("file", earliest, model.now()));
         } else {
-            if (declarer.equals("code")) {
+            if (!declarer.isEmpty()) {
                 body.put("declared_by", declarer);
+            }
+            if (schedule.isTakenFor(declarer)) {
+                requireTaken(model.api.http("PUT", path() + "/schedules/" + name, body));
+                return;
             }
             model.api.http("PUT", path() + "/schedules/" + name, body).insist();
         }
@@ -234,7 +246,25 @@ final class Schedules {
     }
 
     private void delete(Dice dice) {
-        delete(dice.pick(all.keySet().stream()));
+        String name = dice.pick(all.keySet().stream());
+        if (dice.oneIn(2)) {
+            delete(name);
+            return;
+        }
+        Schedule schedule = all.get(name);
+        String task = dice.of(taskOf(schedule), "another");
+        Api.Call call =
+                model.api.http("DELETE", path() + "/schedules/" + name + "?declared_by=runtime&task=" + task, "");
+        if (schedule.isTakenFor("runtime") || task.equals("another")) {
+            requireTaken(call);
+        } else {
+            call.insist();
+            all.remove(name);
+        }
+    }
+
+    private static void requireTaken(Api.Call call) {
+        Rule.DECLARED_RUNS.require(call.insist(409).status() == 409, "the schedule of another owner was changed");
     }
 
     private void delete(String name) {

@@ -92,7 +92,10 @@ final class States {
     }
 
     private void require(JsonNode shown) {
-        Job job = group.job(group.topic.identify(shown));
+        require(group, group.job(group.topic.identify(shown)), shown);
+    }
+
+    static void require(Group group, Job job, JsonNode shown) {
         String state = shown.path("state").asString();
         Message message = job.message;
         Rule.STATE_IS_NO_GUESS.require(
