@@ -39,14 +39,14 @@ public record WorkGroup(Client user, String topic, String name) {
         return this;
     }
 
-    /** Sends one event for each key in one request, whose last event waits for the others. */
+    /** Sends one event for each key to partition 0 in one request, whose last event waits for the others. */
     public WorkGroup fillBatch(String... keys) {
         String events = Stream.of(keys)
                 .map(key -> "{\"text\": \"" + key + "\", \"key\": \"" + key + "\"}")
                 .collect(Collectors.joining(",", "{\"events\": [", "]}"));
         user.send(
                         "POST",
-                        topic + "/events?last=true",
+                        topic + "/events?last=true&partition_id=0",
                         events,
                         "Content-Type",
                         "application/vnd.keptlog.events+json",
