@@ -6,7 +6,9 @@ import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.ResultLoss;
+import io.keptlog.domain.claims.Skip;
 import io.keptlog.storage.results.ResultIndex;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
@@ -233,4 +235,18 @@ sealed interface Change {
         /** @param key the hash of the key, as in {@link Job#key} */
         record KeySlice(long key, Delivered slice) {}
     }
+
+    /**
+     * The server has skipped these jobs. The change is in the same record as their {@link Finished}. Like the next two,
+     * it exists only from {@link io.keptlog.storage.Format#MANAGE_JOBS} on.
+     *
+     * @param bits one for each offset from {@code from} on, within one block of the {@link SkipHistory}
+     */
+    record Skips(Skip.Cause cause, long from, BitSet bits) implements Change {}
+
+    /** Adds to the {@link SkipHistory} which jobs these jobs have given way to. */
+    record Survivors(List<SkipHistory.GaveWay> jobs) implements Change {}
+
+    /** The {@link SkipHistory} has reached its limit, and no longer knows all skips before this offset. */
+    record SkipsForgotten(long offset) implements Change {}
 }

@@ -10,11 +10,13 @@ import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.ResultLoss;
+import io.keptlog.domain.claims.Skip;
 import io.keptlog.storage.results.ResultIndex;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -75,6 +77,10 @@ import java.util.TreeMap;
  * 37 chained    the order: 0 key, 1 partition, 2 none
  * 45 holds      the offsets of the last jobs that are held, those of the ones that are freed, time
  * 46 batch ends offsets, the number of their {@link JobEnd}
+ * 50 skips      the number of the {@link Skip.Cause}, an offset, and a bit for each offset from there on, as bytes
+ * 51 survivors  their number, and for each the offset of a job as a difference from the previous one, and the offset
+ *               of its survivor as a difference from its own (both zigzag)
+ * 52 forgotten  the offset before which skips are forgotten
  * </pre>
  */
 final class ChangeCodec {
@@ -114,6 +120,9 @@ final class ChangeCodec {
     private static final int CHAINED = 37;
     private static final int HOLDS = 45;
     private static final int ENDS_IN_BATCHES = 46;
+    private static final int SKIPS = 50;
+    private static final int SURVIVORS = 51;
+    private static final int SKIPS_FORGOTTEN = 52;
     private static final int BUFFER_BYTES = 128;
     private static final List<Order> ORDERS = List.of(Order.KEY, Order.PARTITION, Order.NONE);
     private static final List<Status> STATUSES = List.of(Status.ENDED, Status.OPEN, Status.PREFETCHED);
@@ -248,6 +257,17 @@ final class ChangeCodec {
             case Change.Chained c -> {
                 out.writeUInt32NoTag(CHAINED);
                 out.writeUInt32NoTag(ORDERS.indexOf(c.order()));
+            }
+            case Change.Skips c -> {
+                out.writeUInt32NoTag(SKIPS);
+                out.writeUInt32NoTag(c.cause().stored());
+                out.writeUInt64NoTag(c.from());
+                out.writeByteArrayNoTag(c.bits().toByteArray());
+            }
+            case Change.Survivors c -> write(out, c);
+            case Change.SkipsForgotten c -> {
+                out.writeUInt32NoTag(SKIPS_FORGOTTEN);
+                out.writeUInt64NoTag(c.offset());
             }
             case Change.FirstJob c -> {
                 out.writeUInt32NoTag(FIRST_JOB);
@@ -424,6 +444,27 @@ final class ChangeCodec {
         return new Change.KeysDelivered(slices);
     }
 
+    private static void write(CodedOutputStream out, Change.Survivors change) throws IOException {
+        out.writeUInt32NoTag(SURVIVORS);
+        out.writeUInt32NoTag(change.jobs().size());
+        long offset = 0;
+        for (SkipHistory.GaveWay job : change.jobs()) {
+            out.writeSInt64NoTag(job.offset() - offset);
+            offset = job.offset();
+            out.writeSInt64NoTag(job.survivor() - offset);
+        }
+    }
+
+    private static Change survivors(CodedInputStream in) throws IOException {
+        var jobs = new ArrayList<SkipHistory.GaveWay>();
+        long offset = 0;
+        for (int left = in.readUInt32(); left > 0; left--) {
+            offset += in.readSInt64();
+            jobs.add(new SkipHistory.GaveWay(offset, offset + in.readSInt64()));
+        }
+        return new Change.Survivors(jobs);
+    }
+
     private static DeliveryState deliveryState(CodedInputStream in) throws IOException {
         Phase phase = Phase.of(in.readUInt32(), false);
         int deliveries = in.readUInt32();
@@ -537,6 +578,11 @@ final class ChangeCodec {
             case KEYS_DELIVERED -> keysDelivered(in);
             case DELIVERED -> new Change.Delivered(in.readUInt64(), in.readUInt64(), in.readUInt64());
             case CHAINED -> new Change.Chained(ORDERS.get(in.readUInt32()));
+            case SKIPS ->
+                new Change.Skips(
+                        SkipHistory.CAUSES.get(in.readUInt32()), in.readUInt64(), BitSet.valueOf(in.readByteArray()));
+            case SURVIVORS -> survivors(in);
+            case SKIPS_FORGOTTEN -> new Change.SkipsForgotten(in.readUInt64());
             case FIRST_JOB -> new Change.FirstJob(in.readUInt64());
             case TOTALS -> new Change.Totals(in.readUInt64(), in.readUInt64());
             default -> throw new IOException("unknown type of change " + type);

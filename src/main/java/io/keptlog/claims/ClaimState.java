@@ -314,6 +314,9 @@ final class ClaimState {
             case Change.History c -> history.replace(c);
             case Change.Outcomes c -> history.add(c.spans());
             case Change.Forgotten c -> history.forgetBefore(c.offset());
+            case Change.Skips c -> history.skips.add(c);
+            case Change.Survivors c -> history.skips.add(c);
+            case Change.SkipsForgotten c -> history.skips.forgetBefore(c.offset());
             case Change.Results c -> results.add(c);
             case Change.ResultsLogged c -> results.logged(c);
             case Change.ResultsDropped c -> results.dropped(c);
@@ -452,6 +455,7 @@ final class ClaimState {
         if (!cancelled.isEmpty()) {
             changes.add(new Change.Cancelled(OffsetRanges.of(Longs.toArray(cancelled))));
         }
+        changes.addAll(history.skips.snapshot());
         // The history must come last. After a rewind or a purge, it holds only if the whole snapshot is stored.
         if (history.hasBegun()) {
             changes.add(history.snapshot());

@@ -24,7 +24,8 @@ import java.util.stream.LongStream;
  *   <li>Older jobs stay as they are, with their ends and their results.
  *   <li>Later jobs begin again, whether they are finished or not. Those in the carry log do so only if they are
  *       unfinished, or are not due yet and have never run.
- *   <li>Skipped and cancelled jobs stay finished, unless the call includes them.
+ *   <li>Skipped and cancelled jobs stay finished, unless the call includes them. So do the jobs that are known to
+ *       have given way to them. Other jobs that gave way or expired come back, and the group decides again.
  * </ul>
  *
  * The result is stored as one snapshot. Use this class only inside a step, which holds the group's lock.
@@ -90,6 +91,7 @@ final class GroupRewind {
             }
         }
         state.cancelled.forEach(offset -> skipped.add(Range.closedOpen(offset, offset + 1)));
+        state.history.skips.addThoseThatGaveWayTo(skipped);
     }
 
     private long[] restarted(CarryLog carry) {
@@ -112,6 +114,7 @@ final class GroupRewind {
         return window.get(entry.offset()) != null
                 || (!isQueue
                         && entry.deliverAtMillis() > machine.now().wallMillis()
+                        && state.history.skips.causeOf(entry.offset()) == null
                         && state.history.endingWith(entry.offset()).outcome().end() != JobEnd.DONE);
     }
 

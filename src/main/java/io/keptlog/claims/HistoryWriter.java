@@ -4,6 +4,7 @@ package io.keptlog.claims;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Ending;
 import io.keptlog.domain.claims.JobEnd;
+import io.keptlog.domain.claims.Skip;
 import io.keptlog.domain.claims.Worker;
 import io.keptlog.domain.message.JobOptions;
 import java.util.ArrayDeque;
@@ -23,7 +24,9 @@ final class HistoryWriter {
     private final JobHistory history;
     private final PendingChanges changes;
     private final List<Ending> endings = new ArrayList<>();
+    private final List<OffsetRanges> skipped = new ArrayList<>();
     private int rangesMax = JobHistory.RANGES_MAX;
+    private int skipBlocksMax = SkipHistory.BLOCKS_MAX;
 
     HistoryWriter(ClaimState state, PendingChanges changes) {
         this.window = state.window;
@@ -40,6 +43,7 @@ final class HistoryWriter {
 
     void setMemoryShort(boolean shortOfMemory) {
         rangesMax = shortOfMemory ? JobHistory.RANGES_MAX_SHORT : JobHistory.RANGES_MAX;
+        skipBlocksMax = shortOfMemory ? SkipHistory.BLOCKS_MAX_SHORT : SkipHistory.BLOCKS_MAX;
     }
 
     /** Records the end of the unfinished messages among these offsets. Call it before they leave the window. */
@@ -72,6 +76,30 @@ final class HistoryWriter {
         if (!ended.runs.isEmpty() && end != JobEnd.FINISHED) {
             endings.add(new Ending(changes.now().wallMillis(), end, List.copyOf(ended.runs), worker));
         }
+    }
+
+    /**
+     * Works like {@link #record} for jobs that the server skips. They get no {@link Ending}, because their number would
+     * push out the details of other jobs.
+     */
+    void recordSkips(OffsetRanges offsets, Skip.Cause cause) {
+        OffsetRanges unfinished = offsets.filter(offset -> !window.isFinished(offset));
+        if (unfinished.isEmpty()) {
+            return;
+        }
+        SkipHistory.changesFor(unfinished, cause).forEach(changes::make);
+        Change.SkipsForgotten trimmed = history.skips.trimmedTo(skipBlocksMax);
+        if (trimmed != null) {
+            changes.make(trimmed);
+        }
+        skipped.add(unfinished);
+    }
+
+    /** Returns the jobs that the server has skipped since the last call, and forgets them. */
+    List<OffsetRanges> takeSkipped() {
+        List<OffsetRanges> taken = List.copyOf(skipped);
+        skipped.clear();
+        return taken;
     }
 
     /** Returns the endings since the last call, and forgets them. */

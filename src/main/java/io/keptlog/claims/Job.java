@@ -33,6 +33,10 @@ final class Job {
      */
     long key;
 
+    /** The job's name, or null if it has none or has not been read. */
+    @Nullable
+    JobName name;
+
     int payloadBytes;
     Phase phase = Phase.WAITING;
     int deliveries;

@@ -2,6 +2,7 @@
 package io.keptlog.claims;
 
 import com.google.common.base.Strings;
+import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import io.keptlog.domain.claims.DeadLetterCopy;
@@ -35,6 +36,8 @@ import java.util.Map;
  * copy       the number of the copy's partition on this page; a new partition adds topic, partition, incarnation
  *            and any owner; then the copy's offset as a difference
  * returned   the time at which the job returned from its dead letter topic
+ * name       present with bit 14 of the flags: four times the number of leading bytes that the id of the
+ *            {@link JobName} shares with the previous one, plus 1 if it replaces and 2 if it can expire; then the rest
  * batch      of a last job: the number of the other jobs, the number of runs of their ends, and each run; see {@link Batch}
  * </pre>
  */
@@ -52,6 +55,7 @@ final class JobCodec {
     private static final int UNREAD = 1 << 11;
     private static final int OWNER = 1 << 12;
     private static final int RETURNED = 1 << 13;
+    private static final int NAME = 1 << 14;
     private static final int BATCH = 1 << 16;
     private static final int BUFFER_BYTES = 1 << 10;
     private static final int USUAL_JOB_BYTES = 24;
@@ -62,6 +66,7 @@ final class JobCodec {
     private Job previous = new Job(0);
     private long dueMillis;
     private long copyOffset;
+    private ByteString nameId = ByteString.EMPTY;
 
     private JobCodec() {}
 
@@ -114,6 +119,7 @@ final class JobCodec {
                 | (job.copy != null && job.copy.place().owner() != null ? OWNER : 0)
                 | (job.returnedMillis != 0 ? RETURNED : 0)
                 | (job.batch != null ? BATCH : 0)
+                | (job.name != null ? NAME : 0)
                 | (job.alone ? ALONE : 0)
                 | (job.read ? 0 : UNREAD);
     }
@@ -158,6 +164,10 @@ final class JobCodec {
         }
         if (job.returnedMillis != 0) {
             out.writeUInt64NoTag(job.returnedMillis);
+        }
+        if (job.name != null) {
+            job.name.write(out, nameId);
+            nameId = job.name.id();
         }
         if (job.batch != null) {
             job.batch.write(out);
@@ -204,6 +214,10 @@ final class JobCodec {
             job.copy = readCopy(in, (flags & OWNER) != 0);
         }
         job.returnedMillis = (flags & RETURNED) != 0 ? in.readUInt64() : 0;
+        if ((flags & NAME) != 0) {
+            job.name = JobName.read(in, nameId);
+            nameId = job.name.id();
+        }
         job.batch = (flags & BATCH) != 0 ? Batch.read(in) : null;
         previous = job;
         return job;

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import com.google.common.primitives.Longs;
 import io.keptlog.domain.claims.Balance;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobValue;
 import io.keptlog.domain.claims.ResultLoss;
+import io.keptlog.domain.claims.Skip;
 import io.keptlog.domain.claims.Worker;
 import java.util.List;
+import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +21,10 @@ final class JobEnds {
     enum Cause {
         DONE(JobEnd.DONE),
         SKIPPED(JobEnd.SKIPPED),
+        /** The job has given way to a namesake. Use {@link #gaveWay}, which also keeps the survivors. */
+        GAVE_WAY(JobEnd.SKIPPED),
+        /** The job has not begun before its expiry. */
+        EXPIRED(JobEnd.SKIPPED),
         DISCARDED(JobEnd.DISCARDED),
         HANDED_OVER(JobEnd.HANDED_OVER),
         LOST(JobEnd.LOST),
@@ -83,12 +90,24 @@ final class JobEnds {
         results.record(offsets, returned, notKept);
     }
 
+    /** @param survivors maps the offset of each job that gives way to the offset of the job that stays */
+    void gaveWay(SortedMap<Long, Long> survivors) {
+        if (!survivors.isEmpty()) {
+            end(OffsetRanges.of(Longs.toArray(survivors.keySet())), Cause.GAVE_WAY);
+            changes.make(new Change.Survivors(survivors.entrySet().stream()
+                    .map(job -> new SkipHistory.GaveWay(job.getKey(), job.getValue()))
+                    .toList()));
+        }
+    }
+
     private long end(OffsetRanges named, Cause cause, @Nullable Worker worker) {
         OffsetRanges offsets = window.ahead.removedFrom(named);
         if (offsets.isEmpty()) {
             return 0;
         }
-        if (cause.inHistory != null) {
+        if (cause == Cause.GAVE_WAY || cause == Cause.EXPIRED) {
+            history.recordSkips(offsets, cause == Cause.EXPIRED ? Skip.Cause.EXPIRED : Skip.Cause.GAVE_WAY);
+        } else if (cause.inHistory != null) {
             history.record(offsets, cause.inHistory, worker);
         }
         if (cause.inHistory != null && cause != Cause.DONE && window.holds.lastJobsOf(offsets).length > 0) {
@@ -113,9 +132,9 @@ final class JobEnds {
                         state.totals().done() + jobs, state.totals().failed()));
             case LOST ->
                 changes.make(new Change.Counts(counts.deadLetters(), counts.consecutiveDead(), counts.lost() + jobs));
-            case SKIPPED, DISCARDED, HANDED_OVER ->
+            case SKIPPED, GAVE_WAY, EXPIRED, DISCARDED, HANDED_OVER ->
                 changes.make(new Change.Ends(
-                        ends.skipped() + (cause == Cause.SKIPPED ? jobs : 0),
+                        ends.skipped() + (cause.inHistory == JobEnd.SKIPPED ? jobs : 0),
                         ends.discarded() + (cause == Cause.DISCARDED ? jobs : 0),
                         ends.handedOver() + (cause == Cause.HANDED_OVER ? jobs : 0),
                         ends.clearedLosses()));

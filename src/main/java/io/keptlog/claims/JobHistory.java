@@ -20,6 +20,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A full history forgets the ranges that have ended first, and raises {@link #exactFrom} past them. That must not
  * affect a job that has ended later, so a job that is done gets a range too if it ends before {@link #rangedEnd}.
  *
+ * <p>The jobs that the server itself has skipped get no range, because they are in {@link #skips}.
+ *
  * <p>A message that is addressed to another group gets no range either. Whoever reads the history must therefore check
  * that the message was meant for this group. Not thread-safe.
  */
@@ -38,6 +40,7 @@ final class JobHistory {
     /** @param wasMoved whether the job was copied to a dead letter topic before it ended */
     record Outcome(JobEnd end, boolean wasMoved) {
         static final Outcome DONE = new Outcome(JobEnd.DONE, false);
+        static final Outcome SKIPPED = new Outcome(JobEnd.SKIPPED, false);
         static final Outcome UNKNOWN = new Outcome(JobEnd.FINISHED, false);
 
         /** Whether a user has given the job up. Skipping a letter in its dead letter queue discards the source's job. */
@@ -51,6 +54,8 @@ final class JobHistory {
 
     /** @param order is higher for a range whose last job has ended later */
     private record Ended(Outcome outcome, long order) {}
+
+    final SkipHistory skips = new SkipHistory();
 
     private final RangeMap<Long, Ended> ranges = TreeRangeMap.create();
     private long nextOrder;
@@ -91,9 +96,10 @@ final class JobHistory {
 
     /** Returns the offset before which a job that is done needs a range. */
     long rangedEnd() {
+        long exact = Math.max(exactFrom, skips.exactFrom());
         return ranges.asMapOfRanges().isEmpty()
-                ? exactFrom
-                : Math.max(exactFrom, ranges.span().upperEndpoint());
+                ? exact
+                : Math.max(exact, ranges.span().upperEndpoint());
     }
 
     void add(List<Span> spans) {
@@ -169,7 +175,7 @@ final class JobHistory {
 
     /** Returns whether {@link #dropDeleted} has anything to drop. */
     boolean hasRangesBefore(long offset) {
-        return !droppable(offset).isEmpty();
+        return !droppable(offset).isEmpty() || skips.hasBlocksBefore(offset);
     }
 
     /**
@@ -179,6 +185,9 @@ final class JobHistory {
      * @param firstKept no message before this offset exists any more
      */
     void dropDeleted(long firstKept) {
+        if (skips.hasBlocksBefore(firstKept)) {
+            skips.forgetBefore(firstKept);
+        }
         for (Range<Long> range : droppable(firstKept)) {
             set(range.lowerEndpoint(), range.upperEndpoint(), null);
             exactFrom = Math.max(exactFrom, range.upperEndpoint());
@@ -196,6 +205,7 @@ final class JobHistory {
     /** Call this when a recovery has truncated the log, because new messages will reuse the offsets from there on. */
     void cutAt(long logEnd) {
         set(logEnd, Long.MAX_VALUE, null);
+        skips.cutAt(logEnd);
         if (hasBegun()) {
             exactFrom = Math.min(exactFrom, logEnd);
         }
@@ -208,7 +218,7 @@ final class JobHistory {
     void repeatFrom(long offset, OffsetRanges skipped) {
         var kept = new ArrayList<Span>();
         for (Range<Long> range : skipped.toRangeSet().asRanges()) {
-            kept.add(new Span(range.lowerEndpoint(), range.upperEndpoint(), new Outcome(JobEnd.SKIPPED, false)));
+            kept.add(new Span(range.lowerEndpoint(), range.upperEndpoint(), Outcome.SKIPPED));
             ranges.subRangeMap(range).asMapOfRanges().entrySet().stream()
                     .map(JobHistory::span)
                     .filter(span -> span.outcome.countsAsSkipped())
@@ -223,6 +233,23 @@ final class JobHistory {
      * means nothing for an unfinished job.
      */
     Span endingWith(long offset) {
+        long alikeFrom = skips.alikeFrom(offset);
+        if (skips.causeOf(offset) != null) {
+            return new Span(alikeFrom, offset + 1, Outcome.SKIPPED);
+        }
+        Span span = rangeEndingWith(offset);
+        return span.from >= alikeFrom ? span : new Span(alikeFrom, span.to, span.outcome);
+    }
+
+    /**
+     * Returns whether the job at this offset counts as done only because it has no range, although the server may have
+     * skipped it. That can be so only if its message has a name or an expiry.
+     */
+    boolean mayHaveForgottenSkip(long offset) {
+        return offset < skips.exactFrom() && skips.causeOf(offset) == null && ranges.get(offset) == null;
+    }
+
+    private Span rangeEndingWith(long offset) {
         Map.Entry<Range<Long>, Ended> nearest = Iterables.getFirst(
                 ranges.subRangeMap(Range.lessThan(offset + 1))
                         .asDescendingMapOfRanges()
@@ -242,6 +269,6 @@ final class JobHistory {
     }
 
     long heapBytes() {
-        return (long) RANGE_BYTES * ranges.asMapOfRanges().size();
+        return (long) RANGE_BYTES * ranges.asMapOfRanges().size() + skips.heapBytes();
     }
 }

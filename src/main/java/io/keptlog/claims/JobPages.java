@@ -374,11 +374,16 @@ final class JobPages {
         return packedJobs;
     }
 
-    long heapBytes() {
+    /** Returns the number of jobs on the pages that are unpacked. */
+    long openJobs() {
         long openJobs = 0;
         for (Page page : open) {
             openJobs += page.open().size();
         }
-        return packedBytes + (long) PAGE_BYTES * pages.size() + OPEN_JOB_BYTES * openJobs;
+        return openJobs;
+    }
+
+    long heapBytes() {
+        return packedBytes + (long) PAGE_BYTES * pages.size() + OPEN_JOB_BYTES * openJobs();
     }
 }

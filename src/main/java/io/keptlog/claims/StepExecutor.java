@@ -240,6 +240,7 @@ final class StepExecutor {
     }
 
     private void announceEndings(PersistentMachine current) {
+        current.machine.ends.history.takeSkipped().forEach(jobs -> endWatch.wake(jobs.from(0), jobs.end()));
         for (Ending ending : current.machine.ends.history.takeEndings()) {
             endWatch.wake(
                     ending.runs().getFirst().fromOffset(),

@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param batch null unless the job is a last job, and the group knows how the other jobs of its batch stand
  * @param awaited true if the job is finished, and the last job of its batch is not. Its end then holds even without its
  *     message
+ * @param skip null unless the server itself has skipped the job
  */
 public record JobStatus(
         JobPage.@Nullable Listed open,
@@ -23,23 +24,28 @@ public record JobStatus(
         long historyMillis,
         @Nullable JobResult result,
         @Nullable BatchCounts batch,
-        @Nullable Boolean awaited) {
+        @Nullable Boolean awaited,
+        @Nullable Skip skip) {
     public static final JobStatus NO_JOB = new JobStatus(null, null, false, 0);
 
     public JobStatus(JobPage.@Nullable Listed open, @Nullable JobEnd end, boolean wasMoved, long historyMillis) {
-        this(open, end, wasMoved, historyMillis, null, null, null);
+        this(open, end, wasMoved, historyMillis, null, null, null, null);
     }
 
     public JobStatus withResult(@Nullable JobEnd knownEnd, @Nullable JobResult found) {
-        return new JobStatus(open, knownEnd, wasMoved, historyMillis, found, batch, awaited);
+        return new JobStatus(open, knownEnd, wasMoved, historyMillis, found, batch, awaited, skip);
     }
 
     public JobStatus withBatch(@Nullable BatchCounts counts) {
-        return new JobStatus(open, end, wasMoved, historyMillis, result, counts, awaited);
+        return new JobStatus(open, end, wasMoved, historyMillis, result, counts, awaited, skip);
     }
 
     public JobStatus asAwaited() {
-        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, true);
+        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, true, skip);
+    }
+
+    public JobStatus withSkip(@Nullable Skip why) {
+        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, awaited, why);
     }
 
     /** Returns whether the status holds even if the job's message is gone, which alone names the message's group. */

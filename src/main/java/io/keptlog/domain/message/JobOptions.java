@@ -50,14 +50,23 @@ public record JobOptions(long expiresMillis, @Nullable Name name, int batchJobs)
     public record Name(String text, Mode mode) {
         /** @throws KeptlogException BAD_REQUEST */
         public Name {
+            checked(text, mode.wireName());
+        }
+
+        /**
+         * Returns the text if it is a valid name.
+         *
+         * @throws KeptlogException BAD_REQUEST
+         */
+        public static String checked(String text, String field) {
             int bytes = text.getBytes(UTF_8).length;
             if (bytes < 1 || bytes > NAME_MAX_BYTES) {
                 throw new KeptlogException(
                         ErrorCode.BAD_REQUEST,
-                        "'" + mode.wireName() + "' must be a name of 1 to " + NAME_MAX_BYTES + " bytes, not " + bytes
-                                + ".",
-                        mode.wireName());
+                        "'" + field + "' must be a name of 1 to " + NAME_MAX_BYTES + " bytes, not " + bytes + ".",
+                        field);
             }
+            return text;
         }
 
         public byte[] bytes() {

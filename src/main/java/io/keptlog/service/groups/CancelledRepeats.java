@@ -88,6 +88,6 @@ public final class CancelledRepeats {
     }
 
     private static boolean isCancelled(JobStatus status) {
-        return status.isCancelled() || status.end() == JobEnd.SKIPPED;
+        return status.isCancelled() || (status.end() == JobEnd.SKIPPED && status.skip() == null);
     }
 }

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Range;
+import com.google.common.collect.RangeSet;
+import io.keptlog.domain.claims.Skip;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The part of a {@link JobHistory} that knows which jobs the server itself has skipped, because they gave way or
+ * expired. There can be millions of them, scattered among other jobs, so each takes one bit instead of a range. A full
+ * history forgets its lowest offsets. Not thread-safe.
+ */
+final class SkipHistory {
+    /** The offsets are kept in blocks of this many. A block has that many bits for each cause, one after the other. */
+    static final int BLOCK_OFFSETS = 4_096;
+
+    static final int BLOCKS_MAX = 2_048;
+
+    /** The limit of blocks while the group is among the largest ones, and the memory for claims is short. */
+    static final int BLOCKS_MAX_SHORT = 16;
+
+    /** So many of the jobs that gave way last are kept with their survivors. */
+    static final int SURVIVORS_MAX = 10_000;
+
+    /** The causes, indexed by the numbers under which they are stored. */
+    static final List<Skip.Cause> CAUSES = List.of(Skip.Cause.values());
+
+    private static final int BLOCK_BYTES = 1_200;
+    private static final int SURVIVOR_BYTES = 40;
+
+    /** The job at {@code offset} has given way to the job at {@code survivor}. */
+    record GaveWay(long offset, long survivor) {}
+
+    /** The blocks that have any bit, by their first offset. */
+    private final TreeMap<Long, BitSet> blocks = new TreeMap<>();
+
+    /** The oldest decision comes first. */
+    private final ArrayDeque<GaveWay> survivors = new ArrayDeque<>(0);
+
+    private long exactFrom;
+
+    /** Returns the offset before which the server may have skipped jobs that this history has forgotten. */
+    long exactFrom() {
+        return exactFrom;
+    }
+
+    /** Returns the changes that record these skips, one for each block. */
+    static List<Change.Skips> changesFor(OffsetRanges offsets, Skip.Cause cause) {
+        var changes = new ArrayList<Change.Skips>();
+        Change.Skips last = null;
+        for (long offset : offsets.toArray()) {
+            if (last == null || blockOf(offset) != blockOf(last.from())) {
+                last = new Change.Skips(cause, offset, new BitSet());
+                changes.add(last);
+            }
+            last.bits().set((int) (offset - last.from()));
+        }
+        return changes;
+    }
+
+    private static long blockOf(long offset) {
+        return offset - offset % BLOCK_OFFSETS;
+    }
+
+    private static int bitOf(long offset, Skip.Cause cause) {
+        return cause.stored() * BLOCK_OFFSETS + (int) (offset % BLOCK_OFFSETS);
+    }
+
+    void add(Change.Skips skips) {
+        BitSet block = blocks.computeIfAbsent(blockOf(skips.from()), first -> new BitSet());
+        int first = bitOf(skips.from(), skips.cause());
+        skips.bits().stream().forEach(bit -> block.set(first + bit));
+    }
+
+    void add(Change.Survivors decided) {
+        survivors.addAll(decided.jobs());
+        while (survivors.size() > SURVIVORS_MAX) {
+            survivors.removeFirst();
+        }
+    }
+
+    /** Returns why the server has skipped this job, or null if it has not, or has forgotten that. */
+    Skip.@Nullable Cause causeOf(long offset) {
+        BitSet block = blocks.isEmpty() ? null : blocks.get(blockOf(offset));
+        return block == null ? null : causeIn(block, offset);
+    }
+
+    private static Skip.@Nullable Cause causeIn(BitSet block, long offset) {
+        for (Skip.Cause cause : CAUSES) {
+            if (block.get(bitOf(offset, cause))) {
+                return cause;
+            }
+        }
+        return null;
+    }
+
+    /** Works like {@link #causeOf}, and also searches for the job's survivor. */
+    @Nullable
+    Skip find(long offset) {
+        Skip.Cause cause = causeOf(offset);
+        if (cause != Skip.Cause.GAVE_WAY) {
+            return cause == null ? null : new Skip(cause, null);
+        }
+        GaveWay known = Iterables.find(survivors.reversed(), job -> job.offset == offset, null);
+        return new Skip(cause, known == null ? null : Long.valueOf(known.survivor));
+    }
+
+    /** Returns an offset from which all offsets up to the given one have the same {@link #causeOf cause}, or none. */
+    long alikeFrom(long offset) {
+        Map.Entry<Long, BitSet> block = blocks.floorEntry(offset);
+        if (block == null || block.getKey() != blockOf(offset)) {
+            return block == null ? 0 : block.getKey() + BLOCK_OFFSETS;
+        }
+        Skip.Cause cause = causeIn(block.getValue(), offset);
+        long from = offset;
+        while (from > block.getKey() && causeIn(block.getValue(), from - 1) == cause) {
+            from--;
+        }
+        return from;
+    }
+
+    /** Adds to the given jobs those that are known to have given way to one of them, directly or through others. */
+    void addThoseThatGaveWayTo(RangeSet<Long> jobs) {
+        for (GaveWay job : survivors.reversed()) {
+            if (jobs.contains(job.survivor)) {
+                jobs.add(Range.closedOpen(job.offset, job.offset + 1));
+            }
+        }
+    }
+
+    /** Returns the change that leaves at most so many blocks, or null if there are no more than that. */
+    Change.@Nullable SkipsForgotten trimmedTo(int blocksMax) {
+        return blocks.size() <= blocksMax
+                ? null
+                : new Change.SkipsForgotten(
+                        Iterables.get(blocks.keySet(), blocks.size() - blocksMax - 1) + BLOCK_OFFSETS);
+    }
+
+    boolean hasBlocksBefore(long offset) {
+        return !blocks.isEmpty() && blocks.firstKey() < blockOf(offset);
+    }
+
+    /** Drops the blocks that lie wholly before this offset, and is no longer exact before it. */
+    void forgetBefore(long offset) {
+        blocks.headMap(blockOf(offset)).clear();
+        exactFrom = Math.max(exactFrom, offset);
+    }
+
+    /** Forgets the jobs from this offset on, because they run again or other messages get their offsets. */
+    void cutAt(long end) {
+        blocks.tailMap(end).clear();
+        BitSet last = blocks.get(blockOf(end));
+        if (last != null) {
+            CAUSES.forEach(cause -> last.clear(bitOf(end, cause), (cause.stored() + 1) * BLOCK_OFFSETS));
+        }
+        survivors.removeIf(job -> job.offset >= end);
+        exactFrom = Math.min(exactFrom, end);
+    }
+
+    /** Returns the changes that restate this history. There are none if the server has never skipped a job. */
+    List<Change> snapshot() {
+        var changes = new ArrayList<Change>();
+        if (exactFrom > 0) {
+            changes.add(new Change.SkipsForgotten(exactFrom));
+        }
+        blocks.forEach((from, block) -> CAUSES.forEach(cause -> {
+            BitSet bits = block.get(bitOf(from, cause), bitOf(from, cause) + BLOCK_OFFSETS);
+            if (!bits.isEmpty()) {
+                changes.add(new Change.Skips(cause, from, bits));
+            }
+        }));
+        if (!survivors.isEmpty()) {
+            changes.add(new Change.Survivors(List.copyOf(survivors)));
+        }
+        return changes;
+    }
+
+    long heapBytes() {
+        return (long) BLOCK_BYTES * blocks.size() + (long) SURVIVOR_BYTES * survivors.size();
+    }
+}
