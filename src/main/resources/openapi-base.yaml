@@ -401,6 +401,37 @@ paths:
         "200":
           description: The decision is stored as the topic's consumer_offset_durability says.
           content: {application/json: {schema: {$ref: "#/components/schemas/JobsDecided"}}}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/cancel-waiting:
+    post:
+      operationId: cancelWaitingJobs
+      tags: [Claims]
+      summary: Cancel the waiting jobs of a name
+      description: >-
+        Needs poll_messages or manage_jobs. The jobs that were sent with this task, and with this name as unique or replace, end as skipped. Running jobs and dead letters stay as they are.
+        It is safe to repeat.
+      requestBody:
+        required: true
+        description: JSON whatever its content type says.
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name]
+              additionalProperties: false
+              example: {"name": "doc-7", "task": "reindex"}
+              properties:
+                name: {type: string, minLength: 1, maxLength: 255}
+                task: {type: string, description: "The whole name of the task. Without it, the call means the jobs that have no task."}
+      responses:
+        "200":
+          description: The decision is stored as the topic's consumer_offset_durability says.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [count]
+                properties:
+                  count: {type: integer, format: int64, description: The jobs that this call has cancelled.}
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/{partition_id}/{offset}/cancel:
     post:
       operationId: cancelJob
@@ -1048,6 +1079,8 @@ components:
             lease_expired: {type: boolean, description: "Only if true: the job last failed because its lease ran out."}
             source_lease_expired: {type: boolean, description: "Only if true: the headers of this dead letter say that its lease ran out in its source."}
             held_by: {type: integer, format: int64, description: "The offset of the dead or retrying job, in the same partition, that a held job waits for."}
+            skip_reason: {type: string, enum: [gave_way, expired], description: "Only for a job that the server itself has skipped: it gave way to a job of the same name, or it expired before it began."}
+            gave_way_to: {type: integer, format: int64, description: "The offset of the job, in the same partition, to which this job gave way. It is kept for the last 10,000 such jobs."}
             started: {type: string, format: date-time, description: "When a running job was handed out. Absent if that was before a restart or a failover."}
             progress: {description: "The JSON that the worker of a running job has last reported."}
             cancelled: {type: boolean, description: "Only if true: the running job is cancelled."}

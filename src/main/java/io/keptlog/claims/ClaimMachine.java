@@ -55,6 +55,7 @@ final class ClaimMachine {
     final JobIntake intake;
     final JobDecisions decisions;
     final QueueRules queue;
+    final NameRules names;
     final CrashGuard guard;
     final ProgressTable progress = new ProgressTable();
 
@@ -83,6 +84,7 @@ final class ClaimMachine {
         this.transitions = new JobTransitions(state, changes, ends);
         this.decisions = new JobDecisions(state, changes, transitions, ends, this::options);
         this.queue = new QueueRules(state, changes, transitions, ends, random);
+        this.names = new NameRules(state, ends);
         this.guard = new CrashGuard(state, changes, bootId, now);
         this.options = options;
         this.random = random;

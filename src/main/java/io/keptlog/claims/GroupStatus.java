@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  *     that was unloaded between its claims would always serve the same key
  * @param hasLimitedRunningJobs whether jobs count against {@code max_in_flight_per_key}. The times at which they began are
  *     not stored, so a group that was unloaded meanwhile would never report them as hung
+ * @param hasUndecidedNames whether jobs wait for an fsync of the log before they replace their namesakes
  * @param deliveriesAgedAt the time of the last step if deliveries still count against a rate limit, and otherwise null
  * @param pendingResultBytes the heap of the results that have not moved to the result log yet
  */
@@ -37,10 +38,11 @@ record GroupStatus(
         boolean fullOfMoved,
         boolean takesTurns,
         boolean hasLimitedRunningJobs,
+        boolean hasUndecidedNames,
         @Nullable Now deliveriesAgedAt,
         long pendingResultBytes) {
-    static final GroupStatus NOT_LOADED =
-            new GroupStatus(Long.MAX_VALUE, 0, false, false, false, false, false, false, false, false, false, null, 0);
+    static final GroupStatus NOT_LOADED = new GroupStatus(
+            Long.MAX_VALUE, 0, false, false, false, false, false, false, false, false, false, false, null, 0);
 
     private static final int LARGE_RECORDS_BYTES = 128 << 10;
 
@@ -61,6 +63,7 @@ record GroupStatus(
                 mostlyMoved && machine.intake.limit() == JobIntake.Limit.JOBS,
                 window.lines.takesTurns(),
                 window.lines.limits.hasRunningJobs(),
+                machine.names.hasUndecided(),
                 machine.state().delivered.total() > 0 || window.lines.limits.hasDeliveries() ? machine.now() : null,
                 machine.state().results.heapBytes());
     }

@@ -14,9 +14,14 @@ import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.JobStatus;
 import io.keptlog.domain.claims.JobStatuses;
+import io.keptlog.domain.claims.Skip;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -60,8 +65,15 @@ final class HistoryCalls {
                 .mapToLong(ClaimCall.FindJob::offset)
                 .max()
                 .orElse(-1);
-        boolean unused =
-                operators.refresh(Caller.READ_ONLY, deadline, machine -> machine.intake.nextOffset() <= lastGone);
+        // Reading further also shows whether a job gives way or has expired.
+        List<ClaimCall.FindJob> skippable =
+                jobs.stream().filter(HistoryCalls::isSkippable).toList();
+        boolean unused = operators.refresh(
+                Caller.READ_ONLY,
+                deadline,
+                machine -> machine.intake.nextOffset() <= lastGone
+                        || (skippable.stream().anyMatch(job -> !machine.state().isFinished(job.offset()))
+                                && operators.mayReadAhead(machine)));
         Step<List<Found>> step = executor.step(Caller.READ_ONLY, deadline, machine -> jobs.stream()
                 .map(job -> new Found(status(machine, job), ResultStore.Lookup.of(machine, job.offset())))
                 .toList());
@@ -93,6 +105,10 @@ final class HistoryCalls {
         return status.withResult(result.wasKept() ? JobEnd.DONE : status.end(), withResult ? result : null);
     }
 
+    private static boolean isSkippable(ClaimCall.FindJob call) {
+        return call.message() != null && Boolean.TRUE.equals(call.message().skippable());
+    }
+
     private record Found(JobStatus status, ResultStore.Lookup result) {}
 
     /** Returns the job's result, {@link JobResult#GONE} if it may have had one, or null if it has none. */
@@ -119,11 +135,14 @@ final class HistoryCalls {
         ClaimState state = machine.state();
         Job job = state.window.get(call.offset());
         if (state.window.isFinished(call.offset())) {
-            JobHistory.Outcome outcome = state.history.endingWith(call.offset()).outcome();
+            JobHistory.Outcome outcome = isSkippable(call) && state.history.mayHaveForgottenSkip(call.offset())
+                    ? JobHistory.Outcome.UNKNOWN
+                    : state.history.endingWith(call.offset()).outcome();
             boolean isUnknown = outcome.end() == JobEnd.FINISHED;
             JobEnd inBatch = isUnknown || call.message() == null ? state.batches.endOf(call.offset()) : null;
             JobEnd end = isUnknown && inBatch != null ? inBatch : outcome.end();
-            var status = new JobStatus(null, end, outcome.wasMoved(), state.history.beganMillis());
+            var status = new JobStatus(null, end, outcome.wasMoved(), state.history.beganMillis())
+                    .withSkip(state.history.skips.find(call.offset()));
             if (end == JobEnd.FINISHED && call.offset() < state.firstJobOffset()) {
                 return JobStatus.NO_JOB;
             }
@@ -221,6 +240,7 @@ final class HistoryCalls {
             long lowest = Math.max(span.from(), from);
             if (span.outcome().end() != call.end()) {
                 at = lowest;
+                looked++;
             }
             for (; at > lowest && room > 0 && looked < LOOKED_AT_MAX; at--, looked++) {
                 if (state.window.get(at - 1) == null) {
@@ -229,7 +249,18 @@ final class HistoryCalls {
                 }
             }
         }
+        long[] offsets = found.build().toArray();
+        Map<Long, Skip> skips = new HashMap<>();
+        Set<Long> maybeSkipped = new HashSet<>();
+        for (long offset : offsets) {
+            Skip skip = state.history.skips.find(offset);
+            if (skip != null) {
+                skips.put(offset, skip);
+            } else if (call.end() == JobEnd.DONE && state.history.mayHaveForgottenSkip(offset)) {
+                maybeSkipped.add(offset);
+            }
+        }
         return new EndedOffsets(
-                found.build().toArray(), at > from ? at : call.fromOffset(), state.history.beganMillis());
+                offsets, at > from ? at : call.fromOffset(), state.history.beganMillis(), skips, maybeSkipped);
     }
 }

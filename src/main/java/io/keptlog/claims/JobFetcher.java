@@ -45,6 +45,11 @@ final class JobFetcher {
 
     private static final int CALL_MAX_MILLIS = 50;
 
+    /** A call also stops reading at this many bytes of packed jobs, which only long names reach. */
+    private static final int CALL_MAX_BYTES = 1 << 20;
+
+    private static final int SYNC_MAX_MILLIS = 1_000;
+
     private final PartitionLog log;
     private final GroupPartition partition;
     private final Supplier<GroupActions> actions;
@@ -82,8 +87,11 @@ final class JobFetcher {
         for (int fetches = 0;
                 pick != null && !pick.full() && (pick.jobs().isEmpty() || fetches < FETCHES_TO_FILL_MAX);
                 fetches++) {
-            if (pick.jobs().isEmpty() && fetches > 0 && (fetches >= CALL_FETCHES_MAX || timeSlice.passed())) {
+            if (pick.jobs().isEmpty() && !mayFetch(machine, fetches, timeSlice)) {
                 return null;
+            }
+            if (fetches > 0 && machine.changes.heapBytes() >= CALL_MAX_BYTES) {
+                break;
             }
             try {
                 // Each fetch is followed by a new pick, so fetch at least a whole claim at a time to keep the picks
@@ -110,12 +118,45 @@ final class JobFetcher {
      */
     boolean readAhead(ClaimMachine machine, BooleanSupplier wanted) {
         var timeSlice = Deadline.inMillis(CALL_MAX_MILLIS);
-        for (int fetches = 0; fetches == 0 || (fetches < CALL_FETCHES_MAX && !timeSlice.passed()); fetches++) {
+        for (int fetches = 0; mayFetch(machine, fetches, timeSlice); fetches++) {
             if (!wanted.getAsBoolean() || !fetch(machine, withinRoom(machine, FETCH_MESSAGES), false)) {
                 return false;
             }
         }
         return true;
+    }
+
+    private static boolean mayFetch(ClaimMachine machine, int fetches, Deadline timeSlice) {
+        return fetches == 0
+                || (fetches < CALL_FETCHES_MAX && !timeSlice.passed() && machine.changes.heapBytes() < CALL_MAX_BYTES);
+    }
+
+    /**
+     * Lets jobs give way to their namesakes, and asks for an fsync if others must wait for one. Jobs that were picked
+     * before the call may have ended afterwards.
+     */
+    void decideNames(ClaimMachine machine) {
+        if (machine.names.hasUndecided()) {
+            machine.names.decide(log.status().persistedEnd(), job -> payloads.hasMessage(machine, job));
+            if (machine.names.hasUndecided()) {
+                log.syncTarget().kick();
+            }
+        }
+    }
+
+    /**
+     * Waits briefly until the visible messages are on stable storage, and returns whether they are. Unlike the other
+     * methods, it must be called outside a step.
+     */
+    boolean awaitSync(Deadline deadline) {
+        long waitNanos = Math.min(TimeUnit.MILLISECONDS.toNanos(SYNC_MAX_MILLIS), deadline.remainingNanos() / 4);
+        try {
+            log.syncTarget().awaitPersisted(log.status().visibleEnd(), Deadline.inNanos(waitNanos));
+            return true;
+        } catch (KeptlogException e) {
+            LOG.debug("Jobs cannot replace others until their log is synced: {}: {}", partition, e.reason());
+            return false;
+        }
     }
 
     /**
@@ -227,7 +268,11 @@ final class JobFetcher {
         if (lost > 0 && !searchesCarryLog(machine, first)) {
             machine.ends.countUnlisted(lost, JobEnds.Cause.LOST);
         }
-        return machine.intake.nextOffset() > from;
+        if (machine.intake.nextOffset() <= from) {
+            return false;
+        }
+        decideNames(machine);
+        return true;
     }
 
     /** Returns whether the group began without stored records, and is still searching the carry log for its jobs. */
@@ -326,6 +371,7 @@ final class JobFetcher {
             if (job != null) {
                 JobOptions options = message.jobOptions();
                 job.batch = options.isLast() ? Batch.ofSize(options.batchJobs()) : null;
+                job.name = JobName.of(message);
                 jobs.add(job);
             }
         }

@@ -2,6 +2,7 @@
 package io.keptlog.claims;
 
 import io.keptlog.claims.Change.Round;
+import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import java.util.List;
@@ -24,11 +25,13 @@ final class JobPicker {
     private final JobFetcher fetcher;
     private final Lookahead lookahead;
     private final Prefetcher prefetcher;
+    private final NamedPicks named;
 
     /** How long the failing jobs must still wait. It is null until the first pick, which loads the stored value. */
     private @Nullable Round round;
 
-    JobPicker(GroupPartition partition, JobFetcher fetcher, Lookahead lookahead) {
+    JobPicker(GroupPartition partition, JobFetcher fetcher, Lookahead lookahead, NamedPicks named) {
+        this.named = named;
         this.partition = partition;
         this.fetcher = fetcher;
         this.lookahead = lookahead;
@@ -41,6 +44,15 @@ final class JobPicker {
      */
     @Nullable
     List<Job> pick(ClaimMachine machine, Window.PickRequest wanted) {
+        return named.pick(machine, () -> pickNext(machine, wanted));
+    }
+
+    /** Call this outside the group's lock after {@link #pick} has returned null. It may wait for an fsync of the log. */
+    void beforeNextTry(Deadline deadline) {
+        named.awaitSync(deadline);
+    }
+
+    private @Nullable List<Job> pickNext(ClaimMachine machine, Window.PickRequest wanted) {
         Window window = machine.state().window;
         KeyLines lines = window.lines;
         if (lines.areUsed() && machine.mayHandOut(wanted.kind()) && isStillLiningUp(machine, wanted)) {

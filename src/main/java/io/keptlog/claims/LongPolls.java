@@ -57,6 +57,7 @@ final class LongPolls {
                 if (untilMillis == 0) {
                     return true;
                 }
+                picker.beforeNextTry(forStep);
                 long sleepMillis = Math.clamp(untilMillis - environment.nowMillis(), 1, RECHECK_MILLIS);
                 Deadline.inNanos(Math.min(TimeUnit.MILLISECONDS.toNanos(sleepMillis), deadline.remainingNanos()))
                         .tryAcquire(wakes);

@@ -113,6 +113,11 @@ final class OperatorCalls {
         return machine.state().window.endOffset() < partition.log().status().firstOffset();
     }
 
+    /** Returns whether the group may read further merely to answer a question. */
+    boolean mayReadAhead(ClaimMachine machine) {
+        return readsForCounts(machine) && limiter.hasRoomToReadAhead();
+    }
+
     private boolean readsForCounts(ClaimMachine machine) {
         KeyLines lines = machine.state().window.lines;
         // The counts go on behind the jobs of keys at their limit, because those say nothing about the other keys.
@@ -152,8 +157,7 @@ final class OperatorCalls {
         long end = partition.log().status().visibleEnd();
         // Read ahead and ask the dead letter queues first. The group's balance must include what those queues have
         // finished, and must not count messages for other groups as discarded.
-        boolean unused =
-                refresh(Caller.SERVER, deadline, machine -> readsForCounts(machine) && limiter.hasRoomToReadAhead());
+        boolean unused = refresh(Caller.SERVER, deadline, this::mayReadAhead);
 
         Step<Boolean> step = executor.step(Caller.SERVER, deadline, machine -> {
             LogStatus log = partition.log().status();
@@ -172,8 +176,7 @@ final class OperatorCalls {
     }
 
     private <T> T count(Deadline deadline, BiFunction<ClaimMachine, LogStatus, T> report) {
-        boolean unused =
-                refresh(Caller.READ_ONLY, deadline, machine -> readsForCounts(machine) && limiter.hasRoomToReadAhead());
+        boolean unused = refresh(Caller.READ_ONLY, deadline, this::mayReadAhead);
         LogStatus status = partition.log().status();
         return executor.step(Caller.READ_ONLY, deadline, machine -> report.apply(machine, status))
                 .result();
@@ -310,6 +313,9 @@ final class OperatorCalls {
             more = executor.step(caller, deadline, machine -> readAhead(caller, machine, wanted))
                     .result();
         } while (more && !reading.passed());
+        if (executor.status().hasUndecidedNames() && fetcher.awaitSync(deadline)) {
+            executor.run(caller, deadline, fetcher::decideNames);
+        }
         removed.count(reading, deadline);
         copies.check(Deadline.inNanos(Math.min(READ_AHEAD_MAX_NANOS, deadline.remainingNanos() / 4)), deadline);
         return more;

@@ -34,6 +34,7 @@ final class PartitionClaims {
     private final OperatorCalls operators;
     private final HistoryCalls history;
     private final RedriveCalls redrives;
+    private final NameCancellation names;
     /**
      * Enforces the limits of the whole group. Every partition has a limiter, but only the first partition's is used.
      */
@@ -54,7 +55,10 @@ final class PartitionClaims {
         this.environment = environment;
         var fetcher = new JobFetcher(partition, environment.actions());
         var picker = new JobPicker(
-                partition, fetcher, new Lookahead(partition, fetcher, memory, environment.writeTimeout()));
+                partition,
+                fetcher,
+                new Lookahead(partition, fetcher, memory, environment.writeTimeout()),
+                new NamedPicks(partition, fetcher, memory));
         this.executor = new StepExecutor(partition, records, environment, memory, endings);
         this.polls = new LongPolls(log, executor, picker, environment);
         this.copies = new DeadLetterCopies(partition, executor, environment);
@@ -67,6 +71,7 @@ final class PartitionClaims {
         this.operators = new OperatorCalls(partition, executor, fetcher, polls, deadLetters, copies, limiter, running);
         this.history = new HistoryCalls(partition, executor, operators, results, running);
         this.redrives = new RedriveCalls(partition, executor, fetcher, polls, copies, deadLetters);
+        this.names = new NameCancellation(log, executor, operators, limiter, polls);
         this.limits = new GroupLimiter(partition, environment);
         this.usedAtMillis = environment.nowMillis();
     }
@@ -140,6 +145,7 @@ final class PartitionClaims {
                     case ClaimCall.Decide c -> operators.decide(c, deadline);
                     case ClaimCall.Cancel c -> operators.cancel(new long[] {c.offset()}, deadline);
                     case ClaimCall.CancelJobs c -> operators.cancel(c.offsets(), deadline);
+                    case ClaimCall.CancelName c -> names.cancel(c, deadline);
                     case ClaimCall.ClearLost c -> operators.clearLost(deadline);
                     case ClaimCall.Unblock c -> operators.unblock(c, deadline);
                     case ClaimCall.OldestNeededCopy c -> copies.oldestNeededCopy(c.place(), deadline);

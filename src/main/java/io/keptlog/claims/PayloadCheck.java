@@ -9,6 +9,7 @@ import io.keptlog.storage.PartitionLog;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -29,8 +30,13 @@ final class PayloadCheck {
     /** When one job turns out to be lost, up to this many of the oldest waiting jobs are checked for loss too. */
     private static final int CHECKED_AFTER_LOSS = 10_000;
 
+    private static final int FOUND_MAX = 2_000;
+
     private final PartitionLog log;
     private final Supplier<GroupActions> actions;
+    /** The jobs from before a restart whose messages {@link #hasMessage} has found, so that it need not read them for every send. */
+    private final Set<Long> foundInPlace = new HashSet<>();
+
     private long damagedOffset = Job.NONE;
     private String damage = "";
 
@@ -163,6 +169,27 @@ final class PayloadCheck {
         damagedOffset = suspects.getFirst().offset;
         damage = cause.reason();
         machine.putOff(suspects.getFirst(), DAMAGED_PAUSE_MILLIS, Reason.DAMAGED);
+    }
+
+    /** Returns whether the message of a waiting job still exists. It returns false if that cannot be found out now. */
+    boolean hasMessage(ClaimMachine machine, Job job) {
+        boolean isInPlace = job.offset >= log.status().firstOffset();
+        if (isInPlace && (job.offset >= machine.state().replayedEnd() || foundInPlace.contains(job.offset))) {
+            return true;
+        }
+        if (foundInPlace.size() >= FOUND_MAX) {
+            foundInPlace.clear();
+        }
+        try {
+            boolean exists = missing(List.of(job)).isEmpty();
+            if (exists && isInPlace) {
+                foundInPlace.add(job.offset);
+            }
+            return exists;
+        } catch (KeptlogException unreadable) {
+            // The error is reported when the job is picked.
+            return false;
+        }
     }
 
     /** Returns the error text if the message of any of these jobs is damaged, and otherwise null. */

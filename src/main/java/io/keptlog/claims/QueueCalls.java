@@ -65,6 +65,7 @@ final class QueueCalls {
             } else if (half.passed()) {
                 throw JobFetcher.stillReading();
             }
+            picker.beforeNextTry(deadline);
             executor.letOthersIn();
         }
     }

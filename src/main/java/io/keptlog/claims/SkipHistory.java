@@ -141,7 +141,7 @@ final class SkipHistory {
         return blocks.size() <= blocksMax
                 ? null
                 : new Change.SkipsForgotten(
-                        Iterables.get(blocks.keySet(), blocks.size() - blocksMax - 1) + BLOCK_OFFSETS);
+                        List.copyOf(blocks.keySet()).get(blocks.size() - blocksMax - 1) + BLOCK_OFFSETS);
     }
 
     boolean hasBlocksBefore(long offset) {

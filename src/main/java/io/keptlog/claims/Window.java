@@ -50,6 +50,7 @@ final class Window {
     final BatchHolds holds = new BatchHolds(this);
 
     private final JobPages pages = new JobPages(this::hasManyChainsInTurn);
+    final NameIndex names = new NameIndex(this, pages);
     private final KeyIndex firstOfKey = new KeyIndex();
     private final Order order;
     private long end;
@@ -355,6 +356,7 @@ final class Window {
             update(seen.offset, job -> {
                 job.read = true;
                 job.key = seen.key;
+                job.name = seen.name;
                 job.payloadBytes = seen.payloadBytes;
                 job.batch = job.batch == null ? seen.batch : job.batch;
                 if (job.mark.isUntouched()) {
@@ -372,6 +374,7 @@ final class Window {
                 update(job.offset, same -> {
                     same.read = false;
                     same.key = Job.NO_KEY;
+                    same.name = null;
                     same.payloadBytes = 0;
                     same.phase = Phase.WAITING;
                     same.dueMillis = 0;
@@ -415,17 +418,19 @@ final class Window {
     }
 
     /**
-     * Changes the job at this offset, which must exist, and updates the chain of its key, the {@link KeyLines} and their limits to match.
+     * Changes the job at this offset, which must exist, and updates the chain of its key, the {@link NameIndex}, the {@link KeyLines} and their limits to match.
      */
     void update(long offset, Consumer<Job> change) {
         Job job = pages.edit(offset);
         long chainBefore = chain(job);
         long keyBefore = job.key;
+        JobName nameBefore = NameIndex.nameOf(job);
         FairQueue lineBefore = lines.lineOf(job);
         long runningBefore = lines.limits.runningKey(job);
         count(job, chainBefore, -1);
         boolean wasAlive = job.isAlive();
         change.accept(job);
+        names.update(job, nameBefore);
         holds.changed(job, wasAlive);
         long chainNow = chain(job);
         if (chainNow != chainBefore) {
@@ -471,7 +476,10 @@ final class Window {
             if (job == null || job.offset >= to) {
                 break;
             }
-            if (chain(job) != Job.NO_KEY || lines.lineOf(job) != null || lines.limits.runningKey(job) != Job.NO_KEY) {
+            if (chain(job) != Job.NO_KEY
+                    || job.name != null
+                    || lines.lineOf(job) != null
+                    || lines.limits.runningKey(job) != Job.NO_KEY) {
                 update(job.offset, same -> same.read = false);
             }
             pages.remove(job.offset);
@@ -599,24 +607,27 @@ final class Window {
 
     /** Fills a new window from the pages of a snapshot. */
     void load(List<byte[]> packed, long snapshotEnd) {
+        end = snapshotEnd;
         for (byte[] page : packed) {
             for (Job job : pages.load(page)) {
                 if (job.before == Job.NONE && chain(job) != Job.NO_KEY) {
                     firstOfKey.add(chain(job), job.offset);
                 }
+                names.update(job, null);
             }
+            pages.trim();
         }
-        end = snapshotEnd;
     }
 
     /** Does what {@link #load} does, for pages that were packed while the group had another order. */
     void loadAndChain(List<byte[]> packed, long snapshotEnd) {
+        end = snapshotEnd;
         for (byte[] page : packed) {
             List<Job> jobs = JobCodec.unpack(page);
             jobs.forEach(Window::unlink);
-            List<Job> unused = pages.load(JobCodec.pack(jobs));
+            pages.load(JobCodec.pack(jobs)).forEach(job -> names.update(job, null));
+            pages.trim();
         }
-        end = snapshotEnd;
         all(JobCategory.ALL, 0).filter(job -> chain(job) != Job.NO_KEY).forEach(unchained -> {
             Job job = pages.edit(unchained.offset);
             join(job, chain(job));
@@ -640,6 +651,6 @@ final class Window {
     }
 
     long heapBytes() {
-        return pages.heapBytes() + firstOfKey.heapBytes() + lines.heapBytes() + ahead.heapBytes();
+        return pages.heapBytes() + firstOfKey.heapBytes() + names.heapBytes() + lines.heapBytes() + ahead.heapBytes();
     }
 }

@@ -74,6 +74,7 @@ final class WorkerCalls {
             if (half.passed()) {
                 throw JobFetcher.stillReading();
             }
+            picker.beforeNextTry(deadline);
             executor.letOthersIn();
         }
     }

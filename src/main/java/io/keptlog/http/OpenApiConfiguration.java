@@ -118,6 +118,7 @@ class OpenApiConfiguration {
             "retryJobs",
             "skipJobs",
             "cancelJob",
+            "cancelWaitingJobs",
             "clearLostJobs",
             "startMoveTask",
             "resetConsumerGroup",

@@ -32,7 +32,8 @@ class BatchesTest {
     }
 
     private JobStatus last(long offset, int total) {
-        return node.call(new ClaimCall.FindJob(offset, new ClaimCall.FindJob.Message(null, 10, 0, 0, total), false));
+        return node.call(
+                new ClaimCall.FindJob(offset, new ClaimCall.FindJob.Message(null, 10, 0, 0, total, null), false));
     }
 
     /** Asks as for a job whose message is gone. */

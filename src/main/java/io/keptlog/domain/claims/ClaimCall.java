@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.claims;
 
+import io.keptlog.domain.message.JobOptions;
+import io.keptlog.domain.message.RecordReader;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -207,15 +209,28 @@ public sealed interface ClaimCall<R> {
         /**
          * @param deliverAtMillis the Unix time for which the message is scheduled, or 0
          * @param batchJobs the number of other jobs in its batch; null unless it is a last job
+         * @param skippable whether the job has a name or an expiry; null from a broker before 0.9.0
          */
         public record Message(
                 byte @Nullable [] key,
                 int payloadBytes,
                 long appendMicros,
                 long deliverAtMillis,
-                @Nullable Integer batchJobs) {
+                @Nullable Integer batchJobs,
+                @Nullable Boolean skippable) {
             public Message(byte @Nullable [] key, int payloadBytes, long appendMicros, long deliverAtMillis) {
-                this(key, payloadBytes, appendMicros, deliverAtMillis, null);
+                this(key, payloadBytes, appendMicros, deliverAtMillis, null, null);
+            }
+
+            public static Message of(RecordReader message) {
+                JobOptions options = message.jobOptions();
+                return new Message(
+                        message.key(),
+                        message.payloadLength(),
+                        message.timestampMicros(),
+                        message.deliverAtMillis(),
+                        options.isLast() ? Integer.valueOf(options.batchJobs()) : null,
+                        Skip.canHappenTo(options));
             }
         }
 
@@ -435,6 +450,20 @@ public sealed interface ClaimCall<R> {
         @Override
         public Class<Repeatable> replyType() {
             return Repeatable.class;
+        }
+    }
+
+    /**
+     * Skips the jobs of this task and name that are neither running nor dead. If the reply has a next offset, the group
+     * has not read to the log's end yet, and the call must be repeated. Brokers know this call from the format
+     * {@code MANAGE_JOBS} on.
+     *
+     * @param task null for the jobs that have none
+     */
+    record CancelName(@Nullable String task, String name, boolean dryRun) implements ClaimCall<Decided> {
+        @Override
+        public Class<Decided> replyType() {
+            return Decided.class;
         }
     }
 

@@ -9,6 +9,7 @@ import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobPage.Listed;
 import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.QueueEntry;
+import io.keptlog.domain.claims.Skip;
 import io.keptlog.domain.claims.Worker;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.EventAttributes;
@@ -297,6 +298,11 @@ public final class JobWriter {
     private static void describeFinished(JobDetails.Report report, View view, EventJson json, ReplyBuffer buffer)
             throws IOException {
         json.text("state", report.job().stateName());
+        Skip skip = report.job().status().skip();
+        if (skip != null) {
+            json.text("skip_reason", skip.cause().wireName());
+            buffer.put(skip.survivor() == null ? "" : ",\"gave_way_to\":" + skip.survivor());
+        }
         JobResult result = report.job().status().result();
         if (result != null) {
             buffer.put(result.wasKept() ? ",\"result\":" : ",\"result_gone\":true");

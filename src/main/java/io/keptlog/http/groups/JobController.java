@@ -11,6 +11,8 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.claims.ClaimCall.Decide.Action;
 import io.keptlog.domain.claims.JobState;
+import io.keptlog.domain.message.JobOptions;
+import io.keptlog.domain.message.TaskName;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.edge.ApiPaths;
@@ -173,6 +175,26 @@ public class JobController {
         request.setAttribute(DECISION, "the job is " + job.stateName());
         CallerCheck.current().ifOld();
         replies.one(job, false, response);
+    }
+
+    record WaitingJobs(@Nullable String name, @Nullable String task) {}
+
+    record CancelledReply(long count) {}
+
+    @Operation(hidden = true)
+    @PostMapping("/cancel-waiting")
+    CancelledReply cancelWaitingJobs(HttpServletRequest request, @PathVariable("group_id") String group)
+            throws IOException {
+        GroupName name = name(request, group, AccessControl::cancelJobs);
+        WaitingJobs body = StrictBody.read(request, mapper, WaitingJobs.class, List.of("name", "task"), List::of);
+        Extras.refuseAll(request, NO_PARAMETERS);
+        long count = cancellation.cancelWaiting(
+                name,
+                body.task() == null ? null : TaskName.checked(body.task(), "task"),
+                JobOptions.Name.checked(Objects.requireNonNullElse(body.name(), ""), "name"));
+        request.setAttribute(DECISION, count + " waiting jobs, by name");
+        CallerCheck.current().ifOld();
+        return new CancelledReply(count);
     }
 
     record ClearedReply(@Schema(description = "The lost messages that were counted until now.") long count) {}

@@ -10,6 +10,7 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.EndedOffsets;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobStatus;
+import io.keptlog.domain.claims.Skip;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.service.groups.ClaimService.Group;
@@ -23,7 +24,9 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.PriorityQueue;
+import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -124,6 +127,8 @@ public final class EndedJobs {
         private long toOffset;
         private int batch;
         private long historyMillis;
+        private Map<Long, Skip> skips = Map.of();
+        private Set<Long> maybeSkipped = Set.of();
 
         /** The append time of the previous candidate. It is used for the next one if that one's message is gone. */
         private long micros;
@@ -169,6 +174,8 @@ public final class EndedJobs {
                     log.spec(), group.entry(), new ClaimCall.ListEnded(filter.end, fromOffset, toOffset, batch));
             batch = Math.min(JobService.JOBS_MAX, 2 * batch);
             historyMillis = found.historyMillis();
+            skips = Objects.requireNonNullElse(found.skips(), Map.of());
+            maybeSkipped = Objects.requireNonNullElse(found.maybeSkipped(), Set.of());
             toOffset = found.searchedFrom();
             boolean isEmpty = found.offsets().length == 0;
             if (isEmpty && toOffset <= fromOffset) {
@@ -204,12 +211,17 @@ public final class EndedJobs {
             LongComputation.awaitTimeSlice();
             return message.isFor(group.entry().id())
                     && !beforeStart.test(message)
+                    && !(maybeSkipped.contains(message.offset()) && Skip.canHappenTo(message.jobOptions()))
                     && (filter.key == null || Arrays.equals(filter.key, message.key()))
                     && filter.search.matches(message);
         }
 
         FoundJob job(long offset) {
-            return lookup.job(group, log, offset, new JobStatus(null, filter.end, false, historyMillis));
+            return lookup.job(
+                    group,
+                    log,
+                    offset,
+                    new JobStatus(null, filter.end, false, historyMillis).withSkip(skips.get(offset)));
         }
     }
 }

@@ -210,14 +210,7 @@ public final class JobLookup {
                 } else if (!message.isFor(group.entry().id())) {
                     one.answer = Answer.no(offset, "was addressed to another group of this topic");
                 } else {
-                    one.message = new ClaimCall.FindJob.Message(
-                            message.key(),
-                            message.payloadLength(),
-                            message.timestampMicros(),
-                            message.deliverAtMillis(),
-                            message.jobOptions().isLast()
-                                    ? Integer.valueOf(message.jobOptions().batchJobs())
-                                    : null);
+                    one.message = ClaimCall.FindJob.Message.of(message);
                     one.isBeforeStart = beforeStart.test(message);
                 }
             }

@@ -100,6 +100,7 @@ public final class JobDetails {
         var endings = new HashMap<String, Map<EndingLog.Job, EndingLog.Detail>>();
         jobs.stream()
                 .filter(job -> job.status().end() != null && job.status().end() != JobEnd.FINISHED)
+                .filter(job -> job.status().skip() == null)
                 .collect(Collectors.groupingBy(
                         job -> groupOf(job).fileName(), Collectors.mapping(JobDetails::idOf, Collectors.toList())))
                 .forEach((group, ended) -> endings.put(

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.claims.StepExecutor.Caller;
+import io.keptlog.claims.StepExecutor.Step;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Decided;
+import io.keptlog.storage.PartitionLog;
+import java.util.Objects;
+import java.util.function.Predicate;
+
+/** Carries out a {@link ClaimCall.CancelName} for a group in one partition. Thread-safe. */
+final class NameCancellation {
+    private final PartitionLog log;
+    private final StepExecutor executor;
+    private final OperatorCalls operators;
+    private final JobLimiter limiter;
+    private final LongPolls polls;
+
+    NameCancellation(
+            PartitionLog log, StepExecutor executor, OperatorCalls operators, JobLimiter limiter, LongPolls polls) {
+        this.log = log;
+        this.executor = executor;
+        this.operators = operators;
+        this.limiter = limiter;
+        this.polls = polls;
+    }
+
+    Decided cancel(ClaimCall.CancelName call, Deadline deadline) {
+        Caller caller = call.dryRun() ? Caller.READ_ONLY : Caller.SERVER;
+        long end = log.status().visibleEnd();
+        Predicate<ClaimMachine> isBehind = machine -> machine.intake.nextOffset() < end;
+        boolean more = operators.refresh(caller, deadline, isBehind);
+        Step<Decided> step = executor.step(caller, deadline, machine -> {
+            if (more) {
+                return new Decided(0, machine.intake.nextOffset(), null);
+            }
+            String limit = isBehind.test(machine)
+                    ? Objects.requireNonNullElse(limiter.reason(machine), "Its newest messages cannot be read now.")
+                    : null;
+            return new Decided(machine.names.cancel(JobName.id(call.task(), call.name()), call.dryRun()), null, limit);
+        });
+        if (!call.dryRun()) {
+            polls.wakeAll();
+            executor.await(step, deadline);
+        }
+        return step.result();
+    }
+}
