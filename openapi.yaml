@@ -4348,6 +4348,100 @@ paths:
       summary: Cancel many jobs
       tags:
       - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/cancel-waiting:
+    post:
+      description: "Needs poll_messages or manage_jobs. The jobs that were sent with\
+        \ this task, and with this name as unique or replace, end as skipped. Running\
+        \ jobs and dead letters stay as they are. It is safe to repeat."
+      operationId: cancelWaitingJobs
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              example:
+                name: doc-7
+                task: reindex
+              properties:
+                name:
+                  type: string
+                  maxLength: 255
+                  minLength: 1
+                task:
+                  type: string
+                  description: "The whole name of the task. Without it, the call means\
+                    \ the jobs that have no task."
+              required:
+              - name
+        description: JSON whatever its content type says.
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  count:
+                    type: integer
+                    format: int64
+                    description: The jobs that this call has cancelled.
+                required:
+                - count
+          description: The decision is stored as the topic's consumer_offset_durability
+            says.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Cancel the waiting jobs of a name
+      tags:
+      - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/clear-lost:
     post:
       description: "Needs manage_topic. Call it when you have dealt with a loss, to\
@@ -7644,6 +7738,23 @@ paths:
         required: true
         schema:
           type: string
+      - description: Only the schedules of exactly this task.
+        in: query
+        name: task
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
+      - description: "Only the schedules of these declarers, with commas between them:\
+          \ code, file, runtime or none."
+        in: query
+        name: declared_by
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
       responses:
         "200":
           content:
@@ -7811,6 +7922,23 @@ paths:
         required: true
         schema:
           type: string
+      - description: "With runtime, the call is refused if the schedule belongs to\
+          \ code, to a file or to another task."
+        in: query
+        name: declared_by
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
+      - description: "The schedule's task, for declared_by."
+        in: query
+        name: task
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
       responses:
         "204":
           description: No Content
@@ -9562,6 +9690,35 @@ components:
     Claim:
       type: object
       properties:
+        batches:
+          type: array
+          description: "Only if the claim has last jobs, and one for each."
+          items:
+            type: object
+            properties:
+              failed:
+                type: integer
+                format: int32
+                description: "How many of them are dead letters, or have ended without\
+                  \ being done. The rest are done."
+              from_offset:
+                type: integer
+                format: int64
+                description: The other jobs of the batch have the offsets from here
+                  up to the last job.
+              offset:
+                type: integer
+                format: int64
+                description: The offset of the last job.
+              total:
+                type: integer
+                format: int32
+                description: The number of other jobs.
+            required:
+            - failed
+            - from_offset
+            - offset
+            - total
         claim_id:
           type: string
         events:
@@ -11547,6 +11704,38 @@ components:
             type: string
             description: "That of the worker that has acknowledged the job. Only for\
               \ its own user, and with read_servers."
+          batch:
+            type: object
+            description: "Counts the other jobs of a last job's batch. Not in lists,\
+              \ and absent for a finished last job once its group has forgotten some\
+              \ of their ends."
+            properties:
+              done:
+                type: integer
+                format: int32
+              failed:
+                type: integer
+                format: int32
+                description: "Dead letters, and jobs that have ended without being\
+                  \ done."
+              from_offset:
+                type: integer
+                format: int64
+                description: The other jobs have the offsets from here up to the last
+                  job.
+              open:
+                type: integer
+                format: int32
+                description: The jobs for which the last job waits.
+              total:
+                type: integer
+                format: int32
+            required:
+            - done
+            - failed
+            - from_offset
+            - open
+            - total
           cancelled:
             type: boolean
             description: "Only if true: the running job is cancelled."
@@ -11565,6 +11754,11 @@ components:
             description: "The releases that had a detail, newest first. Not in lists."
             items:
               $ref: "#/components/schemas/JobFailure"
+          gave_way_to:
+            type: integer
+            format: int64
+            description: "The offset of the job, in the same partition, to which this\
+              \ job gave way. It is kept for the last 10,000 such jobs."
           group:
             type: string
             description: The name of the job's group.
@@ -11575,7 +11769,8 @@ components:
             type: integer
             format: int64
             description: "The offset of the dead or retrying job, in the same partition,\
-              \ that a held job waits for."
+              \ that a held job waits for. A last job that waits for its batch has\
+              \ it only if a dead letter holds open jobs of that batch."
           lease_expired:
             type: boolean
             description: "Only if true: the job last failed because its lease ran\
@@ -11603,6 +11798,13 @@ components:
             type: boolean
             description: "Only if true: the job's result may have expired or been\
               \ dropped. Not in lists and searches."
+          skip_reason:
+            type: string
+            description: "Only for a job that the server itself has skipped: it gave\
+              \ way to a job of the same name, or it expired before it began."
+            enum:
+            - gave_way
+            - expired
           source_lease_expired:
             type: boolean
             description: "Only if true: the headers of this dead letter say that its\
@@ -12946,8 +13148,8 @@ components:
           type:
           - string
           - "null"
-          description: "Who has last declared it: file or code. It is null if neither\
-            \ has."
+          description: "Who has last declared it: file, code or runtime. It is null\
+            \ if none has."
         dropped:
           type: boolean
           description: Whether it is paused only because its declarer has dropped
@@ -13116,10 +13318,12 @@ components:
           type:
           - string
           - "null"
-          description: "Says that a worker's code declares the schedule, which lifts\
-            \ the pause of a dropped one."
+          description: "Says that a worker's code declares the schedule, or that an\
+            \ application sets it at run time. Neither can change a schedule of the\
+            \ other."
           enum:
           - code
+          - runtime
         every:
           type:
           - string

@@ -1030,6 +1030,17 @@ components:
         last_reasons: {type: object, additionalProperties: {type: string}, description: "Only from POST …/work. It has, by offset, the reason with which a job last came back."}
         lease_expired: {type: boolean, description: "Only if true: the one message of this claim comes alone, because a lease on it has run out."}
         last_delivery: {type: boolean, description: "Only if true, or with lease_expired: whether a message of this claim has reached max_deliveries."}
+        batches:
+          type: array
+          description: Only if the claim has last jobs, and one for each.
+          items:
+            type: object
+            required: [offset, from_offset, total, failed]
+            properties:
+              offset: {type: integer, format: int64, description: The offset of the last job.}
+              from_offset: {type: integer, format: int64, description: "The other jobs of the batch have the offsets from here up to the last job."}
+              total: {type: integer, format: int32, description: The number of other jobs.}
+              failed: {type: integer, format: int32, description: "How many of them are dead letters, or have ended without being done. The rest are done."}
         events: {type: array, items: {$ref: "#/components/schemas/Event"}}
         gaps: {type: array, items: {$ref: "#/components/schemas/EventGap"}}
     JobState: {type: string, enum: [running, retrying, scheduled, held, dead, ready]}
@@ -1078,7 +1089,17 @@ components:
             reason: {type: string, description: Why it last failed.}
             lease_expired: {type: boolean, description: "Only if true: the job last failed because its lease ran out."}
             source_lease_expired: {type: boolean, description: "Only if true: the headers of this dead letter say that its lease ran out in its source."}
-            held_by: {type: integer, format: int64, description: "The offset of the dead or retrying job, in the same partition, that a held job waits for."}
+            held_by: {type: integer, format: int64, description: "The offset of the dead or retrying job, in the same partition, that a held job waits for. A last job that waits for its batch has it only if a dead letter holds open jobs of that batch."}
+            batch:
+              type: object
+              description: "Counts the other jobs of a last job's batch. Not in lists, and absent for a finished last job once its group has forgotten some of their ends."
+              required: [from_offset, total, done, failed, open]
+              properties:
+                from_offset: {type: integer, format: int64, description: "The other jobs have the offsets from here up to the last job."}
+                total: {type: integer, format: int32}
+                done: {type: integer, format: int32}
+                failed: {type: integer, format: int32, description: "Dead letters, and jobs that have ended without being done."}
+                open: {type: integer, format: int32, description: The jobs for which the last job waits.}
             skip_reason: {type: string, enum: [gave_way, expired], description: "Only for a job that the server itself has skipped: it gave way to a job of the same name, or it expired before it began."}
             gave_way_to: {type: integer, format: int64, description: "The offset of the job, in the same partition, to which this job gave way. It is kept for the last 10,000 such jobs."}
             started: {type: string, format: date-time, description: "When a running job was handed out. Absent if that was before a restart or a failover."}

@@ -74,7 +74,7 @@ public enum Warning {
     PROGRESS_NOT_KEPT(
             "The lease was extended, but some progress was not kept: it has more than 1 KiB, its message is not part of the claim, or the group's memory for progress is full."),
     JOBS_HELD(
-            "A retry chose held jobs, which cannot pass the earlier job of their key. Retry or skip that one, and they follow."),
+            "A retry chose held jobs, which cannot pass the earlier job of their key. Retry or skip that one, and they follow. A last job follows the open jobs of its batch."),
     GROUP_PAUSED("Jobs were retried in a paused group. They come when the group is resumed.");
 
     /** Together they stay well below the 4 KiB that nginx allows for the head of a response. */
