@@ -91,7 +91,7 @@ final class Cancellations {
         }
     }
 
-    private static void mayBeSkipped(Job job) {
+    static void mayBeSkipped(Job job) {
         job.decided = true;
         job.mayBeCancelled = true;
         job.mayEndAs(Balance.End.SKIPPED);

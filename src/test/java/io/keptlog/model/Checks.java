@@ -163,6 +163,7 @@ final class Checks {
                 Workers.work(group, null);
             }
             if (groups.stream().allMatch(group -> count(group) == 0)) {
+                groups.forEach(Names::requireAllHaveRun);
                 model.topics().forEach(Topic::read);
                 groups.forEach(group -> States.check(group, new Dice(model.swarm.seed())));
                 return;

@@ -76,6 +76,7 @@ interface Delivery {
         Model model = group.topic.model;
         if (model.api.hangsUp && !model.isTroubled()) {
             group.jobs().forEach(job -> job.unsent++);
+            group.jobs().forEach(job -> job.names.mayBeClaimed());
         } else if (model.api.hangsUp || Api.isInDoubt(reply)) {
             group.jobs().forEach(Job::mayBeDelivered);
         }

@@ -25,6 +25,7 @@ final class Job {
 
     final Copies copies = new Copies(this);
     final Results results = new Results(this);
+    final Names names = new Names(this);
 
     /** The jobs whose letter it may ever have been. */
     final Set<Job> sources = new LinkedHashSet<>();
@@ -147,6 +148,7 @@ final class Job {
         if (message.stored && group.protects) {
             owe(true);
         }
+        names.sent();
     }
 
     /** @param durably whether a power cut cannot undo the call that brought it back */
@@ -275,6 +277,17 @@ final class Job {
 
     /** It may be finished here, but that does not end the job of which it is the letter. */
     void mayBeTakenBack() {
+        names.mayEndWithoutARun();
+        doubt();
+    }
+
+    /** Another job of its name may run in its place. */
+    void mayGiveWay() {
+        mayEndAs(Balance.End.SKIPPED);
+        doubt();
+    }
+
+    private void doubt() {
         doubts++;
         awaitsCopy = false;
         if (isOwed()) {
@@ -312,6 +325,7 @@ final class Job {
             state = State.IN_DOUBT;
             review();
         }
+        names.mayBeReadAgain();
     }
 
     /** Its dead letter queue has lost the letter or its end, perhaps before this group learnt of that end. */
@@ -325,6 +339,7 @@ final class Job {
 
     void mayBeLost() {
         mayBeLost = true;
+        names.mayEndWithoutARun();
     }
 
     void mayEndAs(Balance.End end) {
@@ -360,6 +375,7 @@ final class Job {
 
     /** The group has been moved. It begins a new balance, and may have left its letter to the queue that has it. */
     void mayBeMoved() {
+        names.mayBeReadAgain();
         results.mayRunAgain();
         forgetDeliveries();
         endLease();
@@ -427,6 +443,7 @@ final class Job {
     }
 
     void mayBeDelivered() {
+        names.mayBeClaimed();
         if (!isFinished()) {
             copies.delivered();
             deliveries++;
@@ -449,6 +466,7 @@ final class Job {
         if (open() == 1 && ownAppends == 0 && message.origins.size() == 1) {
             message.origins.forEach(origin -> origin.copies.copyDelivered());
         }
+        names.delivered();
         owe(false);
         mayBeDelivered();
         Rule.ONLY_DELIVERIES_COUNT.require(
@@ -494,8 +512,9 @@ final class Job {
         review();
     }
 
-    /** Allows what the options let the server do with a dead letter. */
+    /** Allows what its name lets the server do, and what the options let it do with a dead letter. */
     private void review() {
+        names.review();
         mayBeDead |= deliveries >= group.maxDeliveries();
         if (isFinished() || !mayBeDead) {
             return;
@@ -525,9 +544,11 @@ final class Job {
         forgetDeliveries();
         endLease();
         deliveries += unsent;
+        names.mayBeReadAgain();
         if (!synced || !message.synced) {
             mayLeaveTheBalance();
-            mayBeTakenBack();
+            names.mayBeCutOff();
+            doubt();
         }
         if (!endsAreSynced) {
             countsAsDone = false;

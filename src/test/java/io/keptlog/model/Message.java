@@ -44,6 +44,9 @@ final class Message {
     @Nullable
     String task;
 
+    /** The name of its job, if it has one. */
+    Names.@Nullable Name jobName;
+
     /** The other messages of its batch, if it is a last job. */
     List<Message> batch = List.of();
 

@@ -12,6 +12,7 @@ import java.util.function.BiConsumer;
 enum Operation {
     SEND_EVENTS(1, 5, Sends::events, "sendEvents"),
     SEND_BATCH(3, 3, Batches::send),
+    SEND_NAMED(3, 5, Names::send),
     SEND_MESSAGE(3, 2, Sends::message, "sendMessages"),
     SEND_TO_INBOX(4, 2, Sends::toInbox, "createInbox", "postToInbox", "putToInbox", "deleteInbox"),
     SEND_TO_QUEUE(1, 3, Sends::toQueue, "SendMessage", "SendMessageBatch"),
@@ -45,6 +46,7 @@ enum Operation {
     SKIP_BACKLOG(4, 1, Decisions::skipBacklog),
     CANCEL(3, 3, Cancellations::cancel, "cancelJob", "cancelJobs"),
     LOOK_UP(3, 2, Lookups::lookUp, "lookUpJobs"),
+    CANCEL_NAME(3, 1, Names::cancel, "cancelWaitingJobs"),
     CLEAR_LOST(6, 1, Decisions::clearLost, "clearLostJobs"),
     MOVE_TASK(
             2,

@@ -21,6 +21,8 @@ enum Rule {
     RESULT_IS_THE_JOBS_OWN(
             "A job that is done shows the result of the acknowledgement that finished it, and no other, for its result_expiry and also beyond retention."),
     CANCELLED_STAYS_AWAY("A cancelled job is never handed out again, unless its group is reset."),
+    RUN_FOLLOWS_SEND("A job of each name begins after that name's last send, unless somebody cancels it."),
+    MANY_SENDS_ONE_RUN("On a healthy server, the sends of a name that come before a claim give one run."),
     LAST_JOB_FOLLOWS("A last job waits until the other jobs of its batch have ended or are dead, and no longer."),
     STUCK_NEEDS_ATTENTION("What is stuck needs attention, and nothing else does."),
     ACCESS_FOLLOWS_IDENTITY(

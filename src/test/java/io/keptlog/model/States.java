@@ -107,6 +107,7 @@ final class States {
                 "%s has another task or id than its sender knows: %s",
                 job,
                 shown);
+        job.names.requireReason(shown);
         if (!ENDS.contains(state) && !state.equals(UNKNOWN)) {
             job.listed(shown);
             return;

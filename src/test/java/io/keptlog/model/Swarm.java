@@ -69,8 +69,8 @@ record Swarm(long seed, boolean simulated, boolean random) {
         if (!simulated) {
             // A cluster gets only a few histories, and each must try a broker that was cut off.
             operations.addAll(List.of(Operation.REVOKE, Operation.CHANGE_UNHEARD, Operation.RENAME_TOPIC));
-            // Each also has a batch, which the later steps take through their failovers.
-            operations.add(Operation.SEND_BATCH);
+            // Each also has a batch and jobs with names, which the later steps take through their failovers.
+            operations.addAll(List.of(Operation.SEND_BATCH, Operation.SEND_NAMED, Operation.SEND_NAMED));
         }
         var random = new SplittableRandom(seed);
         random.ints(10 + random.nextInt(simulated ? 70 : 30), 0, weighted.size())

@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.model;
+
+import io.keptlog.system.harness.Reply;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+
+/**
+ * The promises about one job that has a name. A job that may give way is no longer owed itself, but its send is still
+ * owed a run of some job of that name.
+ */
+final class Names {
+    record Name(String text, boolean replaces) {}
+
+    private final Job job;
+
+    /** A job of its name must still begin. */
+    private boolean awaitsRun;
+
+    /** A claim has had the job, and nothing can have made the group forget that. */
+    private boolean claimed;
+
+    /** A claim may have had the job at some time. */
+    private boolean mayBeClaimed;
+
+    private boolean mayHaveGivenWay;
+
+    /** An older job of its name has begun since it was sent, so it must not run. */
+    private boolean hasGivenWay;
+
+    Names(Job job) {
+        this.job = job;
+    }
+
+    /** Sends a few jobs of two names, in one request or in several. */
+    static void send(Model model, Dice dice) {
+        Topic topic = dice.pick(model.topics());
+        for (int requests = 1 + dice.below(3); requests > 0; requests--) {
+            String task = task(dice);
+            String key = dice.oneIn(4) ? "c" : null;
+            // Keys may lead to different partitions, and a receipt for several of them would not tell the offsets.
+            String text = text(dice);
+            var messages = new ArrayList<Message>();
+            var events = new ArrayList<Map<String, String>>();
+            for (int left = 1 + dice.below(2); left > 0; left--) {
+                int delay = Sends.delaySeconds(model, dice);
+                Message message = Sends.create(topic, Objects.requireNonNullElse(key, text), delay, false);
+                message.task = task;
+                message.jobName = new Name(text, dice.oneIn(2));
+                var event = new TreeMap<>(
+                        Map.of("text", message.payload, message.jobName.replaces ? "replace" : "unique", text));
+                if (delay > 0) {
+                    event.put("deliver_after", delay + "s");
+                }
+                messages.add(message);
+                events.add(event);
+            }
+            boolean persisted = dice.oneIn(3);
+            var headers = new ArrayList<>(List.of("Content-Type", "application/vnd.keptlog.events+json"));
+            headers.addAll(persisted ? List.of("Keptlog-Durability", "persisted") : List.of());
+            String query = (task == null ? "" : "&task=" + task) + (key == null ? "" : "&key=" + key);
+            Reply reply = model.api
+                    .http(
+                            "POST",
+                            topic.path + "/events" + query.replaceFirst("&", "?"),
+                            Map.of("events", events),
+                            headers.toArray(String[]::new))
+                    .once();
+            Sends.record(messages, reply, persisted);
+        }
+    }
+
+    private static String text(Dice dice) {
+        return dice.of("a", "a", "b");
+    }
+
+    private static @Nullable String task(Dice dice) {
+        return dice.oneIn(5) ? "reindex" : null;
+    }
+
+    static void cancel(Model model, Dice dice) {
+        Group group = dice.pick(model.groups());
+        Job any = dice.pick(group.jobs().filter(one -> one.message.jobName != null));
+        var body = new TreeMap<>(Map.of("name", any.message.jobName.text));
+        if (any.message.task != null) {
+            body.put("task", any.message.task);
+        }
+        Reply reply = model.api
+                .http("POST", group.path + "/jobs/cancel-waiting", body)
+                .once(model.swarm.has("small thresholds") ? new int[] {503} : new int[0]);
+        List<Job> notRunning = any.names
+                .namesakes()
+                .filter(one -> !one.names.isOriginal() || one.delivery == null || !one.delivery.holds(one))
+                .toList();
+        List<Job> waiting = notRunning.stream()
+                .filter(one -> Api.isDone(reply) && one.names.isWaiting())
+                .toList();
+        for (Job one : notRunning) {
+            boolean wasOwed = one.isOwed();
+            Cancellations.mayBeSkipped(one);
+            if (waiting.contains(one)) {
+                one.finish(group.syncsAnswers());
+                one.skipped = wasOwed;
+            }
+        }
+    }
+
+    /** Returns the jobs with this task and name in the order of their sends, including this one. */
+    private Stream<Job> namesakes() {
+        Message message = job.message;
+        return message.jobName == null
+                ? Stream.empty()
+                : job.group
+                        .jobs()
+                        .filter(other -> other.message.jobName != null
+                                && other.message.jobName.text.equals(message.jobName.text)
+                                && Objects.equals(other.message.task, message.task));
+    }
+
+    /** A copy of the message has no name. */
+    private boolean isOriginal() {
+        return !job.message.copy && job.appends() == 1 && job.message.addressedAppends == 0;
+    }
+
+    private boolean isUntouched() {
+        return !mayBeClaimed && !job.decided && !job.mayBeLost && job.message.stored && isOriginal();
+    }
+
+    /** Returns whether the job certainly waits for its first run, unless it has given way. */
+    private boolean isWaiting() {
+        return awaitsRun && isUntouched();
+    }
+
+    void sent() {
+        awaitsRun = job.message.jobName != null && job.isOwed();
+        review();
+    }
+
+    /** Allows the jobs of this name to give way where the rules let them. */
+    void review() {
+        List<Job> all = namesakes().toList();
+        for (int i = 0; i < all.size(); i++) {
+            for (int k = 0; k < all.size(); k++) {
+                Job one = all.get(i);
+                Job other = all.get(k);
+                // A send without a receipt may have been stored late.
+                boolean isOrdered = one.message.stored && other.message.stored;
+                boolean isReplaced = (k > i || !isOrdered) && other.message.jobName.replaces;
+                boolean isDuplicate = (k < i || !isOrdered)
+                        && !one.message.jobName.replaces
+                        && !other.names.claimed
+                        && !other.isFinished();
+                if (k != i && !one.names.claimed && !one.isFinished() && (isReplaced || isDuplicate)) {
+                    one.names.mayHaveGivenWay = true;
+                    one.mayGiveWay();
+                }
+            }
+        }
+    }
+
+    void mayBeClaimed() {
+        mayBeClaimed = true;
+    }
+
+    /** Checks a job that has just been handed out. */
+    void delivered() {
+        Rule.MANY_SENDS_ONE_RUN.require(!hasGivenWay || !isOriginal(), "%s runs although an older job has", job);
+        Model model = job.group.topic.model;
+        if (isUntouched() && !model.disturbed && !model.shortOfMemory && !model.swarm.has("small thresholds")) {
+            namesakes()
+                    .filter(later -> later.names.isWaiting()
+                            && later.message.partition == job.message.partition
+                            && later.message.offset > job.message.offset)
+                    .forEach(this::requireDecided);
+        }
+        claimed = isOriginal();
+        namesakes().forEach(other -> other.names.awaitsRun = false);
+    }
+
+    private void requireDecided(Job later) {
+        Rule.MANY_SENDS_ONE_RUN.require(!later.message.jobName.replaces, "%s runs although %s replaces it", job, later);
+        later.names.hasGivenWay = !job.message.mayHaveTime && job.longestDelayMillis == 0;
+    }
+
+    /** Something may end the job without a run, which also ends the sends that have given way to it. */
+    void mayEndWithoutARun() {
+        if (!claimed) {
+            namesakes().forEach(other -> other.names.awaitsRun = false);
+        }
+    }
+
+    /** A power cut excuses only the sends that it may have taken. */
+    void mayBeCutOff() {
+        awaitsRun = false;
+    }
+
+    /** The group may have forgotten what it did with the job. */
+    void mayBeReadAgain() {
+        claimed = false;
+        hasGivenWay = false;
+        review();
+    }
+
+    void requireReason(JsonNode shown) {
+        Rule.STATE_IS_NO_GUESS.require(
+                mayHaveGivenWay || !shown.path("skip_reason").asString("").equals("gave_way"),
+                "%s cannot have given way",
+                job);
+    }
+
+    /** Call this when the group has no job left. */
+    static void requireAllHaveRun(Group group) {
+        List<Job> missing = group.jobs().filter(one -> one.names.awaitsRun).toList();
+        Rule.RUN_FOLLOWS_SEND.require(missing.isEmpty(), "no job of their name has begun after %s", missing);
+    }
+}
