@@ -56,6 +56,7 @@ final class ClaimMachine {
     final JobDecisions decisions;
     final QueueRules queue;
     final NameRules names;
+    final JobExpiry expiry;
     final CrashGuard guard;
     final ProgressTable progress = new ProgressTable();
 
@@ -85,6 +86,7 @@ final class ClaimMachine {
         this.decisions = new JobDecisions(state, changes, transitions, ends, this::options);
         this.queue = new QueueRules(state, changes, transitions, ends, random);
         this.names = new NameRules(state, ends);
+        this.expiry = new JobExpiry(window, changes, ends);
         this.guard = new CrashGuard(state, changes, bootId, now);
         this.options = options;
         this.random = random;
@@ -127,7 +129,7 @@ final class ClaimMachine {
     }
 
     /**
-     * Sets the machine's time, wakes the jobs that have become due, and ends the claims whose lease has run out. The
+     * Sets the machine's time, wakes the jobs that have become due, skips expired jobs, and ends the claims whose lease has run out. The
      * jobs of those claims are ready again at once unless they have used up their deliveries, and each is then handed
      * out in a claim of its own.
      */
@@ -155,6 +157,7 @@ final class ClaimMachine {
                 claim = state.claims.expired(now.millis())) {
             expire(claim);
         }
+        expiry.sweep();
         state.claims.forgetOld(now.millis());
         progress.forgetStopped(window);
         queue.reviveIfUnlimited(options);

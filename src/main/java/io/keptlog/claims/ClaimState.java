@@ -374,6 +374,10 @@ final class ClaimState {
                     job.alone = to.alone();
                     job.mark = to.mark();
                     job.reason = to.reason();
+                    if (to.deliveries() > 0 && !to.phase().isRunning()) {
+                        // The job has begun, and that must still be known when an operator resets its deliveries.
+                        job.expiresMillis = 0;
+                    }
                 });
             }
         }

@@ -203,9 +203,14 @@ final class HistoryCalls {
     }
 
     long[] awaitEnds(ClaimCall.AwaitEnds call, Deadline deadline) {
-        Function<ClaimMachine, long[]> ended = machine -> Arrays.stream(call.offsets())
-                .filter(offset -> isEndedOrDead(machine.state(), offset))
-                .toArray();
+        long last = Arrays.stream(call.offsets()).max().orElse(-1);
+        Function<ClaimMachine, long[]> ended = machine -> {
+            // A job can expire or give way while no worker makes the group read it.
+            operators.readTowards(machine, last);
+            return Arrays.stream(call.offsets())
+                    .filter(offset -> isEndedOrDead(machine.state(), offset))
+                    .toArray();
+        };
         return executor.endWatch.await(
                 call.offsets(), call.waiter(), Deadline.inMillis(call.waitMillis()), () -> executor.step(
                                 Caller.READ_ONLY, deadline, ended)

@@ -49,6 +49,8 @@ final class Job {
      * retried the job. It is 0 if none of these applies.
      */
     long dueMillis;
+    /** The Unix time from which the job must not begin. It is 0 if there is none, or once a delivery has counted. */
+    long expiresMillis;
     /** The id of the user who received the job through SQS. It is valid only in the phase {@link Phase#RECEIVED}. */
     int userId;
 
@@ -126,6 +128,11 @@ final class Job {
      */
     boolean isFailing() {
         return deliveries >= FAILING_DELIVERIES || reason.is(Reason.Cause.UNSENT);
+    }
+
+    /** Returns whether the job is skipped at {@link #expiresMillis}. Every running job has a delivery. */
+    boolean canExpire() {
+        return expiresMillis != 0 && deliveries == 0;
     }
 
     boolean isUntried() {

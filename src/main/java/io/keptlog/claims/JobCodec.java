@@ -38,6 +38,7 @@ import java.util.Map;
  * returned   the time at which the job returned from its dead letter topic
  * name       present with bit 14 of the flags: four times the number of leading bytes that the id of the
  *            {@link JobName} shares with the previous one, plus 1 if it replaces and 2 if it can expire; then the rest
+ * expires    present with bit 15 of the flags: the time from which the job must not begin, as a difference
  * batch      of a last job: the number of the other jobs, the number of runs of their ends, and each run; see {@link Batch}
  * </pre>
  */
@@ -56,6 +57,7 @@ final class JobCodec {
     private static final int OWNER = 1 << 12;
     private static final int RETURNED = 1 << 13;
     private static final int NAME = 1 << 14;
+    private static final int EXPIRES = 1 << 15;
     private static final int BATCH = 1 << 16;
     private static final int BUFFER_BYTES = 1 << 10;
     private static final int USUAL_JOB_BYTES = 24;
@@ -65,6 +67,7 @@ final class JobCodec {
     private final List<DeadLetterCopy.Partition> places = new ArrayList<>();
     private Job previous = new Job(0);
     private long dueMillis;
+    private long expiresMillis;
     private long copyOffset;
     private ByteString nameId = ByteString.EMPTY;
 
@@ -120,6 +123,7 @@ final class JobCodec {
                 | (job.returnedMillis != 0 ? RETURNED : 0)
                 | (job.batch != null ? BATCH : 0)
                 | (job.name != null ? NAME : 0)
+                | (job.expiresMillis != 0 ? EXPIRES : 0)
                 | (job.alone ? ALONE : 0)
                 | (job.read ? 0 : UNREAD);
     }
@@ -169,6 +173,10 @@ final class JobCodec {
             job.name.write(out, nameId);
             nameId = job.name.id();
         }
+        if (job.expiresMillis != 0) {
+            out.writeSInt64NoTag(job.expiresMillis - expiresMillis);
+            expiresMillis = job.expiresMillis;
+        }
         if (job.batch != null) {
             job.batch.write(out);
         }
@@ -217,6 +225,10 @@ final class JobCodec {
         if ((flags & NAME) != 0) {
             job.name = JobName.read(in, nameId);
             nameId = job.name.id();
+        }
+        if ((flags & EXPIRES) != 0) {
+            expiresMillis += in.readSInt64();
+            job.expiresMillis = expiresMillis;
         }
         job.batch = (flags & BATCH) != 0 ? Batch.read(in) : null;
         previous = job;

@@ -160,13 +160,14 @@ final class JobFetcher {
     }
 
     /**
-     * Picks only jobs whose messages can be read. Returns null if the time ran out while it was dealing with jobs whose
-     * messages are missing or damaged.
+     * Picks only jobs that have not expired, and whose messages can be read. Returns null if the time ran out while it
+     * was dealing with other jobs.
      */
     private Window.@Nullable Pick pickReadable(
             ClaimMachine machine, Window.PickRequest wanted, Set<Long> readable, Deadline timeSlice) {
         Window.Pick pick = machine.pick(wanted);
-        while (!payloads.check(machine, pick.jobs(), readable, gap -> logLoss(machine.intake.gone(gap), gap))) {
+        while (machine.expiry.skipAmong(pick.jobs())
+                || !payloads.check(machine, pick.jobs(), readable, gap -> logLoss(machine.intake.gone(gap), gap))) {
             if (timeSlice.passed()) {
                 return null;
             }
@@ -264,6 +265,7 @@ final class JobFetcher {
         machine.intake.pass(
                 found.beforeStart.build().toArray(),
                 found.forOtherGroups.build().toArray());
+        machine.expiry.skip(found.expired.build().toArray());
         machine.intake.add(found.jobs);
         if (lost > 0 && !searchesCarryLog(machine, first)) {
             machine.ends.countUnlisted(lost, JobEnds.Cause.LOST);
@@ -311,6 +313,7 @@ final class JobFetcher {
         private final List<Job> jobs = new ArrayList<>();
         private final LongStream.Builder beforeStart = LongStream.builder();
         private final LongStream.Builder forOtherGroups = LongStream.builder();
+        private final LongStream.Builder expired = LongStream.builder();
         private long next;
 
         Found(ClaimMachine machine, long fromOffset) {
@@ -368,10 +371,18 @@ final class JobFetcher {
                     message.payloadLength(),
                     TimeUnit.MICROSECONDS.toMillis(message.timestampMicros()),
                     deliverAtMillis);
-            if (job != null) {
-                JobOptions options = message.jobOptions();
+            if (job == null) {
+                return;
+            }
+            JobOptions options = message.jobOptions();
+            if (options.expires()) {
+                job.expiresMillis = machine.intake.expiresMillis(job, message, options.expiresMillis());
+            }
+            if (machine.expiry.isExpired(job)) {
+                expired.add(job.offset);
+            } else {
                 job.batch = options.isLast() ? Batch.ofSize(options.batchJobs()) : null;
-                job.name = JobName.of(message);
+                job.name = options.name() == null ? null : JobName.of(message);
                 jobs.add(job);
             }
         }

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import com.google.common.primitives.Longs;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.QueueDelay;
+import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
 import java.util.ArrayList;
 import java.util.List;
@@ -246,6 +248,22 @@ final class JobIntake {
         }
         long ownMillis = deliverAtMillis == 0 ? queueDelay.dueMillis(appendMillis, now.wallMillis()) : deliverAtMillis;
         return Math.max(ownMillis, appendMillis + options.delayMillis());
+    }
+
+    /**
+     * Returns the {@link Job#expiresMillis} of a job that {@link #describe} has built from this message.
+     *
+     * @param afterMillis how long after it was due the job may still begin
+     */
+    long expiresMillis(Job job, RecordReader message, long afterMillis) {
+        long appendMillis = TimeUnit.MICROSECONDS.toMillis(message.timestampMicros());
+        // The append times of a log never decrease, so they stay ahead after a wrong clock was corrected. The server
+        // has also stored the time of its clock in each message that can expire.
+        long sentMillis = appendMillis > now.wallMillis()
+                ? TimeUnit.MICROSECONDS.toMillis(message.originTimestampMicros())
+                : appendMillis;
+        // Add one millisecond, because clock readings are rounded down.
+        return Longs.max(sentMillis, job.dueMillis, dueMillis(sentMillis, message.deliverAtMillis())) + afterMillis + 1;
     }
 
     /** @param described results of {@link #describe}, in ascending order of their offsets */

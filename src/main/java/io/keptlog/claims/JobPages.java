@@ -3,6 +3,7 @@ package io.keptlog.claims;
 
 import io.keptlog.claims.Page.Summary;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
@@ -13,6 +14,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,6 +49,8 @@ final class JobPages {
 
     private final TreeSet<Page> byDue = new TreeSet<>(
             Comparator.<Page>comparingLong(p -> p.summary.nextDueMillis()).thenComparingLong(p -> p.from));
+    private final TreeSet<Page> byExpiry = new TreeSet<>(
+            Comparator.<Page>comparingLong(p -> p.summary.nextExpiryMillis()).thenComparingLong(p -> p.from));
     /** The pages that are unpacked, from the least recently used to the most recently used. */
     private final LinkedHashSet<Page> open = new LinkedHashSet<>();
     /** The unpacked pages that have changed since their summary was last computed. */
@@ -199,6 +203,33 @@ final class JobPages {
         return byDue.isEmpty() ? Long.MAX_VALUE : byDue.first().summary.nextDueMillis();
     }
 
+    /** Returns the Unix time at which the next job expires, or {@link Long#MAX_VALUE} if none can. */
+    long nextExpiryMillis() {
+        refresh();
+        return byExpiry.isEmpty() ? Long.MAX_VALUE : byExpiry.first().summary.nextExpiryMillis();
+    }
+
+    /**
+     * Returns the offsets of jobs that have expired by this Unix time. It takes the pages whose jobs have expired first,
+     * until it has looked at about {@code max} jobs.
+     */
+    long[] expiredBy(long wallMillis, int max) {
+        refresh();
+        var chosen = LongStream.builder();
+        int jobs = 0;
+        for (Page page : byExpiry) {
+            if (jobs >= max || page.summary.nextExpiryMillis() > wallMillis) {
+                break;
+            }
+            chosen.add(page.from);
+            jobs += page.summary.count(JobCategory.ALL);
+        }
+        return chosen.build()
+                .flatMap(from ->
+                        Arrays.stream(offsetsOnPage(from, job -> job.canExpire() && job.expiresMillis <= wallMillis)))
+                .toArray();
+    }
+
     /**
      * Returns the pages that have jobs of this category. Callers may read the summaries of the pages, but not their
      * jobs.
@@ -280,7 +311,13 @@ final class JobPages {
         if (before.nextDueMillis() != Long.MAX_VALUE) {
             byDue.remove(page);
         }
+        if (before.nextExpiryMillis() != Long.MAX_VALUE) {
+            byExpiry.remove(page);
+        }
         page.summary = now;
+        if (now.nextExpiryMillis() != Long.MAX_VALUE) {
+            byExpiry.add(page);
+        }
         if (now.nextDueMillis() != Long.MAX_VALUE) {
             byDue.add(page);
         }

@@ -122,9 +122,9 @@ final class OperatorCalls {
         KeyLines lines = machine.state().window.lines;
         // The counts go on behind the jobs of keys at their limit, because those say nothing about the other keys.
         boolean unused = lines.limits.areOn() && lines.lineUp(COUNTED_BACKLOG_MAX);
+        int backlogMax = machine.expiry.expectsMore() ? LISTED_BACKLOG_MAX : COUNTED_BACKLOG_MAX;
         return readsCarried(machine)
-                || (machine.intake.backlog() - lines.limitedJobs() < COUNTED_BACKLOG_MAX
-                        && !machine.intake.restIsDelayed());
+                || (machine.intake.backlog() - lines.limitedJobs() < backlogMax && !machine.intake.restIsDelayed());
     }
 
     /** Call this before {@link #rewind}, because it also learns which letters were skipped in their dead letter queue. */
@@ -321,10 +321,20 @@ final class OperatorCalls {
         return more;
     }
 
+    /** Reads for a short time towards this offset, as far as a count would. Call it inside a step. */
+    void readTowards(ClaimMachine machine, long offset) {
+        if (machine.intake.nextOffset() <= offset) {
+            boolean unused = readAhead(
+                    Caller.READ_ONLY, machine, same -> machine.intake.nextOffset() <= offset && mayReadAhead(machine));
+        }
+    }
+
     private boolean readAhead(Caller caller, ClaimMachine machine, Predicate<ClaimMachine> wanted) {
         try {
             KeyLines lines = machine.state().window.lines;
-            return (lines.limits.areOn() && lines.lineUp(COUNTED_BACKLOG_MAX))
+            // Each step skips some of the expired jobs.
+            return machine.expiry.hasExpired()
+                    || (lines.limits.areOn() && lines.lineUp(COUNTED_BACKLOG_MAX))
                     || fetcher.readAhead(machine, () -> wanted.test(machine));
         } catch (KeptlogException e) {
             // A decision must not silently miss jobs, so it fails with the read. Damage is tolerated, because the jobs

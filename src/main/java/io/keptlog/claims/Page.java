@@ -44,6 +44,7 @@ final class Page {
      * @param held how many jobs, on any page, are held back by jobs on this page
      * @param followersMax the greatest {@link Job#followers} of any job on this page
      * @param nextDueMillis the Unix time at which the next timer ends, or {@link Long#MAX_VALUE} if no job has a timer
+     * @param nextExpiryMillis the Unix time at which the next job expires, or {@link Long#MAX_VALUE} if none can
      * @param readySinceMillis the lowest {@link Job#dueMillis} of the jobs that are ready
      * @param firstInPartition the offset of the first job that was never moved to a dead letter topic
      * @param oldestCopies the lowest offset of a job's copy in each partition of a dead letter topic
@@ -53,6 +54,7 @@ final class Page {
             int held,
             int followersMax,
             long nextDueMillis,
+            long nextExpiryMillis,
             long readySinceMillis,
             long firstInPartition,
             Map<DeadLetterCopy.Partition, Long> oldestCopies) {
@@ -63,6 +65,7 @@ final class Page {
             int held = 0;
             int followersMax = 0;
             long nextDueMillis = Long.MAX_VALUE;
+            long nextExpiryMillis = Long.MAX_VALUE;
             long readySinceMillis = Long.MAX_VALUE;
             long firstInPartition = Long.MAX_VALUE;
             Map<DeadLetterCopy.Partition, Long> copies = new HashMap<>();
@@ -85,6 +88,9 @@ final class Page {
                 } else if ((bits & JobCategory.READY.bit()) != 0) {
                     readySinceMillis = Math.min(readySinceMillis, job.dueMillis);
                 }
+                if (job.canExpire()) {
+                    nextExpiryMillis = Math.min(nextExpiryMillis, job.expiresMillis);
+                }
                 if (job.copy == null) {
                     firstInPartition = Math.min(firstInPartition, job.offset);
                 } else {
@@ -93,7 +99,14 @@ final class Page {
             }
             add(counts, runBits, run);
             return new Summary(
-                    counts, held, followersMax, nextDueMillis, readySinceMillis, firstInPartition, Map.copyOf(copies));
+                    counts,
+                    held,
+                    followersMax,
+                    nextDueMillis,
+                    nextExpiryMillis,
+                    readySinceMillis,
+                    firstInPartition,
+                    Map.copyOf(copies));
         }
 
         private static void add(short[] counts, int bits, int jobs) {

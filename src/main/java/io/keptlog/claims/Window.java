@@ -138,6 +138,16 @@ final class Window {
         return pages.nextDueMillis();
     }
 
+    /** Returns the Unix time at which the next job expires, or {@link Long#MAX_VALUE} if none can. */
+    long nextExpiryMillis() {
+        return pages.nextExpiryMillis();
+    }
+
+    /** See {@link JobPages#expiredBy}. */
+    long[] expiredBy(long wallMillis, int max) {
+        return pages.expiredBy(wallMillis, max);
+    }
+
     /**
      * Returns a few pages of ready jobs as candidates for the job that has been ready for longest. They include the
      * first job without a {@link Job#dueMillis}, and the job with the earliest one.
@@ -362,6 +372,7 @@ final class Window {
                 if (job.mark.isUntouched()) {
                     job.phase = seen.phase;
                     job.dueMillis = seen.dueMillis;
+                    job.expiresMillis = seen.expiresMillis;
                 }
             });
         }
@@ -378,6 +389,7 @@ final class Window {
                     same.payloadBytes = 0;
                     same.phase = Phase.WAITING;
                     same.dueMillis = 0;
+                    same.expiresMillis = 0;
                 });
             }
         }

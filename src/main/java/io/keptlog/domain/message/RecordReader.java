@@ -169,17 +169,6 @@ public final class RecordReader {
         return options;
     }
 
-    /**
-     * Returns the Unix time in milliseconds from which the job must not begin, or {@link Long#MAX_VALUE}. A job is due at
-     * its time of delivery, but not before it was stored.
-     */
-    public long expiresAtMillis() {
-        JobOptions options = jobOptions();
-        return options.expires()
-                ? Math.max(deliverAtMillis(), Math.ceilDiv(timestampMicros(), 1_000)) + options.expiresMillis()
-                : Long.MAX_VALUE;
-    }
-
     /** Returns the position of the attribute that only the server writes, if the message has one. */
     private long behindKeyAndTime() {
         return behind(behind(next - attributesLength, RecordLayout.ATTRIBUTE_KEY), RecordLayout.ATTRIBUTE_DELIVER_AT);
