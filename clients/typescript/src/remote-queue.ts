@@ -19,7 +19,7 @@ export interface Place {
 }
 
 /** The server's own defaults for a queue are those of SQS, which retries at once and for ever. */
-const NEW_QUEUE = { backoff: "1s", max_deliveries: 10 };
+export const NEW_QUEUE = { backoff: "1s", max_deliveries: 10 };
 /** Makes the server refuse a job that a worker could only turn into a dead letter. */
 const NEW_QUEUE_TAGS = { "keptlog-task-payload": "json-object" };
 

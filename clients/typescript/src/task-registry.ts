@@ -3,25 +3,31 @@
 import type { Queue } from "./queue.js";
 import type { TaskDefinition } from "./task.js";
 
-/** The queues that have tasks, oldest first. */
-const queues = new Set<Queue>();
+/** By stream, queue and name, so a module that is loaded again replaces its tasks. */
+const tasks = new Map<string, TaskDefinition>();
 
-export function register({ queue }: TaskDefinition): void {
-  queues.add(queue);
+/** Running workers hear of each new task through these functions. */
+export const taskListeners = new Set<() => void>();
+
+export function register(task: TaskDefinition): void {
+  const key = JSON.stringify([task.queue.stream, task.queue.name, task.name]);
+  tasks.delete(key);
+  tasks.set(key, task);
+  for (const listener of taskListeners) listener();
 }
 
-/** The tasks of the stream's other queues whose names this queue does not have. A name with several is ambiguous. */
-export function guestTasksOf(host: Queue): Map<string, TaskDefinition[]> {
-  const guests = new Map<string, TaskDefinition[]>();
+/**
+ * The tasks that a worker of this queue can run, by their names. The queue's own task hides those of the stream's other
+ * queues. A name that has several tasks is ambiguous.
+ */
+export function tasksFor(host: Queue): Map<string, TaskDefinition[]> {
+  const found = new Map<string, TaskDefinition[]>();
   const { stream } = host;
-  for (const queue of queues) {
-    if (queue.name === host.name || queue.stream !== stream) continue;
-    for (const [name, task] of queue.tasks) {
-      if (host.tasks.has(name)) continue;
-      // A module that is loaded again makes a new object for its queue, whose tasks replace the earlier ones.
-      const others = guests.get(name)?.filter((other) => other.queue.name !== queue.name) ?? [];
-      guests.set(name, [...others, task]);
-    }
+  for (const task of tasks.values()) {
+    if (task.queue.name === host.name || task.queue.stream !== stream) continue;
+    const others = found.get(task.name)?.filter(({ queue }) => queue.name !== task.queue.name) ?? [];
+    found.set(task.name, [...others, task]);
   }
-  return guests;
+  for (const task of host.tasks.values()) found.set(task.name, [task]);
+  return found;
 }

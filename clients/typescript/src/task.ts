@@ -7,6 +7,7 @@ import type { Queue } from "./queue.js";
 import { type ScheduleOptions, scheduleOf } from "./schedule.js";
 import type { Schema } from "./schema.js";
 import type { SendOptions, SentJob } from "./send.js";
+import type { TaskRules } from "./worker/delivery.js";
 
 /** The job that a handler is running. */
 export interface RunningJob {
@@ -55,16 +56,13 @@ export interface TaskOptions<Input = never> {
   onDead?: Handler<Input, unknown> | undefined;
 }
 
-/** A worker needs this definition to run the jobs of a task. Its times are in milliseconds. */
-export interface TaskDefinition {
+/** A worker needs this definition to run the jobs of a task. */
+export interface TaskDefinition extends TaskRules {
   readonly name: string;
   /** The queue that has declared the task. Its hooks surround the task's jobs in any queue. */
   readonly queue: Queue;
   readonly handler: Handler<never, unknown>;
   readonly schema: Schema | undefined;
-  readonly timeLimit: number;
-  readonly maxDeliveries: number | undefined;
-  readonly backoff: number | undefined;
   readonly retryOn: TaskOptions["retryOn"];
   readonly onDead: TaskOptions["onDead"];
 }
@@ -92,7 +90,7 @@ export function defineTask(
     throw new TypeError("retryOn must be a function such as (error) => error instanceof TypeError.");
   }
   if (onDead !== undefined && typeof onDead !== "function") throw new TypeError("onDead must be a function.");
-  return { name, queue, handler, schema, timeLimit, maxDeliveries, backoff, retryOn, onDead };
+  return { name, queue, handler, schema, timeLimit, maxDeliveries, backoff, retryOn, onDead, hasOnDead: !!onDead };
 }
 
 function isErrorClass(value: object): boolean {

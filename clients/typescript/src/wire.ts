@@ -28,8 +28,19 @@ export interface WireClaim {
   lease_ms: number;
   events: WireEvent[];
   gaps: { partition_id: number; from_offset: number; to_offset: number; reason: string }[];
+  prefetched?: boolean;
   lease_expired?: boolean;
-  last_delivery?: boolean;
+  /** By offset, the reason with which a job last came back. */
+  last_reasons?: Record<number, string | undefined>;
+}
+
+export interface WireWork {
+  /** An entry with an offset is about an outcome, and one without is about an extension. */
+  refused: { claim_id: string; offset?: number; code: string; reason: string }[];
+  cancelled: { claim_id: string; offset: number }[];
+  order: "none" | "key" | "partition";
+  max_deliveries: number;
+  claims: WireClaim[];
 }
 
 export interface WireJob extends WireEvent {
@@ -67,6 +78,11 @@ export interface WireReceipt {
 /** A key or a header as text. Bytes that are not UTF-8 stay in base64. */
 export function textOf(value: WireText | undefined): string | undefined {
   return typeof value === "object" ? value.base64 : value;
+}
+
+/** The name of an event's task, or an empty text if it has none. */
+export function taskOf(event: WireEvent): string {
+  return textOf(event.headers?.[TASK_HEADER]) ?? "";
 }
 
 /** The headers of an event that its sender has chosen. */

@@ -1,14 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 import { type Duration, millis, TIMER_MAX } from "./duration.js";
+import { isObject } from "./json.js";
 import { checkOptions } from "./options.js";
 import type { Queue } from "./queue.js";
 import type { RunningJob } from "./task.js";
+import type { PoolSettings } from "./worker/messages.js";
 import { stopOnSignals } from "./worker/signals.js";
+import { checkTasks } from "./worker/worked-queue.js";
 import { Worker, type WorkerSettings } from "./worker/worker.js";
 
 export interface WorkOptions {
-  /** How many handlers run at once, from 1 to 1,000. Default: 8. */
-  concurrency?: number | undefined;
+  /**
+   * How many handlers run at once, from 1 to 1,000. Default: 8. With a number for each queue's name, such as
+   * `{ urgent: 2, bulk: 20 }`, each queue has slots of its own.
+   */
+  concurrency?: number | Readonly<Record<string, number>> | undefined;
   /** Shuts the worker down, as SIGTERM and SIGINT do. */
   signal?: AbortSignal | undefined;
   /**
@@ -21,10 +27,11 @@ export interface WorkOptions {
 }
 
 const OPTIONS: (keyof WorkOptions)[] = ["concurrency", "signal", "shutdownTimeout", "onFailure"];
+const DEFAULT_CONCURRENCY = 8;
 
 /**
- * Runs the jobs of several queues until the process gets SIGTERM or SIGINT, or `signal` is aborted. It takes a job from
- * a queue only if the earlier queues have none, so their order serves as priorities.
+ * Runs the jobs of several queues until the process gets SIGTERM or SIGINT, or `signal` is aborted. If the queues share
+ * their slots, it takes a job from one only if the earlier ones have none, so their order serves as priorities.
  *
  * The worker outlasts outages. The promise is only rejected if the server refuses the worker for good, for example
  * because its token is wrong or its queue was deleted.
@@ -47,14 +54,23 @@ export async function work(queues: readonly Queue[], options: WorkOptions = {}):
 export function settingsOf(queues: readonly Queue[], options: WorkOptions): WorkerSettings {
   checkOptions(options, OPTIONS, "A worker");
   if (!(queues.length > 0)) throw new TypeError("A worker needs a list of queues, such as [urgent, bulk].");
-  for (const { name, tasks } of queues) {
-    if (tasks.size === 0)
-      throw new TypeError(`The queue "${name}" has no tasks. Import the module that declares them.`);
-  }
-  const { concurrency = 8, shutdownTimeout = "30s", onFailure } = options;
-  if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > 1_000) {
+  queues.forEach(checkTasks);
+  const { concurrency = DEFAULT_CONCURRENCY, shutdownTimeout = "30s", onFailure } = options;
+  const timeout = Math.min(TIMER_MAX, millis(shutdownTimeout, "shutdownTimeout"));
+  return { pools: poolsOf(queues, concurrency), shutdownTimeout: timeout, onFailure, drains: false };
+}
+
+function poolsOf(queues: readonly Queue[], concurrency: unknown): PoolSettings[] {
+  if (!isObject(concurrency)) return new Array<PoolSettings>(queues.length).fill(poolOf(concurrency));
+  const names = queues.map(({ name }) => name);
+  checkOptions(concurrency, names, "concurrency");
+  const given = new Map(Object.entries(concurrency));
+  return names.map((name) => poolOf(given.get(name) ?? DEFAULT_CONCURRENCY));
+}
+
+function poolOf(concurrency: unknown): PoolSettings {
+  if (typeof concurrency !== "number" || !Number.isInteger(concurrency) || concurrency < 1 || concurrency > 1_000) {
     throw new RangeError(`concurrency must be a whole number from 1 to 1000, but is ${JSON.stringify(concurrency)}.`);
   }
-  const timeout = Math.min(TIMER_MAX, millis(shutdownTimeout, "shutdownTimeout"));
-  return { concurrency, shutdownTimeout: timeout, onFailure, drains: false };
+  return { concurrency };
 }

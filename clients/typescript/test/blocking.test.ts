@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
+import { describe, test } from "node:test";
 import tls from "node:tls";
 import { buildSync } from "esbuild";
 import { api, eventually, Fixture, inState, PATIENCE, temporaryDirectory } from "./support/fixture.js";
 import { inPackage, Program } from "./support/program.js";
-import { startProxy } from "./support/proxy.js";
+import { claimsJobs, extendsLeases, startProxy } from "./support/proxy.js";
 
 /** The input of the tasks that block until a file exists. */
 function blocker(f: Fixture) {
@@ -17,50 +17,26 @@ function blocker(f: Fixture) {
   return { input: { until }, unblock: () => writeFileSync(until, "") };
 }
 
-for (const format of ["esm", "cjs"] as const) {
-  test(`a handler that blocks the event loop for three leases keeps its job, in a minified ${format} bundle`, async (t) => {
-    const f = new Fixture(t);
-    const outfile = join(temporaryDirectory(t), format === "esm" ? "bundle.mjs" : "bundle.cjs");
-    const entryPoints = [inPackage("build/programs/worker.js")];
-    buildSync({ entryPoints, outfile, format, bundle: true, minify: true, platform: "node" });
-    const proxy = await startProxy(t);
-    const { input, unblock } = blocker(f);
-    const job = await f.queue({ lease: "1s" }).send("block", input);
-    const worker = new Program(f, [process.execPath, outfile], { KEPTLOG_CLIENT_URL: proxy.url });
-    await worker.printed(/blocking/);
+void describe("a handler that blocks the event loop for three leases keeps its job", { concurrency: true }, () => {
+  for (const format of ["esm", "cjs"] as const) {
+    test(`in a minified ${format} bundle`, async (t) => {
+      const f = new Fixture(t);
+      const outfile = join(temporaryDirectory(t), format === "esm" ? "bundle.mjs" : "bundle.cjs");
+      const entryPoints = [inPackage("build/programs/worker.js")];
+      buildSync({ entryPoints, outfile, format, bundle: true, minify: true, platform: "node" });
+      const proxy = await startProxy(t);
+      const { input, unblock } = blocker(f);
+      const job = await f.queue({ lease: "1s" }).send("block", input);
+      const worker = new Program(f, [process.execPath, outfile], { KEPTLOG_CLIENT_URL: proxy.url });
+      await worker.printed(/blocking/);
 
-    await eventually(() => proxy.seen.filter(({ url }) => url.endsWith("/extend")).length >= 10);
-    assert.equal((await job.status()).progress, "blocked");
-    unblock();
-    assert.equal(await job.result(PATIENCE), "unblocked");
-    assert.equal((await job.status()).deliveryCount, 1);
-  });
-}
-
-test("a worker keeps its first job although the thread that keeps the leases needs longer than a lease to start", async (t) => {
-  const f = new Fixture(t);
-  const proxy = await startProxy(t);
-  const slowThreads = join(temporaryDirectory(t), "slow-threads.cjs");
-  const code = `const threads = require("node:worker_threads");
-    threads.Worker = class extends threads.Worker {
-      constructor(program, options) {
-        super("Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5000);" + program, options);
-      }
-    };`;
-  writeFileSync(slowThreads, code);
-  const { input, unblock } = blocker(f);
-  const queue = f.queue({ lease: "3s" });
-  const job = await queue.send("block", input);
-  const command = [process.execPath, "--require", slowThreads, inPackage("build/programs/worker.js")];
-  await new Program(f, command, { KEPTLOG_CLIENT_URL: proxy.url }).printed(/blocking/);
-
-  // A late extension counts unless somebody else has claimed the job.
-  queue.task("block", () => "taken by another worker");
-  f.work(queue);
-  await eventually(() => proxy.seen.some(({ url }) => url.endsWith("/extend")));
-  unblock();
-  assert.equal(await job.result(PATIENCE), "unblocked");
-  assert.equal((await job.status()).deliveryCount, 1);
+      await eventually(() => proxy.seen.filter(extendsLeases).length >= 10);
+      assert.equal((await job.status()).progress, "blocked");
+      unblock();
+      assert.equal(await job.result(PATIENCE), "unblocked");
+      assert.equal((await job.status()).deliveryCount, 1);
+    });
+  }
 });
 
 test("the thread that keeps the leases begins with the URL that works", async (t) => {
@@ -68,11 +44,10 @@ test("the thread that keeps the leases begins with the URL that works", async (t
   const [broken, working] = [await startProxy(t), await startProxy(t)];
   broken.fault = () => 503;
   const queue = f.queue({ client: f.client({ url: [broken.url, working.url] }) });
-  const isExtension = ({ url }: { url: string }) => url.endsWith("/extend");
-  const job = await queue.task("long", () => eventually(() => working.seen.some(isExtension))).send();
+  const job = await queue.task("long", () => 1).send();
   f.work(queue, { concurrency: 1 });
   await job.result(PATIENCE);
-  assert.equal(broken.seen.some(isExtension), false);
+  assert.equal(broken.seen.some(claimsJobs), false);
 });
 
 test("while a handler blocks, its claim's finished jobs are acknowledged and the others go back uncounted", async (t) => {
@@ -123,12 +98,12 @@ test("a worker keeps its leases while Node's thread pool is full, although each 
   const pipe = join(temporaryDirectory(t), "pipe");
   execFileSync("mkfifo", [pipe]);
   // The keeper's first request needs a new connection, and so does each one after a lost reply.
-  proxy.fault = ({ url }) => (url.endsWith("/extend") && proxy.seen.length % 2 === 0 ? "lose reply" : undefined);
-  const job = await f.queue({ lease: "4s" }).send("fill the thread pool", { pipe });
+  proxy.fault = (request) => (extendsLeases(request) && proxy.seen.length % 2 === 0 ? "lose reply" : undefined);
+  const job = await f.queue({ lease: "2s" }).send("fill the thread pool", { pipe });
   const variables = { KEPTLOG_CLIENT_URL: proxy.url.replace("127.0.0.1", "localhost"), UV_THREADPOOL_SIZE: "4" };
   await new Program(f, [process.execPath, inPackage("build/programs/worker.js")], variables).printed(/filled/);
 
-  await eventually(() => proxy.seen.filter(({ url }) => url.endsWith("/extend")).length >= 4);
+  await eventually(() => proxy.seen.filter(extendsLeases).length >= 4);
   const writer = openSync(pipe, "w");
   t.after(() => closeSync(writer));
   await job.result(PATIENCE);

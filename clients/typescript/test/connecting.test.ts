@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { drain } from "keptlog/testing";
 import { api, eventually, Fixture, gate, PATIENCE, SERVER, temporaryDirectory } from "./support/fixture.js";
 import { inPackage, Program } from "./support/program.js";
-import { onlyOnce, startProxy } from "./support/proxy.js";
+import { onlyOnce, reportsOutcomes, startProxy } from "./support/proxy.js";
 
 async function userWithQueue(f: Fixture) {
   // A new token can take a second to reach the thread that extends leases, and its next try almost as long.
@@ -47,7 +47,7 @@ test("a job whose acknowledgement fails or gets no reply is done once, with its 
   for (const fault of [503, "lose reply"] as const) {
     const f = new Fixture(t);
     const proxy = await startProxy(t);
-    proxy.fault = onlyOnce(/ack/, fault);
+    proxy.fault = onlyOnce(reportsOutcomes, fault);
     const queue = f.queue({ client: f.client({ url: proxy.url }) });
     let runs = 0;
     const job = await queue.task("count", () => ++runs).send();

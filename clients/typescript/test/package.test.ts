@@ -10,9 +10,11 @@ import { inPackage, Program } from "./support/program.js";
 const EXAMPLE = inPackage("../../examples/typescript");
 const read = (path: string) => readFileSync(path, "utf8");
 
-/** The TypeScript of the guide and the reference, without the blocks that quote the example. */
+/** The TypeScript of the guide and the reference, without the blocks that quote the example or a tested recipe. */
 function ownSnippets() {
-  const example = readdirSync(EXAMPLE).flatMap((file) => (file.endsWith(".ts") ? read(join(EXAMPLE, file)) : []));
+  const example = [EXAMPLE, inPackage("test/recipes")].flatMap((folder) =>
+    readdirSync(folder).flatMap((file) => (file.endsWith(".ts") ? read(join(folder, file)) : [])),
+  );
   const docs = ["typescript.md", "reference/typescript.md"].map((page) => read(inPackage(`../../docs/${page}`)));
   const blocks = [...docs.join("").matchAll(/^```ts\n(.*?)^```/gms)].map(([, block = ""]) => block);
   return blocks.filter((block) => !example.some((file) => file.includes(block)));

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { JobNotFound, Reject, ResultGone, TimeoutError } from "keptlog";
 import { drain } from "keptlog/testing";
 import { api, atEnd, eventually, Fixture, gate, inState, PATIENCE } from "./support/fixture.js";
-import { startProxy } from "./support/proxy.js";
+import { extendsLeases, startProxy } from "./support/proxy.js";
 
 test("the sender, the handler and another client know a job by the same id", async (t) => {
   const f = new Fixture(t);
@@ -61,7 +61,7 @@ test("a result that cannot be JSON or is too large makes a dead letter at its fi
   );
   assert.match(statuses[1]?.reason ?? "", /The result cannot be JSON: it is of the type Map/);
   assert.match(statuses[2]?.reason ?? "", /The result has 70002 bytes/);
-  assert.match(statuses[3]?.reason ?? "", /refused the result/);
+  assert.match(statuses[3]?.reason ?? "", /The result has 300 levels/);
 });
 
 test("result says why a job has no result, and never waits for one that cannot come", async (t) => {
@@ -121,7 +121,7 @@ test("progress makes no request, and the next extension carries the newest value
   assert.deepEqual([status.state, status.progress], ["running", { step: 1_000 }]);
   assert.ok(status.startedAt instanceof Date);
   const reports = proxy.seen.filter(({ body }) => body.includes("step"));
-  assert.ok(reports.length < 20 && reports.every(({ url }) => url.endsWith("/extend")));
+  assert.ok(reports.length < 20 && reports.every(extendsLeases));
   assert.equal(f.warningsWith("progress of count is dropped").length, 1);
 });
 

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { drain } from "keptlog/testing";
 import { z } from "zod";
 import { api, eventually, Fixture, gate, PATIENCE } from "./support/fixture.js";
-import { startProxy } from "./support/proxy.js";
+import { claimsJobs, startProxy } from "./support/proxy.js";
 
 test("a worker's start sets the options and schedules that differ, and keeps the rest", async (t) => {
   const f = new Fixture(t);
@@ -29,9 +30,9 @@ test("a worker's start sets the options and schedules that differ, and keeps the
       .schedule("nightly", { cron: "0 3 * * *", zone: "Europe/Berlin", input: { kind: "night" } })
       .schedule("rare", { every: "70 days", input: { kind: "rare" } });
     const stop = f.work(queue);
-    await eventually(() => proxy.seen.some(({ url }) => url.includes("/claims")));
+    await eventually(() => proxy.seen.some(claimsJobs));
     await stop();
-    return proxy.seen.splice(0).filter(({ body }) => body !== "");
+    return proxy.seen.splice(0).filter((request) => request.body !== "" && !claimsJobs(request));
   };
 
   assert.equal((await start()).length, 3);
@@ -39,8 +40,44 @@ test("a worker's start sets the options and schedules that differ, and keeps the
   const { cron, zone, payload, paused } = await api("GET", `${schedules}/nightly`);
   assert.deepEqual([cron, zone, payload, paused], ["0 3 * * *", "Europe/Berlin", '{"kind":"night"}', true]);
   assert.equal((await api("GET", `${schedules}/by-hand`)).paused, false);
-  assert.deepEqual(f.warnings, []);
   assert.deepEqual(await start(), []);
+  assert.match(f.warnings.join("\n"), /^.* has changed max_deliveries from 3 to 5, backoff from .* to dead\.$/);
+});
+
+test("a worker logs the limit of an operator that it undoes, and those that its code does not name", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue({ maxInFlight: 50 });
+  queue.task("quick", () => 1);
+  await drain(queue);
+  assert.deepEqual(f.warnings, []);
+  await api("PUT", f.groupPath(), { options: { max_in_flight: 1, rate_limit: "5/s", max_deliveries: 2 } });
+  await drain(queue);
+  assert.equal(f.warningsWith("has changed max_in_flight from 1 to 50.").length, 1);
+  assert.match(f.warningsWith("does not name").join(), /stay: max_deliveries=2 rate_limit=5\/1?s$/);
+});
+
+test("a worker's start leaves the schedules alone that were set at run time, and takes no later declaration", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue();
+  const task = queue.task("report", () => 1);
+  task.schedule("nightly", { cron: "@yearly" }).schedule("taken", { cron: "@yearly" });
+  const job = await task.send();
+  const schedules = `${f.topicPath()}/schedules`;
+  for (const name of ["acme", "taken"]) {
+    await api("PUT", `${schedules}/${name}`, {
+      cron: "0 1 1 1 *",
+      payload: "{}",
+      task: "report",
+      declared_by: "runtime",
+    });
+  }
+  const before = await api("GET", schedules);
+  f.work(queue);
+  assert.throws(() => task.schedule("late", { cron: "@yearly" }), { name: "TypeError", message: /use setSchedule/ });
+  await job.result(PATIENCE);
+  assert.deepEqual(await api("GET", `${schedules}?declared_by=runtime`), before);
+  assert.equal((await api("GET", `${schedules}/nightly`)).declared_by, "code");
+  assert.match(f.warnings.join("\n"), /^.*does not get the code's schedule "taken".*$/);
 });
 
 test("a renamed schedule is paused until the code declares it again", async (t) => {
@@ -53,7 +90,7 @@ test("a renamed schedule is paused until the code declares it again", async (t) 
     for (const name of sweeps) sweep.schedule(name, { cron: "@yearly" });
     proxy.seen.splice(0);
     const stop = f.work(queue);
-    await eventually(() => proxy.seen.some(({ url }) => url.includes("/claims")));
+    await eventually(() => proxy.seen.some(claimsJobs));
     await stop();
     const all = (await api("GET", `${f.topicPath()}/schedules`)) as unknown as { name: string; paused: boolean }[];
     return all.filter(({ paused }) => paused).map(({ name }) => name);

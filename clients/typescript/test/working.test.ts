@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Retry, type RunningJob, Snooze } from "keptlog";
+import { Retry, type RunningJob, Snooze, work } from "keptlog";
 import { drain } from "keptlog/testing";
 import { api, eventually, Fixture, gate, inState, PATIENCE, SERVER } from "./support/fixture.js";
-import { startProxy } from "./support/proxy.js";
+import { claimsJobs, onlyOnce, reportsOutcomes, startProxy } from "./support/proxy.js";
 
 test("a failure is retried, and its reason and stack reach the server without the error's other members", async (t) => {
   const f = new Fixture(t);
@@ -170,17 +170,62 @@ test("short jobs are claimed and acknowledged together", async (t) => {
   assert.ok(proxy.seen.length < 150, `${proxy.seen.length} requests`);
 });
 
-test("a lone job is acknowledged with its result in the request that waits for the next one", async (t) => {
+test("a request reports many outcomes of any kind and fills all free slots, also with one delivery and limits", async (t) => {
   const f = new Fixture(t);
   const proxy = await startProxy(t);
-  const queue = f.queue({ client: f.client({ url: proxy.url }) });
-  const task = queue.task("quick", () => "at once");
-  f.work(queue);
-  // On a stalled machine, the keeper acknowledges the job instead, so the test sends jobs until one was quick enough.
-  await eventually(async () => {
-    await (await task.send()).result(PATIENCE);
-    return proxy.seen.some(({ url, body }) => /claims\?wait=1000ms.*&ack=/.test(url) && body.includes("at once"));
+  const queue = f.queue({ client: f.client({ url: proxy.url }), maxDeliveries: 1, maxInFlightPerKey: 100 });
+  const task = queue.task("half", async ({ n }: { n: number }) => {
+    await sleep(20);
+    if (n % 2 === 1) throw new Error(`odd ${n}`);
+    return n;
   });
+  const jobs = await Promise.all(Array.from({ length: 300 }, (_, n) => task.send({ n }, { key: `${n % 7}` })));
+  f.work(queue, { concurrency: 100 });
+  await eventually(async () => {
+    const { done, dead } = await api("GET", f.groupPath());
+    return done === 150 && dead === 150;
+  });
+  const calls = proxy.seen.filter(({ url }) => url.includes("/work"));
+  assert.ok(calls.length < 100, `${calls.length} requests`);
+  assert.ok(calls.some((call) => claimsJobs(call) && reportsOutcomes(call)));
+  assert.deepEqual([(await jobs[298]?.status())?.result, (await jobs[299]?.status())?.reason], [298, "Error: odd 299"]);
+});
+
+test("the jobs of a claim whose reply is lost come again at once and uncounted", async (t) => {
+  const f = new Fixture(t);
+  const proxy = await startProxy(t);
+  proxy.fault = onlyOnce(claimsJobs, "lose reply");
+  const queue = f.queue({ client: f.client({ url: proxy.url }), maxDeliveries: 1, lease: "1h" });
+  const task = queue.task("count", (_, job) => job.deliveryCount);
+  const jobs = [await task.send(), await task.send()];
+  f.work(queue);
+  for (const job of jobs) assert.equal(await job.result(PATIENCE), 1);
+});
+
+test("with a concurrency for each queue, a full queue takes no slot of another", async (t) => {
+  const f = new Fixture(t);
+  const queues = [f.queue({}, "first"), f.queue({}, "second")];
+  const end = gate();
+  const running: string[] = [];
+  const sends = queues.flatMap((queue) => {
+    const task = queue.task("wait", () => (running.push(queue.name), end.opened));
+    return Array.from({ length: 5 }, () => task.send());
+  });
+  const jobs = await Promise.all(sends);
+  f.work(queues, { concurrency: { first: 1, second: 3 } });
+  await eventually(() => running.length >= 4);
+  const claimed = await Promise.all(queues.map(async ({ name }) => (await api("GET", f.groupPath(name))).claimed));
+  assert.deepEqual(
+    [running.sort(), claimed],
+    [
+      ["first", "second", "second", "second"],
+      [1, 3],
+    ],
+  );
+  end.open();
+  for (const job of jobs) await job.result(PATIENCE);
+  await assert.rejects(work(queues, { concurrency: { frist: 1 } }), /"frist".*first, second/);
+  await assert.rejects(work(queues, { concurrency: { first: 0 } }), RangeError);
 });
 
 test("a job that may have killed a worker runs alone in its last delivery, even if the worker is never idle", async (t) => {

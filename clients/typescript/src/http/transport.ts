@@ -77,11 +77,6 @@ export class Transport {
     }
   }
 
-  /** Logs in now, so that the first request does not have to. If that fails, the request tries again and reports it. */
-  async logInEarly(): Promise<void> {
-    await Promise.allSettled([(async () => this.#credentials.authorization(this.server))()]);
-  }
-
   /** The server that gets the next request. */
   get server(): Server {
     return this.#servers[this.#current] as Server;

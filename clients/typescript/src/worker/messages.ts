@@ -1,40 +1,45 @@
 // SPDX-License-Identifier: Apache-2.0
-// A worker's main thread and its keeper send each other these messages. keeper.ts explains how they share the work.
+// A worker's main thread and its keeper send each other these messages. dispatcher.ts explains how they share the work.
+// They name a client and a queue by its index in the settings, and a job by a number that the keeper gives it.
 import type { Refusal } from "../errors.js";
 import type { Addresses } from "../http/addresses.js";
 import type { TransportSettings } from "../http/transport.js";
-import type { ClaimRequest, Claimed } from "./claims.js";
-import type { Outcome } from "./outcome.js";
+import type { QueueRules, TaskRules } from "./delivery.js";
+import type { Outcome, Release } from "./outcome.js";
 
-/** This describes a claim to the keeper. Later messages name a claim by its id, and a job by its index. */
-export interface Held {
-  readonly id: string;
+/** Slots that one queue has for itself, or that several share. Queues that share them have the same object. */
+export interface PoolSettings {
+  readonly concurrency: number;
+}
+
+export interface QueueSettings extends QueueRules {
+  readonly name: string;
+  readonly client: number;
   readonly groupPath: string;
-  /** The length of the lease in milliseconds. */
-  readonly lease: number;
-  readonly offsets: readonly number[];
-  /** The shared memory in which both threads see the claim's `Cells`. */
-  readonly memory: SharedArrayBuffer;
-  /** The least pause before a failed job comes again, if the queue has no back-off. */
-  readonly minDelay: string | undefined;
+  readonly pool: PoolSettings;
 }
 
 /** The `workerData` of the keeper. */
 export interface KeeperSettings {
-  /** Messages name a client by its index in this list. */
   readonly clients: readonly TransportSettings[];
+  /** The present value of each secret that the application supplies through a function, by the index of its client. */
+  readonly secrets: Map<number, string>;
   readonly addresses: Addresses;
   readonly authorities: readonly string[] | undefined;
+  /** In the order of their priority. */
+  readonly queues: readonly QueueSettings[];
   /** How many milliseconds a handler has to end after its time limit, before its job is given up. */
   readonly stopTimeout: number;
+  /** Makes the keeper end when no job is due. */
+  readonly drains: boolean;
 }
 
 export type ToKeeper =
-  | { type: "hold"; client: number; held: Held }
-  | { type: "claim"; client: number; request: ClaimRequest }
-  | { type: "started"; id: string }
-  | { type: "progress"; id: string; job: number; json: string }
-  | { type: "ended"; id: string; job: number; outcome: Outcome }
+  | { type: "tasks"; tasks: ReadonlyMap<string, TaskRules>[] }
+  | { type: "progress"; job: number; json: string }
+  | { type: "onDead"; job: number; outcome: Release }
+  | { type: "ended"; job: number; outcome: Outcome }
+  | { type: "pong" }
   | { type: "secret"; client: number; secret: string }
   | { type: "authorities"; authorities: KeeperSettings["authorities"] }
   | { type: "stop" };
@@ -42,11 +47,22 @@ export type ToKeeper =
 /** Why the keeper wants a handler to stop. */
 export type Interruption = "cancelled" | "timeLimit" | "leaseLost";
 
+/** The jobs of one reply. Parsing its text again is faster than copying objects between threads. */
+export interface Jobs {
+  readonly type: "jobs";
+  readonly queue: number;
+  readonly text: string;
+  /** The number of the reply's first job. The others follow in the reply's order. */
+  readonly first: number;
+  /** The shared memory of the jobs' `Cells`. */
+  readonly memory: SharedArrayBuffer;
+}
+
 export type FromKeeper =
-  | { type: "ready" }
-  | { type: "claimed"; claimed: Claimed | undefined }
-  | { type: "claimFailed"; message: string; refusal: Refusal }
-  | { type: "interrupt"; id: string; job: number; why: Interruption }
-  | { type: "givenUp"; id: string; job: number }
-  | { type: "closed"; id: string }
-  | { type: "warning"; client: number; message: string };
+  | Jobs
+  | { type: "interrupt"; job: number; why: Interruption }
+  | { type: "givenUp"; job: number }
+  | { type: "ping" }
+  | { type: "warning"; client: number; message: string }
+  | { type: "refused"; message: string; refusal: Refusal }
+  | { type: "stopped" };

@@ -2,10 +2,10 @@
 import { inspect } from "node:util";
 import { Reject, Retry, Snooze } from "../errors.js";
 
-/** The body of a release, without its offsets. */
+/** The outcome of a job that is not done, with its members as they are on the wire. */
 export interface Release {
   readonly outcome: "retry" | "return" | "reject";
-  readonly reason?: string;
+  readonly reason?: string | undefined;
   readonly detail?: string | undefined;
   readonly delay?: string;
   readonly min_delay?: string | undefined;
@@ -24,6 +24,8 @@ const DELAY_MAX = 30 * 86_400_000;
 /** Causes can form a cycle. */
 const CAUSES_MAX = 8;
 
+const scratch = Buffer.alloc(DETAIL_MAX_BYTES);
+
 export function rejected(reason: string): Release {
   return { outcome: "reject", ...described(reason) };
 }
@@ -38,9 +40,13 @@ export function putOff(reason: string, delay: number): Release {
   return { outcome: "return", reason: beginning(reason, REASON_MAX_BYTES), delay: delayText(delay) };
 }
 
-/** @param minDelay the least pause before the next try */
-export function failed(reason: string, minDelay: string | undefined): Release {
-  return { outcome: "retry", ...described(reason), min_delay: minDelay };
+export function failed(reason: string): Release {
+  return { outcome: "retry", ...described(reason) };
+}
+
+/** Lets a failed job come again after so many milliseconds, instead of the queue's back-off. */
+export function delayed(failure: Release, delay: number): Release {
+  return { ...failure, delay: delayText(delay), min_delay: undefined };
 }
 
 /** `Promise.any` wraps what its promises have thrown. A `Snooze`, `Retry` or `Reject` counts if all of them agree. */
@@ -52,18 +58,18 @@ export function unwrapped(thrown: unknown, depth = 0): unknown {
 }
 
 /** The release for whatever a handler has thrown. */
-export function releaseFor(thrown: unknown, minDelay: string | undefined): Release {
+export function releaseFor(thrown: unknown): Release {
   if (thrown instanceof Snooze) return putOff(thrown.message, thrown.delay);
   const chain = causesOf(thrown);
   const detail = beginning(traceOf(thrown), DETAIL_MAX_BYTES);
   if (thrown instanceof Reject) return { ...rejected(thrown.message), detail };
   if (thrown instanceof Retry) {
-    const pause = thrown.delay === undefined ? {} : { delay: delayText(thrown.delay), min_delay: undefined };
-    return { ...failed(thrown.message, minDelay), ...pause, detail };
+    const failure = { ...failed(thrown.message), detail };
+    return thrown.delay === undefined ? failure : delayed(failure, thrown.delay);
   }
   // The root cause often has the only useful words, as in "fetch failed (connect ECONNREFUSED)".
   const root = chain.length > 1 ? ` (${summaryOf(chain.at(-1))})` : "";
-  return { ...failed(summaryOf(thrown) + root, minDelay), detail };
+  return { ...failed(summaryOf(thrown) + root), detail };
 }
 
 /**
@@ -107,6 +113,5 @@ function delayText(delay: number): string {
 
 /** Cuts a text between two characters. Half a surrogate pair, which the server refuses, becomes U+FFFD. */
 function beginning(text: string, maxBytes: number): string {
-  const bytes = Buffer.allocUnsafe(maxBytes);
-  return bytes.toString("utf8", 0, bytes.write(text));
+  return scratch.toString("utf8", 0, scratch.write(text, 0, maxBytes));
 }

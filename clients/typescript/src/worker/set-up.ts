@@ -5,7 +5,7 @@ import { isRefusal } from "../http/replies.js";
 import type { Request } from "../http/server.js";
 import type { Queue } from "../queue.js";
 import { asMembers, differs } from "../queue-options.js";
-import type { Place, RemoteQueue } from "../remote-queue.js";
+import { NEW_QUEUE, type Place, type RemoteQueue } from "../remote-queue.js";
 import type { Schedule } from "../schedule.js";
 import { validate } from "../schema.js";
 
@@ -29,7 +29,17 @@ export async function setUp(queue: Queue, withSchedules: boolean, signal: AbortS
   if (Number(place.options.max_deliveries) === 0) {
     warn(remote, "has no limit of deliveries, so a job that always fails runs for ever. Set maxDeliveries.");
   }
+  logUnnamedLimits(remote, place);
   return place;
+}
+
+/** A limit that somebody has left behind, as after an emergency, would otherwise slow the queue without a trace. */
+function logUnnamedLimits(remote: RemoteQueue, { options }: Place): void {
+  const unnamed = LIMITS.filter((name) => !remote.options.some((option) => option.name === name))
+    .filter((name) => !NO_LIMIT.test(options[name] ?? ""))
+    .filter((name) => name !== "max_deliveries" || Number(options[name]) !== NEW_QUEUE.max_deliveries)
+    .map((name) => `${name}=${String(options[name])}`);
+  if (unnamed.length > 0) warn(remote, `has limits that the code does not name, and they stay: ${unnamed.join(" ")}`);
 }
 
 async function setOptions(remote: RemoteQueue, signal: AbortSignal): Promise<Place> {
@@ -40,6 +50,8 @@ async function setOptions(remote: RemoteQueue, signal: AbortSignal): Promise<Pla
   const body = JSON.stringify({ options: asMembers(changes) });
   const refusal = await refusalOf(remote, { method: "PUT", path: place.groupPath, body, signal });
   if (refusal === undefined) {
+    const made = changes.map(({ name, value }) => `${name} from ${place.options[name] || "not set"} to ${value}`);
+    warn(remote, `differed from the code, so this worker has changed ${made.join(", ")}.`);
     remote.forget();
     return remote.place(signal);
   }
@@ -57,7 +69,9 @@ async function setSchedules(queue: Queue, place: Place, signal: AbortSignal): Pr
   const path = `${place.topicPath}/schedules`;
   let listed: WireSchedule[];
   try {
-    listed = (await remote.transport.call({ method: "GET", path, signal })) as WireSchedule[];
+    // The schedules that were set at run time are none of the worker's business, and there may be thousands.
+    const request = { method: "GET", path: `${path}?declared_by=code,file,none`, signal } as const;
+    listed = (await remote.transport.call(request)) as WireSchedule[];
   } catch (error) {
     // Such a user may not claim jobs either, and the first claim names the missing permission.
     if (isRefusal(error, 403) && schedules.size === 0) return;
@@ -73,8 +87,13 @@ async function setSchedules(queue: Queue, place: Place, signal: AbortSignal): Pr
     if (runsAsDeclared && old.declared_by === "code") continue;
     const body = JSON.stringify({ ...schedule, declared_by: "code" });
     const own = `${path}/${encodeURIComponent(name)}`;
-    const refusal = await refusalOf(remote, { method: "PUT", path: own, body, signal });
+    const refusal = await refusalOf(remote, { method: "PUT", path: own, body, signal }, 409);
     if (refusal === undefined || runsAsDeclared) continue;
+    if (refusal.status === 409) {
+      if (refusal.code !== "schedule_name_taken") throw refusal;
+      warn(remote, `does not get the code's schedule "${name}", because that name is in use. Rename it in the code.`);
+      continue;
+    }
     if (old === undefined) throw lacks(remote, `the schedule "${name}"`, refusal);
     warn(remote, `has a schedule "${name}" that does not run as the code says, and this user may not set it.`);
   }

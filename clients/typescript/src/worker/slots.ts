@@ -1,136 +1,89 @@
 // SPDX-License-Identifier: Apache-2.0
-import type { RunningJob } from "../task.js";
-import type { WireEvent } from "../wire.js";
-import type { Claim } from "./claim.js";
-import type { Finished } from "./claims.js";
-import { Execution } from "./execution.js";
-import { Isolation, mayRunBeside } from "./isolation.js";
-import type { Interruption, ToKeeper } from "./messages.js";
-import { type Outcome, putOff, RETURNED } from "./outcome.js";
+import { tryParse } from "../json.js";
+import { taskOf, textOf, type WireWork } from "../wire.js";
+import { Cells } from "./cells.js";
+import { Delivery } from "./delivery.js";
+import { type ClaimedJob, Execution, type ExecutionListener } from "./execution.js";
+import type { Interruption, Jobs, PoolSettings } from "./messages.js";
+import { type Outcome, RETURNED } from "./outcome.js";
+import type { WorkedQueue } from "./worked-queue.js";
 
 /** A test's fake timers may replace this function later. */
 const nextTick = process.nextTick.bind(process);
 
-export interface SlotsListener {
-  post(message: ToKeeper): void;
-  failure(error: unknown, job: RunningJob, claim: Claim): void;
-  /** Whether the worker is about to claim, and could acknowledge a finished claim in the same request. */
-  canAcknowledge(): boolean;
-  /** All jobs of this claim are done. The worker must acknowledge it, because the keeper's thread no longer will. */
-  finished(claim: Finished): void;
-  /** All jobs that could start have started, so the worker can decide whether to claim more. */
-  settled(): void;
+interface Waiting extends ClaimedJob {
+  /** The next job of its key, which may start when this one is done. */
+  successor: Waiting | undefined;
 }
 
-/** Runs the jobs of a worker's claims, at most `concurrency` at a time. It makes no requests. */
+interface Pool {
+  free: number;
+  /** The jobs that only wait for a slot, oldest first. */
+  readonly ready: Waiting[];
+}
+
+/** Runs the jobs that the keeper hands over, as many at a time as their pool allows. It makes no requests. */
 export class Slots {
-  readonly #concurrency: number;
-  readonly #listener: SlotsListener;
-  readonly #isolation = new Isolation();
-  /** The claims whose outcomes the server does not have yet, by their ids, oldest first. */
-  readonly #open = new Map<string, Claim>();
-  /** The open claims that have jobs that may start. */
-  readonly #ready = new Set<Claim>();
-  /** A claim that runs alone, or waits until it can. In the second case, it has a timer. */
-  #alone: { claim: Claim; timer?: NodeJS.Timeout } | undefined;
-  #running = 0;
+  readonly #listener: ExecutionListener;
+  readonly #pools = new Map<PoolSettings, Pool>();
+  /** By the jobs' numbers. */
+  readonly #running = new Map<number, { job: Waiting; pool: Pool; execution: Execution }>();
   #isStopped = false;
   #isScheduled = false;
 
-  constructor(concurrency: number, listener: SlotsListener) {
-    this.#concurrency = concurrency;
+  constructor(listener: ExecutionListener) {
     this.#listener = listener;
   }
 
-  get free(): number {
-    return this.#concurrency - this.#running;
-  }
-
-  get openClaims(): number {
-    return this.#open.size;
-  }
-
-  /** Whether the worker should claim. It should not while the server is slow to take the outcomes of earlier claims. */
-  get wantsJobs(): boolean {
-    return this.free > 0 && this.#ready.size === 0 && !this.#alone && this.#open.size < 2 * this.#concurrency;
-  }
-
-  add(claim: Claim): void {
-    const others = claim.risk === "none" ? [] : [...this.#open.values()];
-    this.#open.set(claim.held.id, claim);
-    if (others.every((other) => mayRunBeside(claim.risk, other.risk))) {
-      if (claim.risk === "isolated") this.#alone = { claim };
-      this.#ready.add(claim);
-    } else if (!this.#isStopped && claim.cells.reserve(0)) {
-      this.#waitUntilAlone(claim, others);
+  add(queue: WorkedQueue, { text, first, memory }: Jobs): void {
+    const pool = this.#pools.get(queue.pool) ?? { free: queue.pool.concurrency, ready: [] };
+    this.#pools.set(queue.pool, pool);
+    const reply = tryParse(text) as WireWork;
+    const cells = new Cells(memory);
+    let index = 0;
+    for (const claim of reply.claims) {
+      const order = claim.prefetched ? reply.order : "none";
+      const lastOfKey = new Map<string | undefined, Waiting>();
+      for (const event of claim.events) {
+        const task = queue.task(taskOf(event));
+        const delivery = new Delivery(reply, claim, event, queue, task);
+        const job = {
+          number: first + index,
+          queue,
+          event,
+          task,
+          delivery,
+          cells,
+          index: index++,
+          successor: undefined,
+        };
+        const key = order === "none" ? undefined : order === "key" ? textOf(event.key) : order;
+        const earlier = key === undefined ? undefined : lastOfKey.get(key);
+        if (earlier === undefined) pool.ready.push(job);
+        else earlier.successor = job;
+        if (key !== undefined) lastOfKey.set(key, job);
+      }
     }
     this.#schedule();
   }
 
-  /** Forgets a claim all of whose outcomes the server has. */
-  close(id: string): void {
-    const claim = this.#open.get(id);
-    this.#open.delete(id);
-    if (claim !== undefined) this.#ready.delete(claim);
-    if (this.#alone?.claim === claim) {
-      this.#alone = undefined;
-    } else if (this.#alone?.timer !== undefined && this.#open.size === 1) {
-      clearTimeout(this.#alone.timer);
-      this.#alone = { claim: this.#alone.claim };
-      this.#ready.add(this.#alone.claim);
-    }
-    this.#schedule();
-  }
-
-  interrupt(id: string, job: number, why: Interruption): void {
-    const claim = this.#open.get(id);
-    // The keeper fails a try at its time limit even if the handler has ended meanwhile, and that must be reported.
-    (why === "timeLimit" ? claim?.started : claim?.executions)?.get(job)?.interrupt(why);
+  interrupt(number: number, why: Interruption): void {
+    this.#running.get(number)?.execution.interrupt(why);
   }
 
   /** Frees the slot of a handler that may never end. The keeper has already reported the failure of its try. */
-  giveUp(id: string, job: number): void {
-    const claim = this.#open.get(id);
-    claim?.started.get(job)?.giveUp();
-    if (claim !== undefined) this.#end(claim, job, RETURNED);
+  giveUp(number: number): void {
+    this.#end(number, RETURNED);
   }
 
   /** Starts no more jobs. The keeper gives back those that are waiting. */
   stop(): void {
     this.#isStopped = true;
-    const alone = this.#alone;
-    clearTimeout(alone?.timer);
-    // The keeper does not take back a job that is reserved.
-    if (alone && (alone.timer !== undefined || alone.claim.hasReadyJobs)) this.#giveBack(alone.claim, RETURNED);
   }
 
-  /** Aborts the handlers that are still running, and gives their jobs back without counting. */
+  /** Aborts the handlers that are still running, and gives their jobs back. */
   abandon(): void {
-    for (const claim of this.#open.values()) {
-      for (const [job, execution] of claim.executions) {
-        execution.interrupt("shutdown");
-        this.#end(claim, job, RETURNED);
-      }
-    }
-  }
-
-  #waitUntilAlone(claim: Claim, others: Claim[]): void {
-    const { partition_id, offset, delivery_count } = claim.events[0] as WireEvent;
-    const job = [claim.held.groupPath, partition_id, offset, delivery_count].join(" ");
-    const { wait, delay } = this.#isolation.plan(job, others);
-    const release = putOff("waits for an idle worker after an expired lease", delay);
-    if (wait === 0) return this.#giveBack(claim, release);
-    const timer = setTimeout(() => {
-      this.#isolation.waitFailed();
-      this.#giveBack(claim, release);
-    }, wait);
-    this.#alone = { claim, timer };
-  }
-
-  /** Gives back a claim of one job that has not started. */
-  #giveBack(claim: Claim, outcome: Outcome): void {
-    if (this.#alone?.claim === claim) this.#alone = undefined;
-    this.#listener.post({ type: "ended", id: claim.held.id, job: 0, outcome });
+    for (const [number, { execution }] of this.#running) this.#end(number, execution.abandon());
   }
 
   /**
@@ -145,38 +98,35 @@ export class Slots {
 
   readonly #startNext = (): void => {
     this.#isScheduled = false;
-    const [claim] = this.#ready;
-    if (claim === undefined || this.free === 0 || this.#isStopped) return this.#listener.settled();
-    const job = claim.startNext();
-    if (!claim.hasReadyJobs) this.#ready.delete(claim);
-    if (job !== undefined) this.#run(claim, job);
-    this.#schedule();
+    if (this.#isStopped) return;
+    for (const pool of this.#pools.values()) {
+      const job = pool.free > 0 ? pool.ready.shift() : undefined;
+      if (job === undefined) continue;
+      if (job.cells.start(job.index)) this.#run(job, pool);
+      return this.#schedule();
+    }
   };
 
-  #run(claim: Claim, job: number): void {
-    const { id } = claim.held;
-    const execution = new Execution(claim.events[job] as WireEvent, claim.isLastDelivery(job), claim.source, {
-      progress: (json) => this.#listener.post({ type: "progress", id, job, json }),
-      failure: (error, running) => this.#listener.failure(error, running, claim),
-    });
-    claim.executions.set(job, execution);
-    claim.started.set(job, execution);
-    this.#running++;
-    if (this.#alone?.claim === claim) this.#listener.post({ type: "started", id });
-    void execution.run().then((outcome) => this.#end(claim, job, outcome));
+  #run(job: Waiting, pool: Pool): void {
+    const execution = new Execution(job, this.#listener);
+    pool.free--;
+    this.#running.set(job.number, { job, pool, execution });
+    void execution.run().then((outcome) => this.#end(job.number, outcome));
   }
 
-  #end(claim: Claim, job: number, outcome: Outcome): void {
-    if (!claim.executions.has(job)) return;
-    this.#running--;
-    claim.ended(job, outcome);
-    if (claim.hasReadyJobs) this.#ready.add(claim);
-    const finished = this.#open.size === 1 && this.#listener.canAcknowledge() && claim.tryFinish();
-    if (finished) {
-      this.#listener.finished(finished);
-      this.close(claim.held.id);
+  #end(number: number, outcome: Outcome): void {
+    const running = this.#running.get(number);
+    if (running === undefined) return;
+    const { job, pool } = running;
+    this.#running.delete(number);
+    pool.free++;
+    this.#listener.post({ type: "ended", job: number, outcome });
+    if (outcome.outcome === "done") {
+      if (job.successor !== undefined) pool.ready.push(job.successor);
     } else {
-      this.#listener.post({ type: "ended", id: claim.held.id, job, outcome });
+      for (let later = job.successor; later !== undefined; later = later.successor) {
+        this.#listener.post({ type: "ended", job: later.number, outcome: RETURNED });
+      }
     }
     this.#schedule();
   }

@@ -1,75 +1,168 @@
 // SPDX-License-Identifier: Apache-2.0
-import { parseDuration } from "../duration.js";
 import { RequestFailed } from "../errors.js";
 import type { Log } from "../http/log.js";
 import { Backoff, pause } from "../http/retry.js";
-import type { Queue } from "../queue.js";
-import type { Place, RemoteQueue } from "../remote-queue.js";
-import { TASK_HEADER, textOf, type WireEvent } from "../wire.js";
-import type { ClaimRequest, Claims } from "./claims.js";
+import type { Transport } from "../http/transport.js";
+import type { TaskRules } from "./delivery.js";
+import type { QueueSettings } from "./messages.js";
 import { Prefetch } from "./prefetch.js";
+import { type Report, type Wanted, type Work, WorkCall } from "./work-call.js";
 
-/** One of a worker's queues, after it has been set up on the server. */
-export class Source {
+/** While one call waits for its sync, others can report the jobs that have ended since, and fill their slots. */
+const CALLS_MAX = 4;
+/** A character takes up to three bytes, so this is less than the 2 MB that the server accepts. */
+const CHARACTERS_PER_CALL = 512 << 10;
+/** An outcome takes about so many characters besides its result or its reason and detail. */
+const CHARACTERS_PER_OUTCOME = 100;
+/** A server that is stopping ends each wait at once, so fruitless waits begin at least this far apart. */
+const EMPTY_ROUND_TIME = 100;
+
+export interface Ended extends Report {
+  /** Whether the server takes the outcomes of this job's claim only in their order. */
+  readonly isOrdered: boolean;
+}
+
+/** One of a worker's queues on the keeper's thread. It collects outcomes, and knows when a call is worth making. */
+export class Source<Job extends Ended> {
+  readonly call: WorkCall;
   readonly log: Log;
   readonly prefetch = new Prefetch();
-  /** The least pause before a retry, if the queue has no back-off. A job that always fails would otherwise spin. */
-  readonly minDelay: string | undefined;
-  readonly #groupPath: string;
+  tasks: ReadonlyMap<string, TaskRules> = new Map();
+  /** Whether the last claim has found nothing, and nothing has happened since that could have made a job ready. */
+  isEmpty = false;
+  /** Whether a claim waits at the server. Any other would find nothing. */
+  isWaiting = false;
+  /** How many failed calls are being repeated. */
+  repeats = 0;
   readonly #backoff: Backoff;
-  /** After a failed claim, the next one waits until this time, by `performance.now()`. */
-  #retryAt = 0;
-  #waiting: Promise<void> | undefined;
+  readonly #changed: () => void;
+  /** The jobs whose outcomes are in no call yet, in the order of their ends. */
+  #ended: Job[] = [];
+  #endedCharacters = 0;
+  /** The ids of the ordered claims that have outcomes in a call. */
+  readonly #reporting = new Set<string>();
+  #calls = 0;
+  /** Set while no call may begin, as after a failure. */
+  #pause: Promise<void> | undefined;
+  #isWatching = false;
+  #emptyRounds = 0;
 
-  /** @param workerQueues all queues of the worker, including this one */
+  /** @param changed is called when the source may allow a call that it did not allow before */
   constructor(
-    readonly queue: Queue,
-    readonly claims: Claims,
-    place: Place,
-    readonly workerQueues: readonly RemoteQueue[],
+    readonly settings: QueueSettings,
+    transport: Transport,
+    changed: () => void,
   ) {
-    this.log = claims.transport.log;
-    this.minDelay = parseDuration(place.options.backoff ?? "") > 0 ? undefined : "1s";
-    this.#groupPath = place.groupPath;
+    this.call = new WorkCall(transport, settings.groupPath);
+    this.log = transport.log;
     this.#backoff = new Backoff(this.log);
+    this.#changed = changed;
   }
 
-  /** Whether the last claim has failed, and it is too early for the next. */
-  get isBackingOff(): boolean {
-    return performance.now() < this.#retryAt;
+  get mayCall(): boolean {
+    return this.#calls < CALLS_MAX && this.#pause === undefined;
   }
 
-  /** Whether the last claim has failed, so that the queue may have jobs although it gave none. */
-  get hasFailed(): boolean {
-    return this.#retryAt > 0;
+  get mayHaveJobs(): boolean {
+    return !this.isEmpty && !this.isWaiting && this.#pause === undefined;
   }
 
-  request(freeSlots: number, wait: number): ClaimRequest {
-    return { groupPath: this.#groupPath, minDelay: this.minDelay, count: this.prefetch.count(freeSlots), wait };
+  /** Whether the waiting outcomes fill a call. */
+  get isFull(): boolean {
+    return this.#endedCharacters >= CHARACTERS_PER_CALL;
   }
 
-  /** A job without a known task ends at once, so any limit will do for it. */
-  timeLimitOf(event: WireEvent): number {
-    return this.queue.tasks.get(textOf(event.headers?.[TASK_HEADER]) ?? "")?.timeLimit ?? 60_000;
+  add(job: Job): void {
+    this.#ended.push(job);
+    this.#endedCharacters += charactersOf(job);
+    // The end of a job can free the next one of its key, or a place under a limit.
+    this.isEmpty = false;
   }
 
-  claimSucceeded(): void {
-    this.claims.outage.succeeded();
-    this.#backoff.reset();
-    this.#retryAt = 0;
+  /** Removes as many waiting outcomes as fit into one call. */
+  takeEnded(): Job[] {
+    const [taken, left]: [Job[], Job[]] = [[], []];
+    let characters = 0;
+    for (const job of this.#ended) {
+      const waits = characters >= CHARACTERS_PER_CALL || (job.isOrdered && this.#reporting.has(job.claimId));
+      (waits ? left : taken).push(job);
+      if (!waits) characters += charactersOf(job);
+    }
+    for (const job of taken) if (job.isOrdered) this.#reporting.add(job.claimId);
+    this.#ended = left;
+    this.#endedCharacters -= characters;
+    return taken;
   }
 
-  /** Throws the error unless the worker should outlast it. */
-  claimFailed(error: unknown): void {
-    if (!(error instanceof RequestFailed && this.claims.outage.mayPass(error))) throw error;
-    this.#retryAt = performance.now() + this.#backoff.failed(error);
+  /**
+   * Tries one call, and returns undefined if it has failed. The caller must then `repeat` the outcomes.
+   *
+   * @throws RequestFailed if the server refuses the worker for good
+   */
+  async work(ended: readonly Job[], wanted: Wanted): Promise<Work | undefined> {
+    const began = performance.now();
+    this.#calls++;
+    if (wanted.wait > 0) this.isWaiting = true;
+    try {
+      const work = await this.call.work(ended, wanted);
+      this.#backoff.reset();
+      this.#reported(ended);
+      if (work.reply.claims.length > 0) this.#emptyRounds = 0;
+      else if (wanted.wait > 0) this.#pauseFor(began + EMPTY_ROUND_TIME - performance.now());
+      return work;
+    } catch (error) {
+      if (!(error instanceof RequestFailed)) throw error;
+      if (this.call.outage.mayPass(error)) this.#pauseFor(this.#backoff.failed(error));
+      // If the call had outcomes, they may be at fault. The next call without any tells.
+      else if (ended.length === 0) throw error;
+      return undefined;
+    } finally {
+      this.#calls--;
+      if (wanted.wait > 0) this.isWaiting = false;
+    }
   }
 
-  /** Waits until a claim is worth trying. A request that an earlier call has left waiting is used again. */
-  awaitJobs(signal: AbortSignal): Promise<void> {
-    if (this.hasFailed) return pause(this.#retryAt - performance.now(), signal);
-    // If the wait fails, the claim that follows fails too, and reports why.
-    const forget = (): void => (this.#waiting = undefined);
-    return (this.#waiting ??= this.claims.awaitJobs(this.#groupPath, signal).then(forget, forget));
+  /** Repeats outcomes apart from new work, so that a partition that is down does not stop the others. */
+  async repeat(ended: readonly Job[]): Promise<void> {
+    if (ended.length === 0) return;
+    this.repeats++;
+    await this.#pause;
+    await this.call.repeat(ended);
+    this.repeats--;
+    this.#reported(ended);
   }
+
+  /** Lets the queue count as empty until the server says that a claim is worth trying. */
+  async watch(): Promise<void> {
+    if (this.#isWatching) return;
+    this.#isWatching = true;
+    const began = performance.now();
+    try {
+      await this.call.awaitJobs();
+    } catch (error) {
+      // The claim that follows fails too, and reports why.
+      if (!(error instanceof RequestFailed)) throw error;
+    }
+    if (++this.#emptyRounds > 1) await pause(began + EMPTY_ROUND_TIME - performance.now());
+    this.#isWatching = this.isEmpty = false;
+    this.#changed();
+  }
+
+  #reported(ended: readonly Job[]): void {
+    for (const job of ended) if (job.isOrdered) this.#reporting.delete(job.claimId);
+  }
+
+  #pauseFor(time: number): void {
+    if (time <= 0) return;
+    this.#pause ??= pause(time).then(() => {
+      this.#pause = undefined;
+      this.#changed();
+    });
+  }
+}
+
+function charactersOf({ outcome }: Report): number {
+  const text = outcome.outcome === "done" ? outcome.result : outcome.detail;
+  // JSON needs two characters for each quote and line end of a detail.
+  return CHARACTERS_PER_OUTCOME + (text?.length ?? 0) * (outcome.outcome === "done" ? 1 : 2);
 }

@@ -20,6 +20,11 @@ const report = queue.task("report", { schema }, (input) => {
   return input.width;
 });
 
+queue.task("hooked", { schema, onDead: (input) => typeOf(input.day).is<Date>(true) }, (input) => input.width);
+queue.task("hooked too", { onDead: (photo) => typeOf(photo).is<Photo>(true) }, (photo: Photo) => photo.url);
+// @ts-expect-error The hook expects another input than the handler.
+queue.task("badly hooked", { onDead: (input: { id: number }) => input.id }, (photo: Photo) => photo.url);
+
 typeOf(await (await resize.send({ url: "a" })).result()).is<{ url: string; at: string }>(true);
 typeOf((await resize.job("id").status()).result?.url).is<string | undefined>(true);
 typeOf(await (await report.send({ day: "2027-01-04" })).result()).is<number>(true);

@@ -52,6 +52,16 @@ queue.task("kill", async () => {
   process.kill(process.pid, "SIGKILL");
 });
 
+// As a task of the worker's own queue, this would keep the worker from starting in a queue with one delivery.
+new Queue("elsewhere").task(
+  "kill once",
+  { maxDeliveries: 1, onDead: ({ n }: { n: number }, job) => print(`onDead of ${n}: ${String(job.reason)}`) },
+  ({ n }: { n: number }) => {
+    print(`killing for ${n}`);
+    process.kill(process.pid, "SIGKILL");
+  },
+);
+
 queue.task("leak a timer", () => void setInterval(() => undefined, 1_000));
 
 queue.task("terminate", () => void process.kill(process.pid, "SIGTERM"));

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { TestContext } from "node:test";
+import { after, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, type ClientOptions, type Job, Queue, type QueueOptions, work, type WorkOptions } from "keptlog";
 
@@ -13,14 +13,21 @@ export const PATIENCE = { timeout: 60_000 };
 
 const cleanUps = new WeakMap<TestContext, (() => unknown)[]>();
 
-/** Like `t.after`, but the action that was added last runs first, so that a worker stops before its proxy. */
+const cleaning: Promise<void>[] = [];
+after(() => Promise.all(cleaning));
+
+/**
+ * Like `t.after`, but the action that was added last runs first, so that a worker stops before its proxy. The next
+ * test begins meanwhile, because an idle worker takes up to a second to stop.
+ */
 export function atEnd(t: TestContext, action: () => unknown): void {
   const actions = cleanUps.get(t) ?? [];
   if (actions.unshift(action) > 1) return;
   cleanUps.set(t, actions);
-  t.after(async () => {
+  const cleanUp = async () => {
     for (const one of actions) await one();
-  });
+  };
+  t.after(() => void cleaning.push(cleanUp()));
 }
 
 /** Waits until the function returns something other than false or undefined, and returns that. */
@@ -55,8 +62,8 @@ export function temporaryDirectory(t: TestContext) {
 }
 
 /** Calls the server as root, without the library. */
-export async function api<Body = Record<string, unknown>>(method: string, path: string, body?: object) {
-  const headers = { "Content-Type": "application/json" };
+export async function api<Body = Record<string, unknown>>(method: string, path: string, body?: object, own = {}) {
+  const headers = { "Content-Type": "application/json", ...own };
   const reply = await fetch(SERVER + path, { method, headers, body: body ? JSON.stringify(body) : null });
   const text = await reply.text();
   if (!reply.ok) throw new Error(`${method} ${path}: ${text}`);

@@ -12,6 +12,10 @@ export interface Seen {
   body: string;
 }
 
+export const claimsJobs = ({ url }: Seen) => url.includes("/work?slots=");
+export const extendsLeases = ({ body }: Seen) => body.includes('"extend":');
+export const reportsOutcomes = ({ body }: Seen) => body.includes('"outcomes":');
+
 /** A status answers in the server's place. "lose reply" lets the server get the request, and then hangs up. */
 type Fault = number | "lose reply" | "hang" | undefined;
 
@@ -46,7 +50,8 @@ export async function startProxy(t: TestContext, tls?: https.ServerOptions) {
 }
 
 /** Spoils only the first request that matches. */
-export function onlyOnce(pattern: RegExp, fault: Fault) {
+export function onlyOnce(pattern: RegExp | ((request: Seen) => boolean), fault: Fault) {
   let isUsed = false;
-  return ({ url }: Seen) => (!isUsed && (isUsed = pattern.test(url)) ? fault : undefined);
+  const matches = pattern instanceof RegExp ? ({ url }: Seen) => pattern.test(url) : pattern;
+  return (request: Seen) => (!isUsed && (isUsed = matches(request)) ? fault : undefined);
 }

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+import type { WireClaim, WireEvent, WireWork } from "../wire.js";
+import { delayed, type Release } from "./outcome.js";
+
+/** The part of a task's definition that both threads need. Its times are in milliseconds. */
+export interface TaskRules {
+  readonly timeLimit: number;
+  readonly maxDeliveries: number | undefined;
+  readonly backoff: number | undefined;
+  readonly hasOnDead: boolean;
+}
+
+export interface QueueRules {
+  /** The least pause before a retry, if the queue has no back-off. A job that always fails would otherwise spin. */
+  readonly minDelay: string | undefined;
+  /** In milliseconds. */
+  readonly backoffMax: number;
+}
+
+/** A job without a known task ends at once, so any time limit will do for it. */
+const UNKNOWN_TASK: TaskRules = { timeLimit: 60_000, maxDeliveries: undefined, backoff: undefined, hasOnDead: false };
+/** The server adds as much to its own back-off. */
+const JITTER = 0.2;
+
+/**
+ * One delivery of a job, as its task's own limit and back-off see it. The server knows only the queue's limit, but it
+ * counts crashes too. So a task's limit holds if the worker rejects a job that comes once more, instead of running it.
+ */
+export class Delivery {
+  /** From 1. */
+  readonly count: number;
+  /** How many tries the handler gets. */
+  readonly limit: number;
+  /** The queue's limit at the time of this delivery. */
+  readonly queueLimit: number;
+  /** The reason with which the job last came back. */
+  readonly lastReason: string | undefined;
+  readonly #queue: QueueRules;
+
+  constructor(
+    reply: WireWork,
+    claim: WireClaim,
+    event: WireEvent,
+    queue: QueueRules,
+    readonly task: TaskRules = UNKNOWN_TASK,
+  ) {
+    this.count = event.delivery_count ?? 1;
+    this.queueLimit = reply.max_deliveries || Infinity;
+    this.limit = Math.max(1, Math.min(task.maxDeliveries ?? Infinity, this.queueLimit - Number(task.hasOnDead)));
+    this.lastReason = claim.last_reasons?.[event.offset];
+    this.#queue = queue;
+  }
+
+  get isLast(): boolean {
+    return this.count >= this.limit;
+  }
+
+  /** Whether the handler's last try has ended without making a dead letter, as after a crash. Only `onDead` may run. */
+  get isSpent(): boolean {
+    return this.count > this.limit && this.#hasOwnLimit;
+  }
+
+  /** Applies the task's limit and back-off to a failed try. After the last one, `onDead` gets the next delivery. */
+  afterFailure(failure: Release): Release {
+    if (this.isLast && this.#hasOwnLimit) {
+      return this.task.hasOnDead && !this.isSpent ? delayed(failure, 0) : asRejection(failure);
+    }
+    if (failure.delay !== undefined || failure.min_delay !== undefined) return failure;
+    const { backoff } = this.task;
+    if (backoff === undefined) return { ...failure, min_delay: this.#queue.minDelay };
+    const doubled = backoff * 2 ** Math.min(this.count - 1, 40);
+    return delayed(
+      failure,
+      Math.min(doubled, Math.max(backoff, this.#queue.backoffMax)) * (1 + JITTER * Math.random()),
+    );
+  }
+
+  get #hasOwnLimit(): boolean {
+    return this.task.maxDeliveries !== undefined || this.task.hasOnDead;
+  }
+}
+
+export function asRejection({ reason, detail }: Release): Release {
+  return { outcome: "reject", reason, detail };
+}

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+import { parseDuration } from "../duration.js";
+import type { Log } from "../http/log.js";
+import type { Queue } from "../queue.js";
+import type { Place, RemoteQueue } from "../remote-queue.js";
+import { tasksFor } from "../task-registry.js";
+import type { TaskDefinition } from "../task.js";
+import type { QueueRules, TaskRules } from "./delivery.js";
+import type { PoolSettings } from "./messages.js";
+
+const DEFAULT_BACKOFF_MAX = 5 * 60_000;
+
+/** One of a worker's queues on the main thread, after it has been set up on the server. It finds the task of each job. */
+export class WorkedQueue implements QueueRules {
+  readonly remote: RemoteQueue;
+  readonly log: Log;
+  readonly groupPath: string;
+  readonly minDelay: string | undefined;
+  readonly backoffMax: number;
+  #tasks = new Map<string, TaskDefinition[]>();
+
+  /**
+   * @param workerQueues all queues of the worker, including this one
+   * @throws RangeError if one of the queue's own tasks needs more deliveries than the queue allows
+   */
+  constructor(
+    readonly queue: Queue,
+    { groupPath, options }: Place,
+    readonly pool: PoolSettings,
+    readonly workerQueues: readonly RemoteQueue[],
+  ) {
+    this.remote = queue.remote;
+    this.log = this.remote.transport.log;
+    this.groupPath = groupPath;
+    this.minDelay = parseDuration(options.backoff ?? "") > 0 ? undefined : "1s";
+    this.backoffMax = parseDuration(options.backoff_max ?? "") || DEFAULT_BACKOFF_MAX;
+    for (const task of queue.tasks.values()) checkLimit(task, Number(options.max_deliveries) || Infinity);
+  }
+
+  /** Takes up the tasks that the process has declared so far, and returns their rules for the keeper. */
+  findTasks(): Map<string, TaskRules> {
+    this.#tasks = tasksFor(this.queue);
+    const rules = new Map<string, TaskRules>();
+    for (const name of this.#tasks.keys()) {
+      const task = this.task(name);
+      if (task === undefined) continue;
+      const { timeLimit, maxDeliveries, backoff, hasOnDead } = task;
+      rules.set(name, { timeLimit, maxDeliveries, backoff, hasOnDead });
+    }
+    return rules;
+  }
+
+  task(name: string): TaskDefinition | undefined {
+    const tasks = this.#tasks.get(name);
+    return tasks?.length === 1 ? tasks[0] : undefined;
+  }
+
+  /** Says why `task` finds nothing for this name. */
+  whyUnknown(name: string): string {
+    const tasks = this.#tasks.get(name);
+    return tasks === undefined ? `The worker does not know the task ${JSON.stringify(name)}.` : ambiguity(name, tasks);
+  }
+}
+
+/**
+ * Refuses a queue for which a worker has no task, or would have to guess. A queue with tasks of its own is never
+ * refused, because most such queues get no other jobs, and two other queues may well have a task of one name.
+ */
+export function checkTasks(queue: Queue): void {
+  if (queue.tasks.size > 0) return;
+  const found = tasksFor(queue);
+  if (found.size === 0) {
+    throw new TypeError(`The queue "${queue.name}" has no tasks. Import the module that declares them.`);
+  }
+  for (const [name, tasks] of found) {
+    if (tasks.length > 1) throw new TypeError(`A worker of "${queue.name}" cannot start. ${ambiguity(name, tasks)}`);
+  }
+}
+
+function ambiguity(name: string, tasks: readonly TaskDefinition[]): string {
+  const queues = tasks.map(({ queue }) => `"${queue.name}"`).join(" and ");
+  return `The task ${JSON.stringify(name)} is ambiguous, because the queues ${queues} declare it. Rename one of them.`;
+}
+
+function checkLimit({ name, queue, maxDeliveries = 1, hasOnDead }: TaskDefinition, queueLimit: number): void {
+  const needed = maxDeliveries + Number(hasOnDead);
+  if (needed <= queueLimit) return;
+  throw new RangeError(
+    `The task "${name}" needs ${needed} deliveries${hasOnDead ? ", of which one is for onDead" : ""}, but the queue ` +
+      `"${queue.name}" allows only ${queueLimit}. Raise the queue's maxDeliveries, or lower the task's.`,
+  );
+}

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+// Hooks around each try, and jobs that run in another queue than their task's.
+import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { drain } from "keptlog/testing";
+import { api, Fixture, PATIENCE } from "./support/fixture.js";
+
+test("hooks nest in the order of their declaration around every try, and share the handler's context", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue();
+  const tenant = new AsyncLocalStorage<string | undefined>();
+  const steps: string[] = [];
+  queue.around((job, run) => {
+    steps.push(`outer ${job.task} ${JSON.stringify(job.headers)}`);
+    return tenant.run(job.headers.tenant, run);
+  });
+  queue.around(async (_, run) => {
+    try {
+      return await run();
+    } catch (error) {
+      steps.push(`inner ${String(tenant.getStore())} ${String(error)}`);
+      throw error;
+    }
+  });
+  queue.task("flaky", { backoff: 0 }, async (_, { deliveryCount }) => {
+    await sleep(1);
+    if (deliveryCount === 1) throw new Error("once");
+    return tenant.getStore();
+  });
+  await drain(queue);
+  const path = `${f.topicPath()}/events?task=flaky`;
+  const receipt = await api<{ confirmations: [{ message_id: string }] }>(
+    "POST",
+    path,
+    {},
+    { "Keptlog-Header-Tenant": "acme" },
+  );
+  await drain(queue);
+  assert.deepEqual(steps, ['outer flaky {"tenant":"acme"}', "inner acme Error: once", 'outer flaky {"tenant":"acme"}']);
+  assert.equal(await queue.job(receipt.confirmations[0].message_id).result(), "acme");
+});
+
+test("a hook can skip or mend a try, and one that forgets to await it loses neither its result nor its error", async (t) => {
+  const queue = new Fixture(t).queue({ maxDeliveries: 1 });
+  queue.around(({ key }, run) => {
+    if (key === "skips") return "skipped";
+    if (key === "mends") return run().catch(() => "mended");
+    if (key === "throws") throw new Error("in the hook");
+    void run();
+    return undefined;
+  });
+  const task = queue.task("slow", async ({ fails }: { fails: boolean }) => {
+    await sleep(5);
+    if (fails) throw new Error("in the handler");
+    return "finished";
+  });
+  const jobs = await Promise.all([
+    ...["skips", "mends", "throws", "forgets"].map((key) => task.send({ fails: true }, { key })),
+    task.send({ fails: false }, { key: "forgets" }),
+  ]);
+  await drain(queue);
+  const statuses = await Promise.all(jobs.map((job) => job.status()));
+  assert.deepEqual(
+    statuses.map(({ result, reason }) => result ?? reason),
+    ["skipped", "mended", "Error: in the hook", "Error: in the handler", "finished"],
+  );
+});
+
+test("a worker of another queue runs an imported task, with the hooks and the limit of the task's own", async (t) => {
+  const f = new Fixture(t);
+  const [urgent, docs] = [f.queue({ maxDeliveries: 3 }, "urgent"), f.queue({}, "docs")];
+  urgent.around(() => "the wrong hook");
+  docs.around(async (_, run) => `${String(await run())} in docs' hook`);
+  docs.task("ocr", () => "read");
+  new Fixture(t).queue({}, "other").task("ocr", () => "a task of another stream");
+  f.work(urgent);
+  assert.equal(await (await urgent.send("ocr")).result(PATIENCE), "read in docs' hook");
+
+  // This task is declared after the start, and wants more deliveries than this queue has.
+  const steps: unknown[] = [];
+  const options = { maxDeliveries: 5, timeLimit: 20, backoff: 0, onDead: () => steps.push("dead") };
+  docs.task("slow", options, (_, { signal, lastDelivery }) => (steps.push(lastDelivery), sleep(60_000, 0, { signal })));
+  await assert.rejects((await urgent.send("slow")).result(PATIENCE), { reason: /time limit of 20 ms/ });
+  assert.deepEqual(steps, [false, true, "dead"]);
+});
+
+test("a name that two other queues declare is never guessed", async (t) => {
+  const f = new Fixture(t);
+  const [urgent, docs, mails] = [f.queue({}, "urgent"), f.queue({}, "docs"), f.queue({}, "mails")];
+  await assert.rejects(drain(urgent), { name: "TypeError", message: /has no tasks/ });
+  for (const queue of [docs, mails]) queue.task("sweep", () => queue.name);
+  const ambiguous = /"sweep" is ambiguous, because the queues "docs" and "mails"/;
+  await assert.rejects(urgent.work(), { name: "TypeError", message: ambiguous });
+
+  urgent.task("own", () => 1);
+  const [own, guest] = [await mails.send("sweep"), await urgent.send("sweep")];
+  await drain(urgent, docs, mails);
+  assert.equal(await own.result(), "mails");
+  assert.match((await guest.status()).reason ?? "", ambiguous);
+});
