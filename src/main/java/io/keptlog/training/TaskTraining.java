@@ -9,10 +9,13 @@ import java.util.UUID;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
-/** The part of the {@link TrainingRun} that sends jobs as the libraries for Python and TypeScript do. */
+/** The part of the {@link TrainingRun} that sends jobs and asks for them as the libraries for Python and TypeScript do. */
 final class TaskTraining {
     private static final String EVENTS = "/streams/tasks/topics/jobs/events";
+    private static final String JOBS = "/streams/tasks/topics/jobs/consumer-groups/jobs/jobs";
     private static final int ROUNDS_PER_BULK = 20;
     private static final int BULK_JOBS = 500;
     private static final String ARGUMENTS = "{\"doc\":7,\"text\":\"a page\"}";
@@ -36,7 +39,7 @@ final class TaskTraining {
                 Map.of("name", "jobs", "tags", Map.of("keptlog-task-payload", "json-object")));
         TrainingClient.repeat(length, urls, (url, round) -> {
             boolean bulk = round % ROUNDS_PER_BULK == 0;
-            String unusedReceipt = TrainingClient.send(
+            String receipt = TrainingClient.send(
                     "POST",
                     url + EVENTS + (bulk ? "?ids=true" : "?task=resize"),
                     Map.of(
@@ -47,6 +50,23 @@ final class TaskTraining {
                             "Idempotency-Key",
                             UUID.randomUUID().toString()),
                     bulk ? BULK : ARGUMENTS);
+            askFor(JsonMapper.shared().readTree(receipt).at("/confirmations/0"), url + JOBS, login, round);
         });
+    }
+
+    /** Looks up, awaits or cancels the jobs of a send. */
+    private static void askFor(JsonNode sent, String url, String login, int round)
+            throws IOException, InterruptedException {
+        JsonNode unused;
+        if (round % ROUNDS_PER_BULK == 0) {
+            var range = List.of(Map.of(
+                    "partition_id", sent.path("partition_id"), "offset", sent.path("base_offset"), "count", BULK_JOBS));
+            unused = TrainingClient.post(url + "/cancel", login, Map.of("jobs", range));
+            unused = TrainingClient.post(
+                    url + "/lookup", login, Map.of("jobs", range, "wait", "0s", "payload", "none", "details", false));
+        } else {
+            unused = TrainingClient.post(
+                    url + "/lookup", login, Map.of("jobs", List.of(Map.of("id", sent.path("message_id")))));
+        }
     }
 }

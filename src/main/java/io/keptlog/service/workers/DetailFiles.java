@@ -146,34 +146,40 @@ public final class DetailFiles {
 
     /** Visits the group's records, beginning with the newest. */
     void search(String groupName, Visitor visitor) throws IOException {
-        search(groupName, null, visitor);
-    }
-
-    /**
-     * Visits the records that the detail files have for this group.
-     *
-     * @param nearMillis if it is not null, only the few files that were written around this Unix time are read
-     */
-    void search(String groupName, @Nullable Long nearMillis, Visitor visitor) throws IOException {
-        List<String> names;
-        lockAndLoad();
-        try {
-            Group group = groups.get(groupName);
-            names = group == null
-                    ? List.of()
-                    : numbers(group.sizes.navigableKeySet(), nearMillis)
-                            .map(group::file)
-                            .toList();
-        } finally {
-            lock.unlock();
-        }
-        for (String name : names) {
-            for (ByteBuffer record : records(files.read(name)).reversed()) {
+        for (Version file : versions(groupName, null)) {
+            for (ByteBuffer record : read(file)) {
                 if (!visitor.visit(record)) {
                     return;
                 }
             }
         }
+    }
+
+    /** Files only grow, so a reader can keep what it has read for as long as the size stays the same. */
+    record Version(String name, long size) {}
+
+    /**
+     * Returns the group's files, beginning with the newest.
+     *
+     * @param nearMillis if it is not null, only the few files that were written around this Unix time are returned
+     */
+    List<Version> versions(String groupName, @Nullable Long nearMillis) throws IOException {
+        lockAndLoad();
+        try {
+            Group group = groups.get(groupName);
+            return group == null
+                    ? List.of()
+                    : numbers(group.sizes.navigableKeySet(), nearMillis)
+                            .map(number -> new Version(group.file(number), group.sizes.getOrDefault(number, 0L)))
+                            .toList();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Returns the file's records, beginning with the newest. */
+    List<ByteBuffer> read(Version file) throws IOException {
+        return records(files.read(file.name)).reversed();
     }
 
     /** The records of several partitions are not written in the order of their times, so a record can be in a neighbour of the file for its time. */

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.workers;
 
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
 import com.google.common.collect.Lists;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
@@ -12,6 +14,7 @@ import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.Worker;
 import io.keptlog.storage.Catalog;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -52,6 +55,9 @@ public final class EndingLog implements Ending.Listener {
     /** A lookup tries so many of the newest endings in memory before it writes them all and searches the files. */
     private static final int RECENT_MAX = 256;
 
+    /** The records of a file can take about a megabyte once they are decoded. */
+    private static final int FILES_KEPT_MAX = 4;
+
     private final Catalog catalog;
     private final DetailFiles files;
     private final InstantSource clock;
@@ -59,6 +65,12 @@ public final class EndingLog implements Ending.Listener {
     private final AtomicLong waitingBytes = new AtomicLong();
     private final ReentrantLock writing = new ReentrantLock();
     private final PeriodicTask writer = new PeriodicTask("job-endings", WRITE_EVERY, this::write);
+
+    /** Senders ask for neighbouring jobs one after the other, and would each read and decode the same file. */
+    private final Cache<DetailFiles.Version, List<Stored>> lastRead = Caffeine.newBuilder()
+            .maximumSize(FILES_KEPT_MAX)
+            .executor(Runnable::run)
+            .build();
 
     private record Source(PartitionSpec partition, int groupId) {}
 
@@ -164,22 +176,62 @@ public final class EndingLog implements Ending.Listener {
         }
         write();
         try {
-            files.search(groupName, endedMillis, record -> {
-                long incarnation = EndingCodec.incarnation(record);
-                TreeSet<Long> offsets = wanted.get(incarnation);
-                if (offsets != null
-                        && !offsets.isEmpty()
-                        && (endedMillis == null || EndingCodec.firstMillis(record) <= endedMillis)) {
-                    EndingCodec.decode(record).reversed().stream()
-                            .filter(ending -> endedMillis == null || ending.timeMillis() == endedMillis)
-                            .forEach(ending -> take(incarnation, ending, offsets, found));
+            for (DetailFiles.Version file : files.versions(groupName, endedMillis)) {
+                for (Stored record : read(file)) {
+                    TreeSet<Long> offsets = wanted.get(record.incarnation);
+                    if (offsets != null
+                            && !offsets.isEmpty()
+                            && (endedMillis == null || record.firstMillis <= endedMillis)) {
+                        for (Ending ending : record.endings().reversed()) {
+                            if (endedMillis == null || ending.timeMillis() == endedMillis) {
+                                take(record.incarnation, ending, offsets, found);
+                            }
+                        }
+                    }
+                    if (found.size() == jobs.size()) {
+                        return found;
+                    }
                 }
-                return found.size() < jobs.size();
-            });
+            }
         } catch (IOException e) {
             LOG.debug("The details of finished jobs cannot be read: group={}", groupName, e);
         }
         return found;
+    }
+
+    private List<Stored> read(DetailFiles.Version file) throws IOException {
+        List<Stored> records = lastRead.getIfPresent(file);
+        if (records == null) {
+            records = new ArrayList<>();
+            for (ByteBuffer record : files.read(file)) {
+                records.add(new Stored(record));
+            }
+            lastRead.put(file, records);
+        }
+        return records;
+    }
+
+    /** A record of a file, which is decoded when a lookup first needs it. */
+    private static final class Stored {
+        final long incarnation;
+        final long firstMillis;
+        private final ByteBuffer bytes;
+        private volatile @Nullable List<Ending> endings;
+
+        Stored(ByteBuffer bytes) throws IOException {
+            this.bytes = bytes;
+            incarnation = EndingCodec.incarnation(bytes);
+            firstMillis = EndingCodec.firstMillis(bytes);
+        }
+
+        List<Ending> endings() throws IOException {
+            List<Ending> decoded = endings;
+            if (decoded == null) {
+                decoded = EndingCodec.decode(bytes.duplicate());
+                endings = decoded;
+            }
+            return decoded;
+        }
     }
 
     /**
@@ -211,6 +263,9 @@ public final class EndingLog implements Ending.Listener {
 
     private static void take(long incarnation, Ending ending, TreeSet<Long> wanted, List<Detail> found) {
         for (Ending.Run run : ending.runs()) {
+            if (wanted.isEmpty() || run.toOffset() <= wanted.first() || run.fromOffset() > wanted.last()) {
+                continue;
+            }
             SortedSet<Long> offsets = wanted.subSet(run.fromOffset(), run.toOffset());
             offsets.forEach(offset -> found.add(new Detail(
                     incarnation, offset, ending.timeMillis(), ending.end(), run.deliveries(), ending.worker())));
@@ -220,6 +275,7 @@ public final class EndingLog implements Ending.Listener {
 
     /** Deletes the details of deleted groups and purged topics, and old ones. */
     public void cleanUp() {
+        lastRead.invalidateAll();
         NamedGroup.cleanUp(files, catalog, clock.millis());
     }
 }
