@@ -90,16 +90,17 @@ final class BatchEnds {
 
     /**
      * Returns the counts for a last job in any state, even one that the group has not read. It returns null if that job
-     * is finished and the history has forgotten some of the ends.
+     * is finished and the history may have forgotten some of the ends.
      */
     @Nullable
     BatchCounts count(long lastOffset, int total) {
         Job last = window.get(lastOffset);
         Batch batch = last != null && last.batch != null ? last.batch : fromHistory(lastOffset, total);
-        if (window.isFinished(lastOffset) && batch.count(JobEnd.FINISHED) > 0) {
+        long first = lastOffset - total;
+        boolean mayLackEnds = batch.count(JobEnd.FINISHED) > 0 || (total > 0 && first < history.skips.exactFrom());
+        if (mayLackEnds && window.isFinished(lastOffset)) {
             return null;
         }
-        long first = lastOffset - total;
         long open = between(JobCategory.ALIVE, first, lastOffset).count();
         for (long unread = Math.max(first, window.endOffset()); unread < lastOffset; unread++) {
             open += window.isFinished(unread) ? 0 : 1;

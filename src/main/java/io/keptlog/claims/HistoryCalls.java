@@ -138,9 +138,10 @@ final class HistoryCalls {
             JobHistory.Outcome outcome = isSkippable(call) && state.history.mayHaveForgottenSkip(call.offset())
                     ? JobHistory.Outcome.UNKNOWN
                     : state.history.endingWith(call.offset()).outcome();
-            boolean isUnknown = outcome.end() == JobEnd.FINISHED;
-            JobEnd inBatch = isUnknown || call.message() == null ? state.batches.endOf(call.offset()) : null;
-            JobEnd end = isUnknown && inBatch != null ? inBatch : outcome.end();
+            // Without its message, even a job that the history shows as done may have been skipped.
+            boolean isDoubtful = outcome.end() == JobEnd.FINISHED || call.message() == null;
+            JobEnd inBatch = isDoubtful ? state.batches.endOf(call.offset()) : null;
+            JobEnd end = inBatch == null ? outcome.end() : inBatch;
             var status = new JobStatus(null, end, outcome.wasMoved(), state.history.beganMillis())
                     .withSkip(state.history.skips.find(call.offset()));
             if (end == JobEnd.FINISHED && call.offset() < state.firstJobOffset()) {

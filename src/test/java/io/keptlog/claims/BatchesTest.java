@@ -6,6 +6,7 @@ import static io.keptlog.domain.claims.ClaimCall.Decide.Action.SKIP;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.claims.BatchCounts;
 import io.keptlog.domain.claims.ClaimCall;
@@ -16,6 +17,7 @@ import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.JobStatus;
+import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.Slice.Gap;
 import java.util.List;
 import java.util.stream.LongStream;
@@ -174,6 +176,27 @@ class BatchesTest {
 
         skip(LongStream.of(3));
         assertThat(last(3, 3).batch()).isNull();
+    }
+
+    @Test
+    void anExpiredJobStaysFailedWhenItsMessageIsDeleted() {
+        node.produce(List.of("a"), List.of(0L), JobOptions.NONE.withExpires(1_000));
+        node.produce(List.of("b"), List.of(0L), JobOptions.NONE.asLastOf(1));
+        node.passes(2_000);
+        Grant running = node.claim(9);
+        assertThat(batches(running)).containsExactly(new BatchCounts(0, 1, 1, 0));
+
+        node.produce(new String[SkipHistory.BLOCK_OFFSETS]);
+        node.log.sealActive(Deadline.inMillis(60_000));
+        node.log.deleteSegments(Long.MAX_VALUE, Gap.Reason.RETENTION);
+        node.release(running, Outcome.RETRY);
+        // A stop makes a snapshot, which drops ends from the history, once the group has forgotten its claims.
+        node.passes(ClaimTable.ENDED_KEPT_MILLIS + 1_000);
+        node.restart(false);
+        assertThat(withoutMessage(0).end()).isEqualTo(JobEnd.SKIPPED);
+
+        skip(LongStream.of(1));
+        assertThat(last(1, 1).batch()).isNull();
     }
 
     @Test

@@ -247,7 +247,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
         produce(newKeys, newTimes, JobOptions.NONE);
     }
 
-    private void produce(List<String> newKeys, List<Long> newTimes, JobOptions ofLast) {
+    void produce(List<String> newKeys, List<Long> newTimes, JobOptions ofLast) {
         try (var batch = new BatchBuilder(POOL, 1024)) {
             for (int i = 0; i < newKeys.size(); i++) {
                 String key = newKeys.get(i);
