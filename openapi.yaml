@@ -4158,8 +4158,8 @@ paths:
     get:
       description: "Needs read_topic, poll_messages or manage_jobs. Unfinished jobs\
         \ come by partition and offset. Ready jobs are listed only with state=ready,\
-        \ id or task. Finished jobs are listed only with their state, such as done,\
-        \ and begin with the newest message."
+        \ id, task or exact_task. Finished jobs are listed only with their state,\
+        \ such as done, and begin with the newest message."
       operationId: listJobs
       parameters:
       - example: orders
@@ -4202,6 +4202,12 @@ paths:
           \ in any case. The search reads their messages."
         in: query
         name: task
+        schema:
+          type: string
+      - description: Only jobs of the task with exactly this name. The search reads
+          their messages.
+        in: query
+        name: exact_task
         schema:
           type: string
       - description: "Only jobs whose reason contains this, in any case."
@@ -11854,6 +11860,10 @@ components:
     JobAnswers:
       type: object
       properties:
+        failures_incomplete:
+          type: boolean
+          description: "Only if true: a broker did not answer, so failures may be\
+            \ missing."
         jobs:
           type: array
           items:
@@ -11915,6 +11925,10 @@ components:
           type: integer
           format: int64
           description: "Like before, but the jobs of one partition before this offset."
+        bound:
+          type: string
+          description: The bound of an earlier reply to the same filter. Jobs outside
+            it are left alone.
         dry_run:
           type: boolean
           description: Only counts.
@@ -11950,6 +11964,9 @@ components:
           description: "A part of the reason, in any case."
         state:
           $ref: "#/components/schemas/JobState"
+        task:
+          type: string
+          description: "The whole name of the jobs' task, with its case."
     JobEnd:
       type: string
       description: How a job has ended. finished means that the cause is not known.
@@ -12070,6 +12087,10 @@ components:
           type: string
           description: The time that the request's before stood for. Send it when
             you call again.
+        bound:
+          type: string
+          description: "Stands for the jobs that a dry run has counted, or for those\
+            \ that a call with more has not reached. Send it with the same filter."
         count:
           type: integer
           format: int64

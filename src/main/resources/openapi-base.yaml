@@ -265,13 +265,14 @@ paths:
       tags: [Claims]
       summary: List a group's jobs
       description: >-
-        Needs read_topic, poll_messages or manage_jobs. Unfinished jobs come by partition and offset. Ready jobs are listed only with state=ready, id or task.
+        Needs read_topic, poll_messages or manage_jobs. Unfinished jobs come by partition and offset. Ready jobs are listed only with state=ready, id, task or exact_task.
         Finished jobs are listed only with their state, such as done, and begin with the newest message.
       parameters:
         - {name: state, in: query, example: dead, description: By default all unfinished jobs except the ready ones., schema: {$ref: "#/components/schemas/AnyJobState"}}
         - {name: key, in: query, description: Only jobs with this key., schema: {type: string}}
         - {name: id, in: query, description: "Only jobs with this id, message_id or task_id. The search reads their messages, and a page ends at the first match.", schema: {type: string, pattern: "^([0-9]{1,39}|[0-9a-fA-F-]{32,36})$"}}
         - {name: task, in: query, description: "Only jobs whose task contains this, or whose task_id is this, in any case. The search reads their messages.", schema: {type: string}}
+        - {name: exact_task, in: query, description: "Only jobs of the task with exactly this name. The search reads their messages.", schema: {type: string}}
         - {name: reason, in: query, description: "Only jobs whose reason contains this, in any case.", schema: {type: string}}
         - {name: limit, in: query, description: "A page has at most 1000 jobs, and ends after 16 MiB of payloads.", schema: {type: integer, format: int64, minimum: 1, default: 100}}
         - {name: cursor, in: query, description: That of the previous page., schema: {type: string}}
@@ -1158,6 +1159,7 @@ components:
                       code: {type: string}
                       reason: {type: string}
         more: {type: boolean, description: "The reply has ended after about 8 MiB or 3 s. Call again for the jobs that have no answer."}
+        failures_incomplete: {type: boolean, description: "Only if true: a broker did not answer, so failures may be missing."}
     JobResults:
       type: array
       maxItems: 1000
@@ -1191,6 +1193,8 @@ components:
         partition_id: {type: integer, format: int32, description: "Limits before to one partition. before_offset needs it if the topic has several."}
         key: {$ref: "#/components/schemas/EventValue"}
         reason: {type: string, description: "A part of the reason, in any case."}
+        task: {type: string, description: "The whole name of the jobs' task, with its case."}
+        bound: {type: string, description: "The bound of an earlier reply to the same filter. Jobs outside it are left alone."}
         dry_run: {type: boolean, description: Only counts.}
     JobsDecided:
       type: object
@@ -1199,6 +1203,7 @@ components:
         count: {type: integer, format: int64}
         more: {type: boolean, description: "The call has ended after 10 s, before the last job. Call again."}
         before: {type: string, description: "The time that the request's before stood for. Send it when you call again."}
+        bound: {type: string, description: "Stands for the jobs that a dry run has counted, or for those that a call with more has not reached. Send it with the same filter."}
     ClaimReceipt:
       type: object
       required: [partition_id, messages, durability, stored_in, copies]

@@ -63,6 +63,17 @@ class DeclaredSchedulesTest extends DefinitionsFixture {
     }
 
     @Test
+    void aFileAndAnExportLeaveTheSchedulesOfAnApplicationAlone() {
+        apply(SCHEDULES);
+        String body = "{'cron': '@yearly', 'payload': 'x', 'task': 'sweep', 'declared_by': 'runtime'}";
+        root.put(orders + "/schedules/sweep", body).refused(409);
+        root.put(orders + "/schedules/of-a-customer", body).expect(200);
+
+        apply(SCHEDULES).has("/changes", List.of());
+        assertThat(root.get("/definitions").text("/text")).contains("sweep").doesNotContain("of-a-customer");
+    }
+
+    @Test
     void aFileKeepsWhatItDoesNotNameAndShowsNoPayload() {
         apply(SCHEDULES);
         String change = "streams: {shop: {queues: {reports: {schedules: {daily: %s}}}}}";
