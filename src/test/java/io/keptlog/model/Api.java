@@ -217,7 +217,9 @@ final class Api {
         /** The reply is a success, in doubt, or one of these refusals. */
         Reply once(int... refusals) {
             Server.Request sent = request.get();
+            model.expiries.requestBegins();
             Reply reply = isShared(sent) ? sendShared(sent) : model.server.send(sent);
+            model.expiries.review();
             model.trace.exchange(name, sent.body(), reply);
             boolean expected = IntStream.of(refusals).anyMatch(status -> status == reply.status());
             Rule.SERVER_WORKS.require(

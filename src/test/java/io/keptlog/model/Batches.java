@@ -29,6 +29,7 @@ final class Batches {
             messages.add(Sends.create(
                     topic, hasOneKey ? sharedKey : Sends.key(model, dice), Sends.delaySeconds(model, dice), false));
         }
+        model.expiries.give(messages.subList(0, total), dice);
         send(messages);
     }
 
@@ -56,6 +57,7 @@ final class Batches {
         if (message.dueMillis > 0) {
             event.put("deliver_after", Math.ceilDiv(message.dueMillis - message.sentMillis, 1_000) + "s");
         }
+        Expiries.addTo(event, message);
         return event;
     }
 

@@ -70,6 +70,7 @@ final class Checks {
                 group.mayCountLosses() || counts.path("lost").asLong() == 0, "%s counts losses without a cause", group);
         boolean mayHaveUnread = !group.claimed || mayNotReadAll(group, waiting);
         long possible = group.jobs()
+                .filter(job -> mayHaveUnread || model.isTroubled() || !model.expiries.hasExpired(job))
                 .mapToInt(job -> (job.mayStillShow() ? job.appends() : job.open())
                         + (mayHaveUnread ? job.message.addressedAppends : 0))
                 .sum();
@@ -138,6 +139,7 @@ final class Checks {
         return job.isOwed()
                 && job.deliveries + job.unsent == 0
                 && !job.mayBeLost
+                && message.expiresMillis == 0
                 && Batches.others(job).allMatch(Job::isFinished)
                 && message.dueMillis < now
                 && (delayMillis == 0 || message.latestMillis < now - delayMillis);

@@ -47,6 +47,9 @@ final class Job {
     boolean mayBeDead;
     boolean acknowledged;
 
+    /** A delivery has certainly counted, so it cannot expire. */
+    boolean hasBegun;
+
     /** The group's present balance has it, and has it as done. */
     boolean countsAsGiven;
 
@@ -287,6 +290,14 @@ final class Job {
         doubt();
     }
 
+    void mayExpire() {
+        mayEndAs(Balance.End.SKIPPED);
+        names.mayExpire();
+        if (isOwed()) {
+            doubt();
+        }
+    }
+
     private void doubt() {
         doubts++;
         awaitsCopy = false;
@@ -316,6 +327,7 @@ final class Job {
     }
 
     void mayComeAgain() {
+        hasBegun = false;
         results.mayRunAgain();
         cancelled = false;
         skipped = false;
@@ -364,6 +376,7 @@ final class Job {
     }
 
     void forgetDeliveries() {
+        hasBegun = false;
         limitedDeliveries.clear();
         deliveriesOfKey.clear();
     }
@@ -461,6 +474,8 @@ final class Job {
         long now = group.topic.model.now();
         Rule.FINISHED_IS_GONE.require(!isFinished(), "%s is finished, but has come again", this);
         Rule.CANCELLED_STAYS_AWAY.require(!cancelled, "%s is cancelled, but has come again", this);
+        Rule.LATE_JOB_IS_SKIPPED.require(!group.topic.model.expiries.hasExpired(this), "%s has begun too late", this);
+        hasBegun |= count > 1 && appends() == 1;
         Rule.OPTIONS_HOLD.require(now >= notBeforeMillis, "%s has come %s ms early", this, notBeforeMillis - now);
         Rule.OPTIONS_HOLD.require(appends() > 1 || now >= leasedUntilMillis, "%s has come during its lease", this);
         if (open() == 1 && ownAppends == 0 && message.origins.size() == 1) {
@@ -482,6 +497,12 @@ final class Job {
         if (isFinished() && mayStillShow() && event.path("moved").asBoolean(false)) {
             return;
         }
+        Model model = group.topic.model;
+        Rule.LATE_JOB_IS_SKIPPED.require(
+                !model.expiries.hasExpired(this) || model.isTroubled(),
+                "%s has expired, but is listed as %s",
+                this,
+                event.path("state"));
         Rule.FINISHED_IS_GONE.require(!isFinished(), "%s is finished, but is listed as %s", this, event.path("state"));
         Rule.ONLY_DELIVERIES_COUNT.require(
                 mayBeDead || !event.path("state").asString().equals("dead"),

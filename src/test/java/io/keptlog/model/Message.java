@@ -40,6 +40,9 @@ final class Message {
     /** A send through SQS stores this delay of its queue with the message, so the topic's other groups wait too. */
     long queueDelayMillis;
 
+    /** How long after it is due it expires, or 0. */
+    long expiresMillis;
+
     /** The task that its sender has named. */
     @Nullable
     String task;

@@ -25,6 +25,7 @@ final class Model {
     final String stream;
     final Api api = new Api(this);
     final Schedules schedules = new Schedules(this);
+    final Expiries expiries = new Expiries(this);
     final SortedMap<String, Topic> topics = new TreeMap<>();
     final SortedMap<String, SnsTopic> snsTopics = new TreeMap<>();
     final List<Delivery> unanswered = new ArrayList<>();
@@ -129,6 +130,7 @@ final class Model {
         int before = crashes;
         trace.note("idle for " + time);
         server.idle(time);
+        expiries.review();
         if (swarm.simulated()
                 && crashes == before
                 && !fenced

@@ -58,6 +58,8 @@ final class Names {
                 if (delay > 0) {
                     event.put("deliver_after", delay + "s");
                 }
+                model.expiries.give(List.of(message), dice);
+                Expiries.addTo(event, message);
                 messages.add(message);
                 events.add(event);
             }
@@ -185,13 +187,22 @@ final class Names {
 
     private void requireDecided(Job later) {
         Rule.MANY_SENDS_ONE_RUN.require(!later.message.jobName.replaces, "%s runs although %s replaces it", job, later);
-        later.names.hasGivenWay = !job.message.mayHaveTime && job.longestDelayMillis == 0;
+        later.names.hasGivenWay =
+                !job.message.mayHaveTime && job.longestDelayMillis == 0 && job.message.expiresMillis == 0;
     }
 
     /** Something may end the job without a run, which also ends the sends that have given way to it. */
     void mayEndWithoutARun() {
         if (!claimed) {
             namesakes().forEach(other -> other.names.awaitsRun = false);
+        }
+    }
+
+    /** An expiry excuses the job's own send and those that it has replaced. No later send may have given way to it. */
+    void mayExpire() {
+        awaitsRun = false;
+        if (job.message.jobName != null && job.message.jobName.replaces()) {
+            namesakes().takeWhile(older -> !older.equals(job)).forEach(older -> older.names.awaitsRun = false);
         }
     }
 

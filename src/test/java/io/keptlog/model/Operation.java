@@ -13,6 +13,7 @@ enum Operation {
     SEND_EVENTS(1, 5, Sends::events, "sendEvents"),
     SEND_BATCH(3, 3, Batches::send),
     SEND_NAMED(3, 5, Names::send),
+    SEND_JOBS(3, 3, JobSends::many),
     SEND_MESSAGE(3, 2, Sends::message, "sendMessages"),
     SEND_TO_INBOX(4, 2, Sends::toInbox, "createInbox", "postToInbox", "putToInbox", "deleteInbox"),
     SEND_TO_QUEUE(1, 3, Sends::toQueue, "SendMessage", "SendMessageBatch"),

@@ -24,6 +24,7 @@ enum Rule {
     RUN_FOLLOWS_SEND("A job of each name begins after that name's last send, unless somebody cancels it."),
     MANY_SENDS_ONE_RUN("On a healthy server, the sends of a name that come before a claim give one run."),
     LAST_JOB_FOLLOWS("A last job waits until the other jobs of its batch have ended or are dead, and no longer."),
+    LATE_JOB_IS_SKIPPED("A job that has not begun when it expires is skipped, and no other job expires."),
     STUCK_NEEDS_ATTENTION("What is stuck needs attention, and nothing else does."),
     ACCESS_FOLLOWS_IDENTITY(
             "An outside token and its temporary key work until they expire or their identity is removed."),

@@ -155,6 +155,10 @@ final class Schedules {
                         dice.of("a", "b", "c"),
                         "headers",
                         Map.of("from", "model"),
+                        "expires",
+                        expiresOf(schedule),
+                        "unique",
+                        isUnique(schedule),
                         "content_type",
                         "text/plain"));
         String declarer = dice.of("", "file", "code", "runtime");
@@ -212,6 +216,14 @@ final class Schedules {
                 .http("POST", path() + "/schedules/" + name + "/pause", Map.of("dropped_by", "code"))
                 .insist();
         all.get(name).droppedBy("code", earliest, model.now());
+    }
+
+    private static String expiresOf(Schedule schedule) {
+        return schedule.payload.hashCode() % 3 == 0 ? "90s" : "2d";
+    }
+
+    private static boolean isUnique(Schedule schedule) {
+        return schedule.payload.hashCode() % 2 == 0;
     }
 
     private static String taskOf(Schedule schedule) {
@@ -359,6 +371,11 @@ final class Schedules {
                     Rule.EACH_TIME_ONCE.require(
                             event.at("/headers/keptlog-task").asString("").equals(taskOf(schedule)),
                             "the job for %s lacks the schedule's task",
+                            written);
+                    Rule.EACH_TIME_ONCE.require(
+                            event.at("/job_options/expires").asString("").equals(expiresOf(schedule))
+                                    && event.path("job_options").has("unique") == isUnique(schedule),
+                            "the job for %s lacks the schedule's options",
                             written);
                     times.add(time);
                 }

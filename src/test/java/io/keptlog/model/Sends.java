@@ -56,6 +56,7 @@ final class Sends {
             String task = "task-" + model.step % 3;
             messages.forEach(message -> message.task = task);
         }
+        model.expiries.give(messages, dice);
         return events(messages, delay, persisted, model.swarm.has("idempotency keys", 3));
     }
 
@@ -68,10 +69,12 @@ final class Sends {
         headers.addAll(persisted ? List.of("Keptlog-Durability", "persisted") : List.of());
         headers.addAll(repeats ? List.of("Idempotency-Key", messages.getFirst().name) : List.of());
         String task = messages.getFirst().task;
+        long expires = messages.getFirst().expiresMillis;
         Function<@Nullable String, Api.Call> withTask = name -> model.api.http(
                 "POST",
                 topic.path + "/events?split=lines" + (key == null ? "" : "&key=" + key)
-                        + (delay == 0 ? "" : "&deliver_after=" + delay + "s") + (name == null ? "" : "&task=" + name),
+                        + (delay == 0 ? "" : "&deliver_after=" + delay + "s") + (name == null ? "" : "&task=" + name)
+                        + (expires == 0 ? "" : "&expires=" + expires + "ms"),
                 messages.stream().map(message -> message.payload).collect(Collectors.joining("\n")),
                 headers.toArray(String[]::new));
         Api.Call call = withTask.apply(task);
@@ -294,5 +297,6 @@ final class Sends {
         message.stored = stored;
         message.synced = stored && (persisted || message.topic.syncsSends());
         message.jobs().forEach(Job::sent);
+        message.topic.model.expiries.review();
     }
 }

@@ -63,6 +63,10 @@ final class Topic {
         return groups.stream().flatMap(Group::jobs);
     }
 
+    boolean has(Message message) {
+        return message.equals(messages.get(message.name));
+    }
+
     Message add(Message message) {
         messages.put(message.name, message);
         return message;

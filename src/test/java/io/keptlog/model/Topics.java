@@ -87,10 +87,17 @@ final class Topics {
     }
 
     static void resize(Model model, Dice dice) {
-        Topic topic =
-                dice.pick(model.topics().filter(one -> !"fixed".equals(one.options.get("partition_resize_policy"))));
+        Topic topic = dice.pick(model.topics().filter(Topics::isResizable));
+        resize(topic, topic.partitions == 1 || (topic.partitions == 2 && dice.oneIn(2)));
+    }
+
+    static boolean isResizable(Topic topic) {
+        return !"fixed".equals(topic.options.get("partition_resize_policy"));
+    }
+
+    static void resize(Topic topic, boolean adds) {
+        Model model = topic.model;
         int last = topic.partitions - 1;
-        boolean adds = last == 0 || (last == 1 && dice.oneIn(2));
         Reply reply = adds
                 ? model.api
                         .http("POST", topic.path + "/partitions", Map.of("partitions_count", 1))
