@@ -168,7 +168,7 @@ class _Forwarder(http.server.BaseHTTPRequestHandler):
                     self.wfile.write(content)
                     self.close_connection = False
 
-    do_GET = do_POST = do_PUT = forward
+    do_GET = do_POST = do_PUT = do_DELETE = forward
 
     def log_message(self, *arguments):
         """The test's output has no use for an access log."""

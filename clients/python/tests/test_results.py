@@ -55,16 +55,16 @@ def test_a_job_that_is_not_done_is_never_pending(keptlog_server, api, queue):
     api.call("DELETE", "topics/jobs/purge")
     assert refuse.send().id != dead.id
     with pytest.raises(keptlog.JobNotFound):
-        dead.result()
+        dead.result(0.05)
 
 
-def test_an_unknown_id_does_not_scan_the_stream(proxy):
+def test_an_unknown_id_takes_one_request(proxy):
     queue, other = (keptlog.Queue(name, client=keptlog.Client(proxy.url)) for name in ("jobs", "other"))
 
     for id in (uuid.uuid4(), "../no id", other.send("t").id):
         with pytest.raises(keptlog.JobNotFound):
             queue.job(id).result()
-    assert ["scan=false" in path for path in proxy.paths("/jobs?")] == [True, True]
+    assert len(proxy.paths("/jobs/lookup")) == 2
 
 
 def test_a_job_that_ended_before_the_time_of_a_reset_keeps_its_result(keptlog_server, api, queue):

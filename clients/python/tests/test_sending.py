@@ -17,6 +17,7 @@ import pytest
 from support import PATIENCE, Proxy, eventually, working
 
 import keptlog
+from keptlog._batcher import Batcher
 
 
 def test_the_first_use_creates_a_safe_queue(api):
@@ -91,7 +92,7 @@ def test_a_send_gives_up_and_says_that_the_job_may_be_stored(proxy):
     proxy.rule = lambda request: "lose the reply" if "/events" in request.path else None
 
     with pytest.raises(keptlog.SendUnconfirmed, match="may be stored"):
-        keptlog.Queue("jobs", client=keptlog.Client(proxy.url, retry_timeout=1)).send("t")
+        keptlog.Queue("jobs", client=keptlog.Client(proxy.url, retry_timeout=0.1)).send("t")
     assert keptlog.Client().retry_timeout == "2m"
 
 
@@ -105,18 +106,19 @@ def test_a_callers_idempotency_key_holds_for_its_task(queue):
 
 
 @pytest.mark.parametrize("status_of_calls", [None, 404])
-def test_concurrent_sends_share_requests_if_the_proxy_lets_them(api, proxy, status_of_calls):
+def test_concurrent_sends_share_requests_if_the_proxy_lets_them(api, proxy, status_of_calls, monkeypatch):
+    monkeypatch.setattr("keptlog._batcher._OVERLAP_AFTER_SECONDS", PATIENCE)
     queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
     queue.send("t", idempotency_key="used")
     assert proxy.paths("/calls") == []
-    batcher = queue._remote()._batcher
+    batcher = queue._remote().sends._shared
     all_wait = threading.Event()
 
     def rule(request):
         if request.path == "/calls":
             return status_of_calls
-        # The first two sends stay in flight until the others have queued behind them.
-        eventually(lambda: all_wait.is_set() or len(batcher._waiting) == 14)
+        # The first send stays in flight until the others have queued behind it.
+        eventually(lambda: all_wait.is_set() or len(batcher._waiting) == 15)
         all_wait.set()
 
     proxy.rule = rule
@@ -128,6 +130,39 @@ def test_concurrent_sends_share_requests_if_the_proxy_lets_them(api, proxy, stat
     assert refused.exception().status == 422
     assert len(proxy.paths("/calls")) == 1
     assert api.group("jobs")["balance"]["given"] == 16
+
+
+def test_threads_that_send_again_and_again_fill_their_requests(monkeypatch):
+    monkeypatch.setattr("keptlog._batcher._OVERLAP_AFTER_SECONDS", PATIENCE)
+    monkeypatch.setattr("keptlog._batcher._GATHER_SECONDS", 0.5)
+    sizes = []
+
+    def exchange(questions, seconds):
+        eventually(lambda: len(sizes) > 1 or len(questions) + len(batcher._waiting) == 16)
+        sizes.append(len(questions))
+        for question in questions:
+            question.answer = question.subject
+
+    batcher = Batcher(exchange, 2, 64, gathers=True)
+    with ThreadPoolExecutor(16) as threads:
+        answers = list(threads.map(lambda n: [batcher.ask([n], PATIENCE) for _ in range(5)], range(16)))
+
+    assert answers == [[[n]] * 5 for n in range(16)]
+    assert sizes[2:5] == [16] * 3
+
+
+def test_a_send_passes_a_request_that_hangs(proxy):
+    queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
+    second_is_stored = threading.Event()
+    proxy.rule = lambda request: None if "task=first" not in request.path or second_is_stored.wait(PATIENCE) else 400
+
+    with ThreadPoolExecutor() as threads:
+        first = threads.submit(queue.send, "first")
+        eventually(lambda: proxy.paths("task=first"))
+        second = queue.send("second")
+        second_is_stored.set()
+
+    assert (second.offset, first.result().offset) == (0, 1)
 
 
 def test_coroutines_do_not_block_their_loop(proxy):
@@ -144,8 +179,6 @@ def test_coroutines_do_not_block_their_loop(proxy):
         assert (await jobs[0].status_async()).state == "ready"
         assert (await jobs.pop().cancel_async()).state == "skipped"
         results = asyncio.gather(*(job.result_async(PATIENCE) for job in jobs))
-        # More coroutines wait at once than the library has threads.
-        await asyncio.to_thread(eventually, lambda: len(proxy.paths("wait=10s")) >= len(jobs))
         with working(queue):
             return await results
 
@@ -274,7 +307,7 @@ def test_https_trusts_only_the_given_certificates(keptlog_server, own_clients, t
         job = keptlog.Queue("jobs", client=keptlog.Client(proxy.url, ca_file=certificate)).send("t")
         with ThreadPoolExecutor() as threads:
             waiting = threads.submit(asyncio.run, job.result_async(PATIENCE))
-            eventually(lambda: proxy.paths("wait="))
+            eventually(lambda: proxy.paths("/lookup"))
             job.cancel()
         assert waiting.exception().state == "skipped"
     finally:
@@ -296,12 +329,16 @@ def test_the_key_of_a_cancelled_job_fails_and_any_other_repeat_stays_one(keptlog
     assert queue.send("t", idempotency_key="b", delay="2h").id == waiting.id
 
 
-def test_a_user_who_may_only_send_can_repeat_a_send(api, own_clients):
+def test_a_user_who_may_only_send_can_repeat_a_send_and_hears_of_its_cancellation(api, own_clients):
     api.create_queue("jobs")
     client = keptlog.Client(username=api.create_user("sender", "send_messages"), password="a-long-password")
     queue = keptlog.Queue("jobs", client=client)
 
-    assert queue.send("t", idempotency_key="a").id == queue.send("t", idempotency_key="a").id
+    first = queue.send("t", idempotency_key="a")
+    assert queue.send("t", idempotency_key="a").id == first.id
+    keptlog.Queue("jobs", client=keptlog.Client()).job(first.id).cancel()
+    with pytest.raises(keptlog.JobFailed, match="was cancelled"):
+        queue.send("t", idempotency_key="a")
 
 
 def test_the_order_of_keyword_arguments_does_not_matter_for_a_repeat(queue):

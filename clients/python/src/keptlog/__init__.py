@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Background tasks on Keptlog. A task is a named function, and a job is one call of it."""
 
+from ._admin import Counts, WorkerStatus
+from ._batch import Batch, PreparedJob, SentJobs
 from ._client import Client
 from ._durations import Duration
 from ._errors import (
@@ -14,15 +16,20 @@ from ._errors import (
     SendUnconfirmed,
     Snooze,
 )
-from ._job import Failure, Job, JobStatus
+from ._job import Job
 from ._options import QueueOptions, SendOptions
 from ._queue import Queue, work
 from ._running import RunningJob, current_job
+from ._schedules import ScheduleStatus
+from ._status import BatchProgress, Failure, JobStatus
 from ._task import Task
 from ._task_options import TaskOptions
 
 __all__ = [
+    "Batch",
+    "BatchProgress",
     "Client",
+    "Counts",
     "Duration",
     "Failure",
     "Job",
@@ -30,6 +37,7 @@ __all__ = [
     "JobNotFound",
     "JobStatus",
     "KeptlogError",
+    "PreparedJob",
     "Queue",
     "QueueOptions",
     "Reject",
@@ -37,11 +45,14 @@ __all__ = [
     "ResultGone",
     "Retry",
     "RunningJob",
+    "ScheduleStatus",
     "SendOptions",
     "SendUnconfirmed",
+    "SentJobs",
     "Snooze",
     "Task",
     "TaskOptions",
+    "WorkerStatus",
     "current_job",
     "work",
 ]

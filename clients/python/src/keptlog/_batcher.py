@@ -1,130 +1,238 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Lets concurrent sends share a request. docs/formats.md describes the body of POST /calls."""
+"""Lets concurrent calls share requests, whether they come from threads or from coroutines."""
 
+import asyncio
+import collections
+import contextlib
+import math
 import threading
 import time
+from collections.abc import Callable, Sequence
+from typing import Any, Generic, TypeAlias, TypeVar
 
-from ._errors import RequestFailed
-from ._http import Reply, Request, header_lines
-from ._transport import Transport
+S = TypeVar("S")
 
-_REQUESTS_IN_FLIGHT = 2
-_CALLS_MAX = 64
+UNSHARED_REQUESTS_MAX = 64
 _BYTES_MAX = 512 << 10
-# After this time, the rules of a proxy that has refused a shared request may have changed.
-_REFUSED_SECONDS = 60
-_HEADERS = {"Content-Type": "application/vnd.keptlog.calls"}
+_GATHER_SECONDS = 0.002
+_OVERLAP_AFTER_SECONDS = 0.005
 
 
-class _Call:
-    def __init__(self, request: Request) -> None:
-        self.request = request
-        self.reply: Reply | None = None
-        self.error: RequestFailed | None = None
-        self.batch: list[_Call] | None = None
-        """The batch that this call's thread must send. Only the first call of a batch has it."""
-        self.turn = threading.Lock()
-        """Released when the call has an outcome or a batch."""
-        self.turn.acquire()
+class Call:
+    """One caller's wait for the answers to its questions."""
+
+    __slots__ = ("deadline", "is_over", "unanswered", "wake")
+
+    def __init__(self, unanswered: int, timeout: float, wake: Callable[[], None]) -> None:
+        self.deadline = time.monotonic() + timeout
+        self.unanswered = unanswered
+        self.wake = wake
+        self.is_over = False
 
 
-class Batcher:
-    """A call goes out at once unless others are in flight. Then it waits, and the first waiting thread sends for all.
+class Question(Generic[S]):
+    """A part of a request, such as a job to store or to look up."""
 
-    No background thread takes part, so a lone call pays for no switch between threads.
+    __slots__ = ("answer", "call", "subject")
+
+    def __init__(self, subject: S, call: Call) -> None:
+        self.subject = subject
+        self.call = call
+        self.answer: Any = None
+
+
+Exchange: TypeAlias = Callable[[list[Question[S]], float], float | None]
+"""Makes one request for these questions, whose last caller waits for this many seconds, and sets their answers.
+
+A question that gets no answer joins a later request, after the pause that the function returns. An exception is the
+answer to all.
+"""
+
+
+class Batcher(Generic[S]):
+    """A question goes out at once unless too many requests are open. Then it waits, and shares the next one.
+
+    A lone thread makes its request itself, so it pays for no switch between threads. All other requests run in
+    background threads, which end when no question waits. So a coroutine needs no thread of its own, and each caller can
+    leave at its own deadline.
+
+    A request costs ten times the processor time of a question in it. So a batcher that `gathers` prefers full requests:
+    it opens another only beside a slow one, and gives the callers of a shared request a moment to ask again.
     """
 
-    def __init__(self, transport: Transport) -> None:
-        self._transport = transport
+    def __init__(
+        self,
+        exchange: Exchange[S],
+        requests_max: int,
+        questions_max: int,
+        *,
+        gathers: bool = False,
+        size_of: Callable[[S], int] | None = None,
+    ) -> None:
+        self._gathers = gathers
+        self._exchange = exchange
+        self._requests_max = requests_max
+        self._questions_max = questions_max
+        self._size_of = size_of
+        self._unshared_until = -math.inf
+        # The lock guards the following fields, and the counts of the calls.
         self._lock = threading.Lock()
-        self._waiting: list[_Call] = []
-        self._in_flight = 0
-        self._refused_until = 0.0
+        self._waiting: collections.deque[Question[S]] = collections.deque()
+        self._requests = 0
+        self._last_activity = -math.inf
+        self._expected = 0
+        self._gathered = threading.Condition(self._lock)
 
-    @property
-    def _may_share(self) -> bool:
-        return time.monotonic() >= self._refused_until
-
-    def post(self, request: Request, timeout: float) -> Reply:
-        """Sends the request once, alone or in a batch, and returns its reply."""
-        if not self._may_share:
-            return self._transport.request(request, timeout)
-        call = _Call(request)
+    def ask(self, subjects: Sequence[S], timeout: float) -> list[Any]:
+        """Returns the answer or the exception for each subject, or None where the time has run out."""
+        answered = threading.Lock()
+        answered.acquire()
+        call = Call(len(subjects), timeout, answered.release)
+        questions = [Question(subject, call) for subject in subjects]
+        batch: list[Question[S]] = []
         try:
             with self._lock:
-                if self._in_flight < _REQUESTS_IN_FLIGHT:
-                    self._in_flight += 1
-                    call.batch = [call]
-                else:
-                    self._waiting.append(call)
-            if call.batch is None:
-                call.turn.acquire(timeout=timeout)
-            if call.batch is not None:
-                self._send(call.batch, timeout)
+                if is_first := self._add(questions):
+                    batch = self._open_request()
+            self._dispatch()
+            if batch:
+                self._send(batch)
+                call.is_over = time.monotonic() >= call.deadline
+                batch = []
+                self._close_request()
+            elif is_first and self._gathers and not answered.acquire(timeout=min(timeout, _OVERLAP_AFTER_SECONDS)):
+                # The open request is slow by now, so the next one may pass it.
+                self._dispatch()
+            if call.unanswered:
+                answered.acquire(timeout=min(max(0, call.deadline - time.monotonic()), threading.TIMEOUT_MAX))
         finally:
-            if call.batch is not None or call.reply is None:
-                self._leave(call)
-        if call.reply is not None:
-            return self._transport.checked(call.reply)
-        if call.error is None and not self._may_share:
-            return self._transport.request(request, timeout)
-        raise call.error or RequestFailed("A request that several sends have shared got no answer.")
+            call.is_over = True
+            if batch:
+                self._close_request()
+        return [question.answer for question in questions]
 
-    def _send(self, batch: list[_Call], timeout: float) -> None:
+    async def ask_async(self, subjects: Sequence[S], timeout: float) -> list[Any]:
+        loop, answered = asyncio.get_running_loop(), asyncio.Event()
+
+        def wake() -> None:
+            # The caller may have left just now, and closed its loop.
+            with contextlib.suppress(RuntimeError):
+                loop.call_soon_threadsafe(answered.set)
+
+        call = Call(len(subjects), timeout, wake)
+        questions = [Question(subject, call) for subject in subjects]
         try:
-            if len(batch) == 1:
-                batch[0].reply = self._transport.request(batch[0].request, timeout)
-                return
-            body = b"".join([_encode(call.request) for call in batch])
-            _distribute(self._transport.request(Request("POST", "/calls", body, _HEADERS), timeout).body, batch)
-        except RequestFailed as error:
-            if len(batch) > 1 and 300 <= (error.status or 0) < 500 and error.status not in (408, 429):
-                # A proxy may refuse only shared requests, so each call goes alone and gets its own answer.
-                self._refused_until = time.monotonic() + _REFUSED_SECONDS
-                return
-            for call in batch:
-                call.error = error
+            with self._lock:
+                is_first = self._add(questions)
+            # The other coroutines that are ready to run get their questions into the same request.
+            await asyncio.sleep(0)
+            self._dispatch()
+            if is_first and self._gathers and self._waiting:
+                loop.call_later(_OVERLAP_AFTER_SECONDS, self._dispatch)
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(None if timeout == math.inf else timeout):
+                    if call.unanswered:
+                        await answered.wait()
+        finally:
+            call.is_over = True
+        return [question.answer for question in questions]
 
-    def _leave(self, call: _Call) -> None:
-        """Ends a call. If its thread has sent a batch, this wakes the batch's threads and one that sends the next.
+    def stop_sharing(self, seconds: float) -> None:
+        """Gives each question a request of its own for this long."""
+        self._unshared_until = time.monotonic() + seconds
 
-        It also runs after a timeout or an interrupt, so that no other thread is left waiting.
+    def _add(self, questions: list[Question[S]]) -> bool:
+        """Returns whether no other question was waiting. The caller holds the lock."""
+        is_first = not self._waiting
+        self._waiting.extend(questions)
+        if 0 < self._expected <= len(self._waiting):
+            self._gathered.notify_all()
+        return is_first
+
+    def _dispatch(self) -> None:
+        """Starts a thread for each request that may open now."""
+        while self._waiting:
+            with self._lock:
+                batch = self._open_request()
+            if not batch:
+                return
+            try:
+                threading.Thread(target=self._serve, args=(batch,), name="keptlog-requests", daemon=True).start()
+            except RuntimeError as error:
+                # The process is at its limit of threads, or the interpreter is shutting down.
+                self._settle(batch, error)
+                with self._lock:
+                    self._requests -= 1
+
+    def _serve(self, batch: list[Question[S]]) -> None:
+        while batch:
+            pause, expected = self._send(batch)
+            if pause:
+                time.sleep(pause)
+            with self._lock:
+                if self._gathers and len(self._waiting) < expected > 1:
+                    self._expected = expected
+                    self._gathered.wait(_GATHER_SECONDS)
+                    self._expected = 0
+                self._requests -= 1
+                batch = self._open_request()
+            self._dispatch()
+
+    def _send(self, batch: list[Question[S]]) -> tuple[float | None, int]:
+        """Returns the pause before the next request, and the number of questions that it can expect."""
+        try:
+            pause = self._exchange(batch, max(question.call.deadline for question in batch) - time.monotonic())
+        except Exception as error:  # noqa: BLE001 - Each caller gets it as its answer.
+            return None, self._settle(batch, error)
+        return pause, self._settle(batch, None)
+
+    def _settle(self, batch: list[Question[S]], error: Exception | None) -> int:
+        """Wakes the callers who have all their answers, and lets the unanswered questions wait again.
+
+        Returns the number of questions that will wait if each of those callers asks another.
         """
+        complete = []
         with self._lock:
-            if call.batch is None:
-                if call in self._waiting:
-                    self._waiting.remove(call)
-                return
-            if self._waiting:
-                first = self._waiting[0]
-                first.batch = self._take_batch()
-                first.turn.release()
-            else:
-                self._in_flight -= 1
-        for other in call.batch[1:]:
-            other.turn.release()
+            for question in batch:
+                if question.answer is None:
+                    question.answer = error
+                if question.answer is None:
+                    self._waiting.append(question)
+                    continue
+                question.call.unanswered -= 1
+                if not question.call.unanswered:
+                    complete.append(question.call)
+            self._last_activity = time.monotonic()
+            expected = min(len(self._waiting) + len(complete), self._questions_max)
+        for call in complete:
+            call.wake()
+        return expected
 
-    def _take_batch(self) -> list[_Call]:
-        count, size = 0, 0
-        for call in self._waiting[:_CALLS_MAX]:
-            size += len(call.request.body)
-            if count and size > _BYTES_MAX:
+    def _open_request(self) -> list[Question[S]]:
+        """Takes the questions for a new request, or returns none if it must not open. The caller holds the lock."""
+        now = time.monotonic()
+        is_unshared = now < self._unshared_until
+        if self._requests >= (UNSHARED_REQUESTS_MAX if is_unshared else self._requests_max):
+            return []
+        is_early = self._requests and now < self._last_activity + _OVERLAP_AFTER_SECONDS
+        if self._gathers and is_early and not is_unshared and len(self._waiting) < self._questions_max:
+            return []
+        batch: list[Question[S]] = []
+        size = 0
+        while self._waiting and len(batch) < (1 if is_unshared else self._questions_max):
+            if self._waiting[0].call.is_over:
+                self._waiting.popleft()
+                continue
+            size += self._size_of(self._waiting[0].subject) if self._size_of else 0
+            if batch and size > _BYTES_MAX:
                 break
-            count += 1
-        batch, self._waiting = self._waiting[:count], self._waiting[count:]
+            batch.append(self._waiting.popleft())
+        if batch:
+            self._requests += 1
+            self._last_activity = now
         return batch
 
-
-def _encode(request: Request) -> bytes:
-    return f"{request.path} {len(request.body)}\r\n{header_lines(request.headers)}\r\n".encode() + request.body
-
-
-def _distribute(answers: bytes, batch: list[_Call]) -> None:
-    position = 0
-    while (head_end := answers.find(b"\n\n", position)) >= 0:
-        first, *lines = answers[position:head_end].lstrip().split(b"\n")
-        index, status, length = map(int, first.split()[:3])
-        position = head_end + 2 + length
-        if position <= len(answers):
-            headers = {name.lower(): value for name, _, value in (line.partition(b": ") for line in lines)}
-            batch[index].reply = Reply(status, headers, answers[head_end + 2 : position])
+    def _close_request(self) -> None:
+        with self._lock:
+            self._requests -= 1
+        self._dispatch()

@@ -35,7 +35,7 @@ class Client:
     ssl_context: ssl.SSLContext | None = None
     """Replaces `ca_file`, for example to present a certificate."""
     retry_timeout: Duration = "2m"
-    """How long `send`, `status` and `cancel` keep trying while the server is away."""
+    """How long each call but `result` keeps trying while the server is away."""
     _transports: Latest[Transport] = field(default_factory=Latest, init=False, repr=False)
 
     def _transport(self) -> Transport:

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The errors that the library raises, and the exceptions with which a handler decides its job's outcome."""
 
+from collections.abc import Sequence
 from datetime import timedelta
+from typing import Any
 
 from ._durations import Duration, seconds
 
@@ -10,6 +12,9 @@ _DELAY_MAX_SECONDS = 30 * 86_400
 
 class KeptlogError(Exception):
     """The base of the library's errors."""
+
+    stored: Sequence[Any] = ()
+    """After `send_many` without `last`, this has the Job of each job that is confirmed, and None for each other."""
 
 
 class RequestFailed(KeptlogError):
@@ -45,11 +50,13 @@ class SendUnconfirmed(KeptlogError):
 class JobFailed(KeptlogError):
     """The job is a dead letter, or has ended without being done."""
 
-    def __init__(self, id: str, state: str, reason: str | None) -> None:
-        super().__init__(id, state, reason)
+    def __init__(self, id: str, state: str, reason: str | None, skip_reason: str | None = None) -> None:
+        super().__init__(id, state, reason, skip_reason)
         self.id = id
         self.state = state
         self.reason = reason
+        self.skip_reason = skip_reason
+        """It is "gave_way" or "expired" if the server itself has skipped the job."""
 
     def __str__(self) -> str:
         return f"The job {self.id} is {self.state}" + (f": {self.reason}" if self.reason else ".")
@@ -65,6 +72,10 @@ class ResultGone(KeptlogError):
 
 class Reject(Exception):
     """Raise this in a handler to make the job a dead letter at once. Its message is the reason."""
+
+
+class BatchFailed(JobFailed, Reject):
+    """A job of a batch has failed. Another try of the last job would find the same, so this rejects it."""
 
 
 class Retry(Exception):

@@ -1,12 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Requests to one server."""
 
-import asyncio
-import http.client
 import io
 import json
 import ssl
-import types
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
@@ -17,6 +14,7 @@ from ._errors import RequestFailed
 
 _CONNECT_SECONDS = 5
 _IDLE_CONNECTIONS_MAX = 1_024
+_PIECE_BYTES = 128 << 10
 
 
 class Request(NamedTuple):
@@ -52,7 +50,6 @@ class Endpoint:
         self.url = url
         self._host = parts.hostname
         self._port = parts.port or (443 if parts.scheme == "https" else 80)
-        self._authority = parts.netloc
         self._prefix = parts.path.rstrip("/")
         self._load_tls = load_tls
         self._tls = load_tls() if parts.scheme == "https" else None
@@ -67,24 +64,6 @@ class Endpoint:
             self._pool = self._new_pool()
             return self._exchange(request, headers, timeout)
 
-    async def exchange_async(self, request: Request, headers: Mapping[str, str], timeout: float) -> Reply:
-        """Makes a request without a body that may wait for long. urllib3 would need a thread for that wait."""
-        lines = header_lines({"Host": self._authority, "Connection": "close", "Content-Length": "0", **headers})
-        async with asyncio.timeout(timeout):
-            incoming, outgoing = await asyncio.open_connection(self._host, self._port, ssl=self._tls)
-            try:
-                outgoing.write(f"{request.method} {self._prefix}{request.path} HTTP/1.1\r\n{lines}\r\n".encode())
-                received = io.BytesIO(await incoming.read())
-            finally:
-                outgoing.transport.abort()
-        connection: Any = types.SimpleNamespace(makefile=lambda mode: received)
-        response = http.client.HTTPResponse(connection)
-        try:
-            response.begin()
-            return _reply(response.status, response.getheaders(), response.read)
-        except http.client.HTTPException as error:
-            raise ConnectionError(f"the reply is not HTTP: {error!r}") from error
-
     def _exchange(self, request: Request, headers: Mapping[str, str], timeout: float) -> Reply:
         all_headers = {**headers, **request.headers, "Content-Length": str(len(request.body))}
         try:
@@ -92,7 +71,7 @@ class Endpoint:
             response = self._pool.urlopen(
                 request.method,
                 self._prefix + request.path,
-                io.BytesIO(request.body),
+                request.body if len(request.body) <= _PIECE_BYTES else io.BytesIO(request.body),
                 all_headers,
                 redirect=False,
                 timeout=urllib3.Timeout(connect=min(timeout, _CONNECT_SECONDS), read=timeout),
@@ -106,7 +85,7 @@ class Endpoint:
             raise _cause_of(error) from error
 
     def _new_pool(self) -> urllib3.HTTPConnectionPool:
-        options: dict[str, Any] = {"maxsize": _IDLE_CONNECTIONS_MAX, "retries": False}
+        options: dict[str, Any] = {"maxsize": _IDLE_CONNECTIONS_MAX, "retries": False, "blocksize": _PIECE_BYTES}
         if self._tls:
             return urllib3.HTTPSConnectionPool(self._host, self._port, ssl_context=self._tls, **options)
         return urllib3.HTTPConnectionPool(self._host, self._port, **options)

@@ -8,6 +8,9 @@ from typing import Any, Literal, TypedDict
 
 from ._durations import Duration, seconds, to_wire
 
+_NAME_MAX_BYTES = 255
+_EXPIRES_MAX_SECONDS = 366 * 86_400
+
 
 class QueueOptions(TypedDict, total=False):
     """The options of the queue's group on the server. docs/reference/options.md describes them."""
@@ -35,6 +38,63 @@ class SendOptions(TypedDict, total=False):
     """The time before which the job does not run. It needs a time zone."""
     idempotency_key: str | None
     """Another send of the same task with this key returns the first job, within the queue's idempotency window."""
+    headers: Mapping[str, str] | None
+    """Texts that hooks and the handler find in `current_job().headers`."""
+    expires: Duration | None
+    """The job is skipped if it has not begun this long after it was due."""
+    unique: str | None
+    """A name. The job is skipped if a job of the same task and name still waits for its first try."""
+    replace: str | None
+    """A name. A job of the same task and name that still waits for its first try is skipped. A delay debounces."""
+
+
+def event_members(task: str, options: SendOptions) -> dict[str, Any]:
+    """Checks a job's options, and returns them with its task as the server takes them, without the idempotency key."""
+    members: dict[str, Any] = {"task": task}
+    if not options:
+        return members
+    if (key := options.get("key")) is not None:
+        members["key"] = str(key)
+    delay, at = options.get("delay"), options.get("at")
+    if delay is not None and at is not None:
+        raise ValueError("Give a job either delay or at, but not both.")
+    if delay is not None:
+        members["deliver_after"] = to_wire(delay)
+    if at is not None:
+        if at.utcoffset() is None:
+            raise ValueError("The option at needs a time zone, as in datetime.now(UTC).")
+        members["deliver_at"] = at.isoformat()
+    if (expires := options.get("expires")) is not None:
+        if not 0.001 <= seconds(expires) <= _EXPIRES_MAX_SECONDS:
+            raise ValueError(f"The option expires must be between 1 ms and 366 days, but it is {expires!r}.")
+        members["expires"] = to_wire(expires)
+    for mode, name in (("unique", options.get("unique")), ("replace", options.get("replace"))):
+        if name is not None:
+            members[mode] = job_name(name)
+    if "unique" in members and "replace" in members:
+        raise ValueError("Give a job either unique or replace, but not both.")
+    if headers := options.get("headers"):
+        members["headers"] = _checked_headers(headers)
+    return members
+
+
+def job_name(name: str) -> str:
+    # As in other libraries, somebody may write unique=True, which would make all jobs of the task one.
+    if isinstance(name, bool):
+        raise TypeError('A job needs a name to be unique or to replace another, as in unique="doc-7".')
+    if not 0 < len(str(name).encode()) <= _NAME_MAX_BYTES:
+        raise ValueError(f"The name of a job must have 1 to {_NAME_MAX_BYTES} bytes.")
+    return str(name)
+
+
+def _checked_headers(headers: Mapping[str, str]) -> dict[str, str]:
+    for name, value in headers.items():
+        if not isinstance(name, str) or not isinstance(value, str):
+            raise TypeError(f"The names and values of headers must be texts, unlike those of the header {name!r}.")
+        if not name or name.lower().startswith("keptlog-"):
+            raise ValueError(f"{name!r} cannot name a header. A name must not be empty, or begin with 'keptlog-'.")
+    # The server recognises a repeat by its bytes.
+    return dict(sorted(headers.items()))
 
 
 def check_names(options: Mapping[str, object], kind: type) -> None:

@@ -7,10 +7,12 @@ import os
 import re
 import threading
 import uuid
-from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, ParamSpec, Protocol, TypeVar, Unpack, overload
 
-from ._async import in_thread
+from . import _admin, _batch
+from ._admin import Counts, JobList, WorkerStatus
+from ._batch import PreparedJob, SentJobs
 from ._client import Client, variable
 from ._durations import Duration
 from ._job import Job
@@ -18,14 +20,17 @@ from ._latest import Latest
 from ._options import QueueOptions, SendOptions, check_names, option_text
 from ._remote import RemoteQueue
 from ._running import RunningJob
-from ._schedules import Schedule
+from ._schedules import Schedule, ScheduleStatus, list_schedules
 from ._signature import encode_plain_arguments
+from ._status import JobStatus, State
+from ._steps import run, run_async
 from ._task import Task
 from ._task_options import TaskOptions
 from ._worker import CONCURRENCY, SHUTDOWN_TIMEOUT, WorkerQueue, work_in_threads
 
 P = ParamSpec("P")
 R = TypeVar("R")
+L = TypeVar("L")
 Hook = TypeVar("Hook", bound=Callable[[RunningJob], Iterator[None]])
 
 _DEFAULT_CLIENT = Client()
@@ -100,21 +105,156 @@ class Queue:
         self._hooks.append(contextlib.contextmanager(hook))
         return hook
 
-    def send(self, task: str, arguments: Mapping[str, Any] | None = None, **options: Unpack[SendOptions]) -> Job[Any]:
-        """Stores a job for a task whose code this program need not have."""
+    def prepare(
+        self, task: str, arguments: Mapping[str, Any] | None = None, **options: Unpack[SendOptions]
+    ) -> PreparedJob[Any]:
+        """Returns a job for `send_many`, for a task whose code this program need not have."""
         check_names(options, SendOptions)
         if not isinstance(arguments, Mapping | None):
             raise TypeError(f"The arguments of {task} must be a mapping, but are a {type(arguments).__name__}.")
-        return self._send(task, encode_plain_arguments(task, arguments or {}), options)
+        encoded = encode_plain_arguments(task, arguments or {})
+        return PreparedJob(self._remote, self._decode_result, task, encoded, options)
+
+    def send(self, task: str, arguments: Mapping[str, Any] | None = None, **options: Unpack[SendOptions]) -> Job[Any]:
+        """Stores a job for a task whose code this program need not have."""
+        return run(self.prepare(task, arguments, **options)._send())
 
     async def send_async(
         self, task: str, arguments: Mapping[str, Any] | None = None, **options: Unpack[SendOptions]
     ) -> Job[Any]:
-        return await in_thread(lambda: self.send(task, arguments, **options))
+        return await run_async(self.prepare(task, arguments, **options)._send())
+
+    @overload
+    def send_many(
+        self, jobs: Iterable[PreparedJob[R]], *, last: None = None, idempotency_key: str | None = None
+    ) -> SentJobs[R, None]: ...
+    @overload
+    def send_many(
+        self, jobs: Iterable[PreparedJob[R]], *, last: PreparedJob[L], idempotency_key: str | None = None
+    ) -> SentJobs[R, Job[L]]: ...
+    def send_many(
+        self,
+        jobs: Iterable[PreparedJob[R]],
+        *,
+        last: PreparedJob[Any] | None = None,
+        idempotency_key: str | None = None,
+    ) -> SentJobs[R, Any]:
+        """Stores any number of prepared jobs with a few requests.
+
+        With `last`, they are a batch: all are stored or none, and `last` runs when the others have ended. Without it,
+        an error lists in `stored` the jobs that were confirmed.
+        """
+        return run(_batch.send_many(self._remote, jobs, last, idempotency_key))
+
+    @overload
+    async def send_many_async(
+        self, jobs: Iterable[PreparedJob[R]], *, last: None = None, idempotency_key: str | None = None
+    ) -> SentJobs[R, None]: ...
+    @overload
+    async def send_many_async(
+        self, jobs: Iterable[PreparedJob[R]], *, last: PreparedJob[L], idempotency_key: str | None = None
+    ) -> SentJobs[R, Job[L]]: ...
+    async def send_many_async(
+        self,
+        jobs: Iterable[PreparedJob[R]],
+        *,
+        last: PreparedJob[Any] | None = None,
+        idempotency_key: str | None = None,
+    ) -> SentJobs[R, Any]:
+        return await run_async(_batch.send_many(self._remote, jobs, last, idempotency_key))
 
     def job(self, id: str | uuid.UUID) -> Job[Any]:
         """Returns the job with this id. That makes no request, so an unknown id shows only when you use the job."""
         return Job(str(id), self._remote, self._decode_result)
+
+    def jobs(
+        self, *, state: State | None = None, task: str | None = None, key: str | None = None, limit: int | None = None
+    ) -> Iterator[JobStatus]:
+        """Yields the jobs in this state, or all that are open or dead. The list has no results and no failures."""
+        return iter(JobList(self._remote(), state, task, key, limit))
+
+    def jobs_async(
+        self, *, state: State | None = None, task: str | None = None, key: str | None = None, limit: int | None = None
+    ) -> JobList:
+        """Like `jobs`, for `async for`. To get a list, await it."""
+        return JobList(self._remote(), state, task, key, limit)
+
+    def counts(self) -> Counts:
+        """Returns the number of jobs in each state."""
+        return run(_admin.counts(self._remote()))
+
+    async def counts_async(self) -> Counts:
+        return await run_async(_admin.counts(self._remote()))
+
+    def workers(self) -> list[WorkerStatus]:
+        """Returns the queue's workers in all programs, the busiest first."""
+        return run(_admin.workers(self._remote()))
+
+    async def workers_async(self) -> list[WorkerStatus]:
+        return await run_async(_admin.workers(self._remote()))
+
+    def schedules(self) -> list[ScheduleStatus]:
+        """Returns all schedules that the server has for this queue."""
+        return run(list_schedules(self._remote()))
+
+    async def schedules_async(self) -> list[ScheduleStatus]:
+        return await run_async(list_schedules(self._remote()))
+
+    def pause(self) -> None:
+        """Stops all workers from getting jobs of this queue. Running jobs finish, and sends are still stored."""
+        run(_admin.set_paused(self._remote(), True))
+
+    async def pause_async(self) -> None:
+        await run_async(_admin.set_paused(self._remote(), True))
+
+    def resume(self) -> None:
+        """Ends a pause, also one that the queue has begun itself after many dead letters."""
+        run(_admin.set_paused(self._remote(), False))
+
+    async def resume_async(self) -> None:
+        await run_async(_admin.set_paused(self._remote(), False))
+
+    def retry(
+        self,
+        *,
+        state: State,
+        task: str | None = None,
+        key: str | None = None,
+        ids: Iterable[str | uuid.UUID] | None = None,
+    ) -> int:
+        """Runs the dead, retrying or scheduled jobs that match now, and returns their number."""
+        return run(_admin.change(self._remote(), "retry", state, task, key, ids))
+
+    async def retry_async(
+        self,
+        *,
+        state: State,
+        task: str | None = None,
+        key: str | None = None,
+        ids: Iterable[str | uuid.UUID] | None = None,
+    ) -> int:
+        return await run_async(_admin.change(self._remote(), "retry", state, task, key, ids))
+
+    def skip(
+        self,
+        *,
+        state: State,
+        task: str | None = None,
+        key: str | None = None,
+        ids: Iterable[str | uuid.UUID] | None = None,
+    ) -> int:
+        """Ends the waiting or dead jobs that match without running them, and returns their number."""
+        return run(_admin.change(self._remote(), "skip", state, task, key, ids))
+
+    async def skip_async(
+        self,
+        *,
+        state: State,
+        task: str | None = None,
+        key: str | None = None,
+        ids: Iterable[str | uuid.UUID] | None = None,
+    ) -> int:
+        return await run_async(_admin.change(self._remote(), "skip", state, task, key, ids))
 
     def work(
         self,
@@ -126,21 +266,20 @@ class Queue:
         """Runs this queue's jobs, as `keptlog.work` does for several queues."""
         work([self], concurrency=concurrency, stop=stop, shutdown_timeout=shutdown_timeout)
 
-    def _send(self, task: str, arguments: bytes, options: SendOptions) -> Job[Any]:
-        receipt = self._remote().send(task, arguments, options)
-        return Job(receipt.id, self._remote, self._decode_result, (receipt.partition, receipt.offset))
-
     def _decode_result(self, task: str | None, result: Any) -> Any:
         return self._tasks[task]._signature().decode_result(result) if task in self._tasks else result
 
     def _for_worker(self) -> WorkerQueue:
         return WorkerQueue(self._remote(), self._options, self._schedules, self._tasks)
 
+    def _stream_name(self) -> str:
+        return self._stream or variable("STREAM") or "tasks"
+
     def _remote(self) -> RemoteQueue:
         return self._remotes.get((os.getpid(), Queue._redirect), self._connect)
 
     def _connect(self) -> RemoteQueue:
-        client, stream = Queue._redirect or (self._client, self._stream or variable("STREAM") or "tasks")
+        client, stream = Queue._redirect or (self._client, self._stream_name())
         return RemoteQueue(client._transport(), stream, self.name, self._options)
 
 

@@ -1,40 +1,30 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A queue on the server: finding it, creating it, and sending to it."""
+"""A queue on the server: finding it, creating it, and the requests that concern it."""
 
 import json
-import os
-import string
 import threading
-import uuid
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 from urllib.parse import quote
 
-from . import _tracing
-from ._batcher import Batcher
-from ._durations import to_wire
-from ._errors import JobFailed, RequestFailed, SendUnconfirmed
+from ._batcher import UNSHARED_REQUESTS_MAX, Batcher, Question
+from ._errors import RequestFailed
 from ._http import Request
-from ._options import SendOptions
+from ._lookups import Lookups
+from ._sends import Sends
+from ._steps import Steps, checked, retrying
 from ._transport import REQUEST_SECONDS, Transport
 
 # The server gives a new queue the defaults of SQS, which retries at once and for ever.
 _NEW_QUEUE = {"backoff": "1s", "max_deliveries": "10", "fair": "true"}
 # Makes the server refuse a job that a worker could only turn into a dead letter.
 _NEW_QUEUE_TAGS = {"keptlog-task-payload": "json-object"}
-_SAFE_IN_HEADERS = string.punctuation.replace("%", "")
 
 
 class Layout(NamedTuple):
     topic_path: str
     group_path: str
     options: dict[str, str]
-
-
-class Receipt(NamedTuple):
-    id: str
-    partition: int
-    offset: int
 
 
 class RemoteQueue:
@@ -50,7 +40,9 @@ class RemoteQueue:
         self.address = (transport.urls, stream, name)
         """What two objects for the same queue have in common."""
         self._options = options
-        self._batcher = Batcher(transport)
+        self.sends = Sends(self)
+        self.lookups = Lookups(self)
+        self._others = Batcher(self._exchange, UNSHARED_REQUESTS_MAX, 1)
         self._layout: Layout | None = None
         self._finding = threading.Lock()
 
@@ -79,68 +71,21 @@ class RemoteQueue:
             refusal.code,
         )
 
-    def send(self, task: str, arguments: bytes, options: SendOptions) -> Receipt:
-        if not _tracing.is_configured():
-            return self._send(task, arguments, options)
-        with _tracing.send_span(self.name, task) as name_job:
-            receipt = self._send(task, arguments, options)
-            name_job(receipt.id)
-            return receipt
+    def of_group(self, method: str, path: str, body: object = None) -> Steps[Any]:
+        """Makes a request below the queue's group, with retries, and returns the JSON of its reply."""
+        return self._call(lambda layout: Request(method, layout.group_path + path, _encoded(body)))
 
-    def _send(self, task: str, arguments: bytes, options: SendOptions) -> Receipt:
-        query = _query(task, options)
-        own_key = options.get("idempotency_key")
-        if own_key == "":
-            raise ValueError("An idempotency key must not be empty. Use None for a job that has none.")
-        key = os.urandom(16).hex() if own_key is None else quote(f"{task}:{own_key}", safe=_SAFE_IN_HEADERS)
-        headers = {"Content-Type": "application/json", "Idempotency-Key": key}
-        for name, value in _tracing.trace_headers().items():
-            headers[f"Keptlog-Header-{name}"] = value
-        may_be_stored = False
+    def of_topic(self, method: str, path: str, body: object = None) -> Steps[Any]:
+        return self._call(lambda layout: Request(method, layout.topic_path + path, _encoded(body)))
 
-        def post(timeout: float) -> Receipt:
-            nonlocal may_be_stored
-            request = Request("POST", f"{self.layout(timeout).topic_path}/events?{query}", arguments, headers)
-            try:
-                reply = self._batcher.post(request, timeout)
-                receipt = _receipt_of(reply.json())
-            except RequestFailed as error:
-                may_be_stored |= error.code != "tls_failed" and (error.status is None or error.status >= 500)
-                raise
-            if own_key is not None and reply.status == 200:
-                self._refuse_if_cancelled(receipt, timeout)
-            return receipt
+    def _call(self, request: Callable[[Layout], Request]) -> Steps[Any]:
+        (answer,) = yield from retrying(self.transport, self._others, [request])
+        return checked(answer)
 
-        try:
-            try:
-                return self.transport.retrying(post)
-            except RequestFailed as error:
-                if error.status != 404 or error.transient:
-                    raise
-                # The queue was deleted, or `keptlog dev` has started again without its data.
-                self.forget()
-                return self.transport.retrying(post)
-        except RequestFailed as error:
-            if may_be_stored or error.transient:
-                raise SendUnconfirmed(
-                    f"A send of {task} was not confirmed, so the job may be stored. {error}"
-                ) from error
-            raise
-
-    def _refuse_if_cancelled(self, receipt: Receipt, timeout: float) -> None:
-        """The server answers a repeat with the first receipt, even if that job will never run."""
-        path = f"{self.layout(timeout).group_path}/jobs/{receipt.partition}/{receipt.offset}"
-        try:
-            job = self.transport.request(Request("GET", path), timeout).json()
-        except RequestFailed as error:
-            if error.transient or error.status not in (403, 404):
-                raise
-            if error.status == 403:
-                self.transport.warn(f"A send has repeated a job, and cannot see whether that is cancelled. {error}")
-            return
-        if job["state"] == "skipped" or job.get("cancelled"):
-            reason = "It was cancelled, and this send only repeats it. Use another idempotency_key for a new job."
-            raise JobFailed(receipt.id, job["state"], reason)
+    def _exchange(self, questions: list[Question[Callable[[Layout], Request]]], seconds: float) -> None:
+        timeout = max(1, seconds)
+        reply = self.transport.request(questions[0].subject(self.layout(timeout)), timeout)
+        questions[0].answer = {} if reply.status == 204 else reply.json()
 
     def _find_or_create(self, timeout: float) -> Any:
         find = Request("GET", f"{self.stream_path}/queues/{self.name}")
@@ -176,10 +121,8 @@ class RemoteQueue:
         return None
 
 
-def _receipt_of(reply: Any) -> Receipt:
-    stored = reply["confirmations"][0]
-    # The receipt of a repeat has no id if retention has deleted the first job.
-    return Receipt(stored.get("message_id") or str(uuid.UUID(int=0)), stored["partition_id"], stored["base_offset"])
+def _encoded(body: object) -> bytes:
+    return b"" if body is None else json.dumps(body).encode()
 
 
 def _layout_of(stream_path: str, queue: Any) -> Layout:
@@ -192,19 +135,3 @@ def _layout_of(stream_path: str, queue: Any) -> Layout:
     topic_path = f"{stream_path}/topics/{segment(queue['topic_name'], queue['topic_id'])}"
     options = {name: option["value"] for name, option in group["options"].items()}
     return Layout(topic_path, f"{topic_path}/consumer-groups/{segment(group['name'], group['id'])}", options)
-
-
-def _query(task: str, options: SendOptions) -> str:
-    query = f"task={quote(task, safe='')}"
-    key, delay, at = options.get("key"), options.get("delay"), options.get("at")
-    if key is not None:
-        query += f"&key={quote(str(key), safe='')}"
-    if delay is not None and at is not None:
-        raise ValueError("Give a job either delay or at, but not both.")
-    if delay is not None:
-        query += f"&deliver_after={to_wire(delay)}"
-    if at is not None:
-        if at.utcoffset() is None:
-            raise ValueError("The option at needs a time zone, as in datetime.now(UTC).")
-        query += f"&deliver_at={quote(at.isoformat(), safe='')}"
-    return query

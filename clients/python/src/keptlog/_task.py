@@ -7,12 +7,14 @@ import uuid
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Self, TypeVar, Unpack
 
-from ._async import in_thread
-from ._durations import Duration, to_wire
+from . import _admin, _schedules
+from ._batch import PreparedJob
+from ._durations import Duration
+from ._errors import RequestFailed
 from ._job import Job
-from ._options import SendOptions, check_names
-from ._schedules import Schedule
+from ._options import SendOptions, check_names, job_name
 from ._signature import Signature
+from ._steps import Steps, run, run_async
 from ._task_options import TaskOptions, limits_of, on_dead_of, retry_on_of
 
 if TYPE_CHECKING:
@@ -41,6 +43,7 @@ class Task(Generic[P, R, C]):
         self._hooks = queue._hooks
         self.time_limit = self._limits.time_limit
         self._options: SendOptions = {}
+        self._other_queue: Queue | None = None
         # This refuses unsuitable parameters at once. The annotations may name classes that are defined further down,
         # so the signature that counts is read at the first use.
         Signature(name, function)
@@ -53,24 +56,38 @@ class Task(Generic[P, R, C]):
         """Calls the function here and now, without a job."""
         return self.function(*args, **kwargs)
 
+    def prepare(self, /, *args: P.args, **kwargs: P.kwargs) -> PreparedJob[R]:
+        """Checks and encodes a job for `Queue.send_many`, without a request."""
+        arguments = self._signature().encode_arguments(args, kwargs)
+        return PreparedJob(self._destination()._remote, self.queue._decode_result, self.name, arguments, self._options)
+
     def send(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Stores a job, and returns when the server has confirmed it."""
-        return self.queue._send(self.name, self._signature().encode_arguments(args, kwargs), self._options)
+        return run(self.prepare(*args, **kwargs)._send())
 
     async def send_async(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
-        arguments = self._signature().encode_arguments(args, kwargs)
-        return await in_thread(lambda: self.queue._send(self.name, arguments, self._options))
+        return await run_async(self.prepare(*args, **kwargs)._send())
 
-    def with_options(self, **options: Unpack[SendOptions]) -> Self:
-        """Returns a copy of the task that sends with these options."""
+    def with_options(self, *, queue: "Queue | None" = None, **options: Unpack[SendOptions]) -> Self:
+        """Returns a copy of the task that sends with these options. `queue` is another queue of the same stream."""
         check_names(options, SendOptions)
+        if queue is not None and not hasattr(queue, "_remote"):
+            raise TypeError(f"The option queue takes a keptlog.Queue, but it is {queue!r}.")
         task = copy.copy(self)
         task._options = self._options | options
+        task._other_queue = queue or self._other_queue
         return task
 
     def job(self, id: str | uuid.UUID) -> Job[R]:
         """Like `Queue.job`, but a type checker knows the result."""
-        return self.queue.job(id)
+        return Job(str(id), self._destination()._remote, self.queue._decode_result)
+
+    def cancel_waiting(self, name: str) -> int:
+        """Skips this task's waiting jobs that were sent with this name, and returns their number."""
+        return run(_admin.cancel_waiting(self._destination()._remote(), self.name, job_name(name)))
+
+    async def cancel_waiting_async(self, name: str) -> int:
+        return await run_async(_admin.cancel_waiting(self._destination()._remote(), self.name, job_name(name)))
 
     def schedule(
         self,
@@ -81,14 +98,88 @@ class Task(Generic[P, R, C]):
         zone: str = "UTC",
         key: str | None = None,
         arguments: Mapping[str, Any] | None = None,
+        expires: Duration | None = None,
+        unique: bool = False,
     ) -> None:
         """Declares a recurring job. A worker's start sets the schedule on the server, which then makes the jobs."""
-        if self.queue._workers:
+        queue = self._destination()
+        if queue._workers:
             raise RuntimeError(f"A worker has started, so it is too late to declare {name!r}. Call set_schedule.")
-        if (cron is None) == (every is None):
-            raise ValueError(f"The schedule {name!r} needs either cron or every.")
-        if name in self.queue._schedules:
-            raise ValueError(f"The queue {self.queue.name} already has a schedule named {name!r}.")
-        payload = Signature(self.name, self.function).encode_arguments((), arguments or {}).decode()
-        interval = None if every is None else to_wire(every)
-        self.queue._schedules[name] = Schedule(self.name, cron, interval, zone, key, payload)
+        if name in queue._schedules:
+            raise ValueError(f"The queue {queue.name} already has a schedule named {name!r}.")
+        queue._schedules[name] = self._schedule(name, cron, every, zone, key, arguments, expires, unique)
+
+    def set_schedule(
+        self,
+        name: str,
+        *,
+        cron: str | None = None,
+        every: Duration | None = None,
+        zone: str = "UTC",
+        key: str | None = None,
+        arguments: Mapping[str, Any] | None = None,
+        expires: Duration | None = None,
+        unique: bool = False,
+    ) -> None:
+        """Creates or changes a schedule on the server now. No worker's start touches it."""
+        run(self._set_schedule(name, self._schedule(name, cron, every, zone, key, arguments, expires, unique)))
+
+    async def set_schedule_async(
+        self,
+        name: str,
+        *,
+        cron: str | None = None,
+        every: Duration | None = None,
+        zone: str = "UTC",
+        key: str | None = None,
+        arguments: Mapping[str, Any] | None = None,
+        expires: Duration | None = None,
+        unique: bool = False,
+    ) -> None:
+        schedule = self._schedule(name, cron, every, zone, key, arguments, expires, unique)
+        await run_async(self._set_schedule(name, schedule))
+
+    def delete_schedule(self, name: str) -> bool:
+        """Deletes a schedule that `set_schedule` has made for this task. Returns False if there is none."""
+        return run(_schedules.delete_schedule(self._destination()._remote(), name, self.name))
+
+    async def delete_schedule_async(self, name: str) -> bool:
+        return await run_async(_schedules.delete_schedule(self._destination()._remote(), name, self.name))
+
+    def _destination(self) -> "Queue":
+        queue = self._other_queue
+        if queue is None or queue is self.queue:
+            return self.queue
+        if queue._stream_name() != self.queue._stream_name():
+            raise ValueError(f"The task {self.name} cannot go to the queue {queue.name}, which is in another stream.")
+        if queue._tasks.get(self.name, self).function is not self.function:
+            raise ValueError(f"The queue {queue.name} has another task named {self.name!r}, which would get the job.")
+        return queue
+
+    def _schedule(
+        self,
+        name: str,
+        cron: str | None,
+        every: Duration | None,
+        zone: str,
+        key: str | None,
+        arguments: Mapping[str, Any] | None,
+        expires: Duration | None,
+        unique: bool,
+    ) -> _schedules.Schedule:
+        options = self._options.copy()
+        if key is not None:
+            options["key"] = key
+        if expires is not None:
+            options["expires"] = expires
+        # The module may not be complete yet, so this signature is not kept.
+        payload = Signature(self.name, self.function).encode_arguments((), arguments or {})
+        return _schedules.schedule_of(name, self.name, cron, every, zone, payload, unique, options)
+
+    def _set_schedule(self, name: str, schedule: _schedules.Schedule) -> Steps[None]:
+        queue = self._destination()
+        if name in queue._schedules:
+            # The server learns of the code's schedules only when a worker starts.
+            message = f"The code declares a schedule named {name!r} for the queue {queue.name}. Choose another name."
+            raise RequestFailed(message, 409, _schedules.NAME_TAKEN)
+        return _schedules.set_schedule(queue._remote(), name, schedule)

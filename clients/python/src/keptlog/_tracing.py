@@ -56,6 +56,16 @@ def send_span(queue: str, task: str) -> Iterator[Callable[[str], None]]:
 
 
 @contextlib.contextmanager
+def send_many_span(queue: str, count: int) -> Iterator[None]:
+    if not is_configured():
+        yield
+        return
+    with _span("send", trace.SpanKind.PRODUCER, queue, None, []) as span:
+        span.set_attribute("messaging.batch.message_count", count)
+        yield
+
+
+@contextlib.contextmanager
 def job_span(queue: str, task: str, id: str, headers: Mapping[str, Any]) -> Iterator[None]:
     """Makes the sender's context current, with its baggage, and starts the span of one try in it."""
     sent = propagate.extract(_Carrier({name.lower(): text for name, text in headers.items() if isinstance(text, str)}))
@@ -72,15 +82,14 @@ def job_span(queue: str, task: str, id: str, headers: Mapping[str, Any]) -> Iter
 
 @contextlib.contextmanager
 def _span(
-    operation: str, kind: "trace.SpanKind", queue: str, task: str, links: "list[trace.Link]"
+    operation: str, kind: "trace.SpanKind", queue: str, task: str | None, links: "list[trace.Link]"
 ) -> "Iterator[trace.Span]":
     attributes = {
         "messaging.system": "keptlog",
         "messaging.operation.name": operation,
         "messaging.operation.type": operation,
         "messaging.destination.name": queue,
-        "messaging.keptlog.task": task,
-    }
+    } | ({} if task is None else {"messaging.keptlog.task": task})
     with trace.get_tracer("keptlog").start_as_current_span(
         f"{operation} {queue}", None, kind, attributes, links, record_exception=False, set_status_on_exception=False
     ) as span:

@@ -7,16 +7,12 @@ import logging
 import random
 import ssl
 import time
-from collections.abc import Callable, Sequence
-from typing import TypeVar
+from collections.abc import Sequence
 from urllib.parse import quote
 
-from ._async import called_at, in_thread
 from ._credentials import Credentials
 from ._errors import RequestFailed, ServerAway
 from ._http import Endpoint, Reply, Request
-
-T = TypeVar("T")
 
 log = logging.getLogger("keptlog")
 
@@ -52,7 +48,7 @@ class Transport:
     def __init__(
         self, endpoints: Sequence[Endpoint], credentials: Credentials, act_as: str | None, retry_seconds: float
     ) -> None:
-        self._retry_seconds = retry_seconds
+        self.retry_seconds = retry_seconds
         self.urls = frozenset(endpoint.url.rstrip("/") for endpoint in endpoints)
         self._endpoints = endpoints
         self._current = endpoints[0]
@@ -71,31 +67,6 @@ class Transport:
             if error.status != 401 or (renewed := self._credentials.token(log_in, refused=token)) == token:
                 raise
         return self._exchange(request, renewed, timeout)
-
-    async def request_async(self, request: Request, timeout: float) -> Reply:
-        """Makes one attempt, and needs no thread while it waits for the reply."""
-        log_in = functools.partial(self._exchange, token=None, timeout=timeout)
-        token = await in_thread(lambda: self._credentials.token(log_in))
-        endpoint = self._current
-        try:
-            reply = await endpoint.exchange_async(request, self._headers_with(token), timeout)
-        except OSError as error:
-            raise self._no_answer(endpoint, error) from error
-        return self._checked(reply, endpoint)
-
-    def retrying(self, attempt: Callable[[float], T]) -> T:
-        """Repeats an attempt through transient failures for a limited time. The attempt gets its timeout."""
-        deadline = called_at() + self._retry_seconds
-        backoff = Backoff()
-        while True:
-            try:
-                return attempt(max(1, min(REQUEST_SECONDS, deadline - time.monotonic())))
-            except RequestFailed as error:
-                left = deadline - time.monotonic()
-                if not error.transient or left <= 0:
-                    raise
-                self.warn(f"Trying again. {error}")
-                time.sleep(min(backoff.after(error), left))
 
     def checked(self, reply: Reply) -> Reply:
         """Logs the warnings of one send's reply from `POST /calls`, and raises RequestFailed if it is an error."""

@@ -32,13 +32,13 @@ from django.utils.module_loading import autodiscover_modules
 
 from .._client import Client
 from .._codec import to_json
-from .._errors import JobNotFound, Reject, RequestFailed, ResultGone
-from .._job import Job, JobStatus
+from .._errors import JobNotFound, Reject, ResultGone
+from .._job import Job
 from .._queue import Queue
 from .._running import current_job
 from .._signature import RESULT_MAX_BYTES
+from .._status import JobStatus
 from .._task_options import TIME_LIMIT
-from .._transport import log
 from .._worker._outcomes import Misfit, of_exception
 
 P = ParamSpec("P")
@@ -265,12 +265,9 @@ def _with_submodules(name: str) -> Iterator[ModuleType]:
 
 
 def _enqueued_at(job: Job[Any]) -> datetime | None:
-    """Returns the server's time for a new job. The job is stored, so a failure to read it must not fail `enqueue`."""
-    try:
-        return _local(job._sent_at()) or timezone.now()
-    except (RequestFailed, JobNotFound) as error:
-        log.debug("The time of a new job is taken from the local clock. %s", error)
-        return timezone.now()
+    """Returns the server's time for a new job. A receipt lacks it only while a cluster is being upgraded."""
+    time = job._receipt and job._receipt.time
+    return _local(datetime.fromisoformat(time)) if time else timezone.now()
 
 
 def _share_caches() -> None:

@@ -1,0 +1,194 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Many jobs at once: preparing them, sending them, and reading a batch in its last job."""
+
+import contextlib
+import copy
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, Generic, TypeVar
+
+from . import _tracing
+from ._durations import Duration, seconds
+from ._errors import BatchFailed, JobFailed, KeptlogError
+from ._job import Decode, Job, result_of, wait_for
+from ._lookups import Place
+from ._options import SendOptions, event_members
+from ._remote import RemoteQueue
+from ._sends import NO_ID, Event, Receipt
+from ._status import JobStatus, status_of
+from ._steps import Steps, run, run_async
+
+R = TypeVar("R", covariant=True)  # noqa: PLC0105
+L = TypeVar("L", covariant=True)  # noqa: PLC0105
+
+
+class PreparedJob(Generic[R]):
+    """A job that is checked and encoded, but not sent. `prepare` returns it, and `Queue.send_many` takes it."""
+
+    __slots__ = ("_decode", "_event", "_remote")
+
+    def __init__(
+        self, remote: Callable[[], RemoteQueue], decode: Decode[R], task: str, arguments: bytes, options: SendOptions
+    ) -> None:
+        self._remote = remote
+        self._decode = decode
+        self._event = Event(event_members(task, options), arguments, _checked_key(options.get("idempotency_key")))
+
+    def __repr__(self) -> str:
+        return f"<PreparedJob of the task {self._event.members['task']}>"
+
+    def _send(self) -> Steps[Job[R]]:
+        remote = self._remote()
+        if not _tracing.is_configured():
+            return self._stored((yield from remote.sends.one(self._event)))
+        with _tracing.send_span(remote.name, self._event.members["task"]) as name_job:
+            job = self._stored((yield from remote.sends.one(self._event)))
+            name_job(job.id)
+            return job
+
+    def _stored(self, receipt: Receipt) -> Job[R]:
+        return Job(receipt.id, self._remote, self._decode, receipt)
+
+
+class SentJobs(Generic[R, L]):
+    """The jobs that `Queue.send_many` has stored."""
+
+    def __init__(self, remote: Callable[[], RemoteQueue], jobs: list[Job[R]], last: L) -> None:
+        self._remote = remote
+        self.jobs = jobs
+        """The jobs in their order, without the last job of a batch."""
+        self.last = last
+        """The job that runs after the others, or None."""
+
+    def __repr__(self) -> str:
+        return f"<SentJobs: {len(self.jobs)}{' and a last one' if self.last else ''}>"
+
+    def results(self, timeout: Duration | None = None) -> list[R]:
+        """Waits until all of `jobs` have ended, and returns their results in order. It raises as `Job.result` does."""
+        return run(self._results(timeout))
+
+    def statuses(self, timeout: Duration = 0) -> list[JobStatus]:
+        """Returns the present states of `jobs`, after it has waited for their ends for up to `timeout`."""
+        return run(self._statuses(timeout))
+
+    async def results_async(self, timeout: Duration | None = None) -> list[R]:
+        return await run_async(self._results(timeout))
+
+    async def statuses_async(self, timeout: Duration = 0) -> list[JobStatus]:
+        return await run_async(self._statuses(timeout))
+
+    def _results(self, timeout: Duration | None) -> Steps[list[R]]:
+        ended = yield from wait_for(self._remote(), [job._place() for job in self.jobs], timeout)
+        return [result_of(found, job.id, job._decode) for job, found in zip(self.jobs, ended, strict=True)]
+
+    def _statuses(self, timeout: Duration | None) -> Steps[list[JobStatus]]:
+        places = [job._place() for job in self.jobs]
+        if timeout is None or seconds(timeout):
+            # The statuses say which jobs are late.
+            with contextlib.suppress(TimeoutError):
+                yield from wait_for(self._remote(), places, timeout)
+        found = yield from self._remote().lookups.statuses(places)
+        return [status_of(job, place.id) for job, place in zip(found, places, strict=True)]
+
+
+class Batch:
+    """The other jobs of a batch, as its last job sees them in `current_job().batch`. All of them have ended."""
+
+    def __init__(self, remote: RemoteQueue, decode: Decode[Any], partition: int, claimed: Mapping[str, int]) -> None:
+        self._remote = remote
+        self._decode = decode
+        self._partition = partition
+        self._first_offset = claimed["from_offset"]
+        self.total = claimed["total"]
+        self.failed = claimed["failed"]
+        """The number of jobs that are dead letters, or have ended without being done."""
+
+    def __repr__(self) -> str:
+        return f"<Batch of {self.total} jobs, of which {self.failed} have failed>"
+
+    def results(self) -> list[Any]:
+        """Returns the results in the order of the send.
+
+        If a job has failed, this raises a JobFailed that makes the last job a dead letter unless you catch it.
+        """
+        return run(self._results())
+
+    def statuses(self) -> list[JobStatus]:
+        """Returns the statuses in the order of the send."""
+        return run(self._statuses())
+
+    async def results_async(self) -> list[Any]:
+        return await run_async(self._results())
+
+    async def statuses_async(self) -> list[JobStatus]:
+        return await run_async(self._statuses())
+
+    def _places(self) -> list[Place]:
+        return [Place(None, (self._partition, self._first_offset + index)) for index in range(self.total)]
+
+    def _results(self) -> Steps[list[Any]]:
+        jobs = yield from wait_for(self._remote, self._places(), None)
+        # A failure comes first, because a result that is gone would only make the last job try again.
+        for job in jobs:
+            if job["state"] not in ("done", "finished"):
+                try:
+                    result_of(job, job.get("message_id") or NO_ID, self._decode)
+                except JobFailed as error:
+                    raise BatchFailed(*error.args) from None
+        return [result_of(job, job.get("message_id") or NO_ID, self._decode) for job in jobs]
+
+    def _statuses(self) -> Steps[list[JobStatus]]:
+        return list(map(status_of, (yield from self._remote.lookups.statuses(self._places()))))
+
+
+def send_many(
+    queue: Callable[[], RemoteQueue], jobs: Iterable[PreparedJob[R]], last: PreparedJob[Any] | None, key: str | None
+) -> Steps[SentJobs[R, Any]]:
+    remote, key = queue(), _checked_key(key)
+    prepared = [*jobs] if last is None else [*jobs, last]
+    _check(remote, prepared, takes_own_keys=last is None and key is None)
+    events = [job._event for job in prepared]
+    stored: list[Any] = [None] * len(events)
+
+    def confirm(index: int, receipt: Receipt) -> None:
+        stored[index] = prepared[index]._stored(receipt)
+
+    with _tracing.send_many_span(remote.name, len(events)):
+        if last is not None:
+            for index, receipt in enumerate((yield from remote.sends.batch(events, key))):
+                confirm(index, receipt)
+            return SentJobs(queue, stored[:-1], stored[-1])
+        try:
+            yield from remote.sends.many(events, key, confirm)
+        except KeptlogError as error:
+            raise _with_stored(error, stored) from error.__cause__
+    return SentJobs(queue, stored, None)
+
+
+def _check(remote: RemoteQueue, jobs: list[PreparedJob[Any]], takes_own_keys: bool) -> None:
+    for job in jobs:
+        if not isinstance(job, PreparedJob):
+            raise TypeError(f"send_many takes the jobs that `prepare` returns, but got a {type(job).__name__}.")
+        if job._event.idempotency_key is not None and not takes_own_keys:
+            raise ValueError("With last or idempotency_key, all jobs have one key. Give none of them its own.")
+    for queue in {job._remote for job in jobs}:
+        if queue().address != remote.address:
+            advice = "To send it here, prepare it with with_options(queue=…)."
+            raise ValueError(f"A job is for the queue {queue().name}, and not for {remote.name}. {advice}")
+
+
+def _checked_key(key: str | None) -> str | None:
+    if key == "":
+        raise ValueError("An idempotency key must not be empty. Use None for a job that has none.")
+    return None if key is None else str(key)
+
+
+def _with_stored(error: KeptlogError, stored: list[Job[Any] | None]) -> KeptlogError:
+    # Other callers may have the same error, from a request that they have shared.
+    error = copy.copy(error)
+    error.stored = stored
+    summary = f"{len(stored) - stored.count(None)} of {len(stored)} jobs are confirmed, which `stored` lists."
+    if isinstance(error, JobFailed):
+        error.add_note(summary)
+    else:
+        error.args = (f"{summary} {error}",)
+    return error

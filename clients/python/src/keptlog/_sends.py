@@ -1,0 +1,262 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The requests that store jobs. docs/formats.md describes the body of POST /calls, which concurrent sends share."""
+
+import os
+import string
+import uuid
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple
+from urllib.parse import quote
+
+import pydantic_core
+
+from . import _tracing
+from ._batcher import UNSHARED_REQUESTS_MAX, Batcher, Question
+from ._errors import JobFailed, RequestFailed, SendUnconfirmed
+from ._http import Reply, Request, header_lines
+from ._steps import Steps, retrying
+
+if TYPE_CHECKING:
+    from ._remote import RemoteQueue
+
+_REQUESTS_MAX = 2
+_CALLS_MAX = 64
+# After this time, the rules of a proxy that has refused a shared request may have changed.
+_REFUSED_SECONDS = 60
+_EVENTS_MAX = 5_000
+# A proxy often allows 1 MiB.
+_EVENTS_MAX_BYTES = 1_000_000
+_OWN_KEYS_AT_ONCE = 1_000
+_CALLS = {"Content-Type": "application/vnd.keptlog.calls"}
+_EVENTS = "application/vnd.keptlog.events+json"
+_SAFE_IN_HEADERS = string.punctuation.replace("%", "")
+# The receipt of a repeat has no id if retention has deleted the first job.
+NO_ID = str(uuid.UUID(int=0))
+
+
+class Event(NamedTuple):
+    """A job on its way to the server."""
+
+    members: Mapping[str, Any]
+    """The task and the options, under the names that the server has for them."""
+    data: bytes
+    idempotency_key: str | None
+
+    def encode(self) -> bytes:
+        return b'%s,"data":%s}' % (pydantic_core.to_json(self.members)[:-1], self.data)
+
+
+class Receipt(NamedTuple):
+    id: str
+    partition: int
+    offset: int
+    time: str | None = None
+    is_cancelled: bool = False
+    """Whether the send has only repeated a job that somebody has cancelled."""
+
+
+class _Post:
+    """A request to store events. It stays the same through its retries, so that the server stores them once."""
+
+    __slots__ = ("body", "doubts", "has_own_key", "headers", "query")
+
+    def __init__(self, query: str, body: bytes, content_type: str, own_key: str | None) -> None:
+        self.query = query
+        self.body = body
+        self.has_own_key = own_key is not None
+        key = os.urandom(16).hex() if own_key is None else quote(own_key, safe=_SAFE_IN_HEADERS)
+        self.headers = {"Content-Type": content_type, "Idempotency-Key": key}
+        for name, value in _tracing.trace_headers().items():
+            self.headers[f"Keptlog-Header-{name}"] = value
+        self.doubts = 0
+        """The attempts that may have stored the events."""
+
+
+class Sends:
+    """Thread-safe, but only for the process that has created it."""
+
+    def __init__(self, remote: "RemoteQueue") -> None:
+        self._remote = remote
+        self._shared = Batcher(
+            self._exchange, _REQUESTS_MAX, _CALLS_MAX, gathers=True, size_of=lambda post: len(post.body)
+        )
+        self._unshared = Batcher(self._exchange, UNSHARED_REQUESTS_MAX, 1)
+
+    def one(self, event: Event) -> Steps[Receipt]:
+        (answer,) = yield from self._store(self._shared, [_post_of(event)], f"A send of {event.members['task']}")
+        return _uncancelled(_receipt_of(answer))
+
+    def batch(self, events: Sequence[Event], key: str | None) -> Steps[list[Receipt]]:
+        """Stores all events or none. The last one waits for the others."""
+        post = _Post("ids=true&last=true", _body_of(map(Event.encode, events)), _EVENTS, key and f":batch:{key}")
+        (answer,) = yield from self._store(self._unshared, [post], "A batch")
+        receipts = _receipts_of(answer)
+        # The last job runs even if others are cancelled, so only its own cancellation fails a repeat.
+        _uncancelled(receipts[-1])
+        return receipts
+
+    def many(self, events: Sequence[Event], key: str | None, stored: Callable[[int, Receipt], None]) -> Steps[None]:
+        """Stores the events in their order, and stops at an error. It calls `stored` with the index of each."""
+        if any(event.idempotency_key is not None for event in events):
+            yield from self._each_alone(events, stored)
+            return
+        first = 0
+        for number, part in enumerate(_parts([event.encode() for event in events])):
+            post = _Post("ids=true", _body_of(part), _EVENTS, key and f":batch{-number or ''}:{key}")
+            (answer,) = yield from self._store(self._unshared, [post], f"A send of {len(part)} jobs")
+            receipts = _receipts_of(answer)
+            for index, receipt in enumerate(receipts, first):
+                if not receipt.is_cancelled:
+                    stored(index, receipt)
+            for receipt in receipts:
+                _uncancelled(receipt)
+            first += len(part)
+
+    def _each_alone(self, events: Sequence[Event], stored: Callable[[int, Receipt], None]) -> Steps[None]:
+        """An idempotency key belongs to a whole send, so these go as concurrent sends, which share requests."""
+        posts = [_post_of(event) for event in events]
+        for group in _independent_groups(events):
+            answers = yield from self._store(self._shared, [posts[index] for index in group], "A send")
+            failures = []
+            for index, answer in zip(group, answers, strict=True):
+                try:
+                    stored(index, _uncancelled(_receipt_of(answer)))
+                except (RequestFailed, SendUnconfirmed, JobFailed) as error:
+                    failures.append(error)
+            if failures:
+                # The caller must learn if any of the jobs that are not confirmed may be stored.
+                raise max(failures, key=lambda error: isinstance(error, SendUnconfirmed))
+
+    def _store(self, batcher: Batcher[_Post], posts: Sequence[_Post], what: str) -> Steps[list[Any]]:
+        """Returns the server's receipt or an exception for each post."""
+        transport = self._remote.transport
+        answers = yield from retrying(transport, batcher, posts)
+        if missing := [place for place, answer in enumerate(answers) if _is_not_found(answer)]:
+            # The queue was deleted, or `keptlog dev` has started again without its data.
+            self._remote.forget()
+            again = yield from retrying(transport, batcher, [posts[place] for place in missing])
+            for place, answer in zip(missing, again, strict=True):
+                answers[place] = answer
+        for place, answer in enumerate(answers):
+            if isinstance(answer, RequestFailed) and (answer.transient or posts[place].doubts):
+                answers[place] = SendUnconfirmed(f"{what} was not confirmed, so it may be stored. {answer}")
+                answers[place].__cause__ = answer
+        return answers
+
+    def _exchange(self, questions: list[Question[_Post]], seconds: float) -> None:
+        transport, timeout = self._remote.transport, max(1, seconds)
+        layout = self._remote.layout(timeout)
+        requests = []
+        for question in questions:
+            post = question.subject
+            # With the group, the receipt of a repeat says whether its job is cancelled.
+            group = f"&group={layout.group_path.rpartition('/')[2]}" if post.has_own_key else ""
+            requests.append(Request("POST", f"{layout.topic_path}/events?{post.query}{group}", post.body, post.headers))
+            post.doubts += 1
+        try:
+            if len(questions) == 1:
+                questions[0].answer = transport.request(requests[0], timeout).json()
+                return
+            shared = Request("POST", "/calls", b"".join(map(_encode_call, requests)), _CALLS)
+            answers = transport.request(shared, timeout).body
+        except RequestFailed as error:
+            for question in questions:
+                question.subject.doubts -= not _may_have_stored(error)
+            if len(questions) == 1 or not 300 <= (error.status or 0) < 500 or error.status in (408, 429):
+                raise
+            # A proxy may refuse only shared requests, so each send goes alone and gets its own answer.
+            self._shared.stop_sharing(_REFUSED_SECONDS)
+            return
+        for index, reply in _decode_answers(answers):
+            try:
+                questions[index].answer = transport.checked(reply).json()
+            except RequestFailed as error:
+                questions[index].subject.doubts -= not _may_have_stored(error)
+                questions[index].answer = error
+        if any(question.answer is None for question in questions):
+            raise RequestFailed("The reply to a request that several sends have shared is cut off.")
+
+
+def _post_of(event: Event) -> _Post:
+    key = None if event.idempotency_key is None else f"{event.members['task']}:{event.idempotency_key}"
+    if "headers" in event.members:
+        # As headers of the request, they would lose their case and all but ASCII.
+        return _Post("ids=true", _body_of([event.encode()]), _EVENTS, key)
+    query = "&".join([f"{name}={quote(value, safe='')}" for name, value in event.members.items()])
+    return _Post(query, event.data, "application/json", key)
+
+
+def _body_of(events: Iterator[bytes] | Sequence[bytes]) -> bytes:
+    return b'{"events":[%s]}' % b",".join(events)
+
+
+def _parts(events: Sequence[bytes]) -> Iterator[Sequence[bytes]]:
+    first, size = 0, 0
+    for index, event in enumerate(events):
+        if index > first and (index - first == _EVENTS_MAX or size + len(event) > _EVENTS_MAX_BYTES):
+            yield events[first:index]
+            first, size = index, 0
+        size += len(event) + 1
+    if events:
+        yield events[first:]
+
+
+def _independent_groups(events: Sequence[Event]) -> Iterator[range]:
+    """Concurrent sends are stored in any order, so no two in a group have the same key or name."""
+    first = 0
+    seen: set[str] = set()
+    for index, event in enumerate(events):
+        names = {event.members[name] for name in ("key", "unique", "replace") if name in event.members}
+        if index - first == _OWN_KEYS_AT_ONCE or names & seen:
+            yield range(first, index)
+            first, seen = index, set()
+        seen |= names
+    yield range(first, len(events))
+
+
+def _receipt_of(answer: Any) -> Receipt:
+    if isinstance(answer, Exception):
+        raise answer.with_traceback(None)
+    stored = answer["confirmations"][0]
+    id = stored.get("message_id") or answer.get("message_ids", [None])[0] or NO_ID
+    return Receipt(id, stored["partition_id"], stored["base_offset"], stored.get("time"), "cancelled" in answer)
+
+
+def _receipts_of(answer: Any) -> list[Receipt]:
+    if isinstance(answer, Exception):
+        raise answer
+    cancelled = set(answer.get("cancelled", ()))
+    rows = enumerate(zip(answer["message_ids"], answer["partition_ids"], answer["offsets"], strict=True))
+    return [
+        Receipt(id or NO_ID, partition, offset, None, index in cancelled) for index, (id, partition, offset) in rows
+    ]
+
+
+def _uncancelled(receipt: Receipt) -> Receipt:
+    if receipt.is_cancelled:
+        reason = "It was cancelled, and this send only repeats it. Use another idempotency_key for a new job."
+        raise JobFailed(receipt.id, "skipped", reason)
+    return receipt
+
+
+def _is_not_found(answer: object) -> bool:
+    return isinstance(answer, RequestFailed) and answer.status == 404 and not answer.transient
+
+
+def _may_have_stored(error: RequestFailed) -> bool:
+    return error.code != "tls_failed" and (error.status is None or error.status >= 500)
+
+
+def _encode_call(request: Request) -> bytes:
+    return f"{request.path} {len(request.body)}\r\n{header_lines(request.headers)}\r\n".encode() + request.body
+
+
+def _decode_answers(answers: bytes) -> Iterator[tuple[int, Reply]]:
+    position = 0
+    while (head_end := answers.find(b"\n\n", position)) >= 0:
+        first, *lines = answers[position:head_end].lstrip().split(b"\n")
+        index, status, length = map(int, first.split()[:3])
+        position = head_end + 2 + length
+        if position <= len(answers):
+            headers = {name.lower(): value for name, _, value in (line.partition(b": ") for line in lines)}
+            yield index, Reply(status, headers, answers[head_end + 2 : position])

@@ -1,0 +1,111 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The state of a job, as the server reports it."""
+
+import base64
+import json
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Literal
+
+from ._lookups import OPEN_STATES
+from ._sends import NO_ID
+
+State = Literal[
+    "scheduled", "ready", "held", "running", "retrying", "dead", "done", "skipped", "discarded", "handed_over", "lost",
+    "finished",
+]  # fmt: skip
+
+
+@dataclass(frozen=True)
+class Failure:
+    """A try that has failed."""
+
+    time: datetime
+    reason: str | None
+    detail: str
+    """Usually the traceback."""
+
+
+@dataclass(frozen=True)
+class BatchProgress:
+    """The jobs of a batch, without its last one. A job has failed if it is dead, or has ended without being done."""
+
+    total: int
+    done: int
+    failed: int
+    open: int
+
+
+@dataclass(frozen=True)
+class JobStatus:
+    """What the server knows of a job. A member is None where it does not apply, or is no longer known."""
+
+    id: str
+    state: State
+    ended: bool
+    """Whether the job will not run again by itself, so that `result` does not wait."""
+    task: str | None
+    arguments: Any
+    delivery_count: int
+    progress: Any
+    """The newest progress, while the job runs."""
+    result: Any
+    """The result as plain JSON, once the job is done."""
+    cancelled: bool
+    """Whether the job still runs although it is cancelled. A cancelled job that has ended is `skipped`."""
+    reason: str | None
+    """Why the job has last failed."""
+    failures: tuple[Failure, ...]
+    """The last ten failed tries, newest first."""
+    worker: str | None
+    sent_at: datetime | None
+    due_at: datetime | None
+    started_at: datetime | None
+    ended_at: datetime | None
+    key: str | None = None
+    skip_reason: Literal["gave_way", "expired"] | None = None
+    """Why the server itself has skipped the job. It is None for a job that somebody has cancelled or skipped."""
+    batch: BatchProgress | None = None
+    """For the last job of a batch, how far the other jobs are."""
+
+
+def status_of(job: Any, id: str | None = None) -> JobStatus:
+    def moment(member: str) -> datetime | None:
+        return datetime.fromisoformat(job[member]) if job.get(member) else None
+
+    key, batch = job.get("key"), job.get("batch") or {}
+    return JobStatus(
+        id=id or job.get("message_id") or NO_ID,
+        state=job["state"],
+        ended=job["state"] not in OPEN_STATES,
+        task=job.get("task"),
+        arguments=_arguments_of(job),
+        delivery_count=job.get("delivery_count", 0),
+        progress=job.get("progress"),
+        result=job.get("result"),
+        cancelled=job.get("cancelled", False),
+        reason=job.get("reason"),
+        failures=tuple(
+            Failure(datetime.fromisoformat(failure["time"]), failure["reason"], failure["detail"])
+            for failure in job.get("failures", ())
+        ),
+        worker=job.get("user_agent"),
+        sent_at=moment("time"),
+        due_at=moment("due"),
+        started_at=moment("started"),
+        ended_at=moment("ended"),
+        key=base64.b64decode(key["base64"]).decode(errors="surrogateescape") if isinstance(key, dict) else key,
+        skip_reason=job.get("skip_reason"),
+        # The server leaves out the counts in lists, and once it has forgotten some ends.
+        batch=BatchProgress(batch["total"], batch["done"], batch["failed"], batch["open"]) if "open" in batch else None,
+    )
+
+
+def _arguments_of(job: Any) -> Any:
+    if "data" in job:
+        return job["data"]
+    try:
+        # A sender such as an SQS client gives its JSON no content type.
+        return json.loads(job.get("text") or base64.b64decode(job.get("base64", "")))
+    except (ValueError, RecursionError):
+        return None

@@ -1,0 +1,94 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Each call that asks the server is written once, as a generator of steps. A thread or a coroutine then runs those."""
+
+import asyncio
+import time
+from collections.abc import Generator, Sequence
+from typing import Any, NamedTuple, TypeAlias, TypeVar
+
+from ._batcher import Batcher
+from ._errors import RequestFailed
+from ._transport import REQUEST_SECONDS, Backoff, Transport
+
+S = TypeVar("S")
+T = TypeVar("T")
+
+
+class Ask(NamedTuple):
+    batcher: Batcher[Any]
+    subjects: Sequence[Any]
+    timeout: float
+
+
+Steps: TypeAlias = Generator[Ask | float, Any, T]
+"""Yields an Ask to get its answers, or a number of seconds to pause."""
+
+
+def run(steps: Steps[T]) -> T:
+    try:
+        step = next(steps)
+        while True:
+            if isinstance(step, Ask):
+                step = steps.send(step.batcher.ask(step.subjects, step.timeout))
+            else:
+                time.sleep(step)
+                step = next(steps)
+    except StopIteration as end:
+        result: T = end.value
+        return result
+    finally:
+        steps.close()
+
+
+async def run_async(steps: Steps[T]) -> T:
+    try:
+        step = next(steps)
+        while True:
+            if isinstance(step, Ask):
+                step = steps.send(await step.batcher.ask_async(step.subjects, step.timeout))
+            else:
+                await asyncio.sleep(step)
+                step = next(steps)
+    except StopIteration as end:
+        result: T = end.value
+        return result
+    finally:
+        steps.close()
+
+
+def retrying(transport: Transport, batcher: Batcher[S], subjects: Sequence[S]) -> Steps[list[Any]]:
+    """Returns the answer or the last exception for each subject. It tries through transient failures for some time."""
+    deadline = time.monotonic() + transport.retry_seconds
+    backoff = Backoff()
+    answers: list[Any] = [None] * len(subjects)
+    places: Sequence[int] = range(len(subjects))
+    while places:
+        timeout = max(1, min(REQUEST_SECONDS, deadline - time.monotonic()))
+        got = yield Ask(batcher, [subjects[place] for place in places], timeout)
+        for place, answer in zip(places, got, strict=True):
+            answers[place] = unanswered() if answer is None else answer
+        places = [place for place in places if is_transient(answers[place])]
+        if not places or (left := deadline - time.monotonic()) <= 0:
+            break
+        error = answers[places[0]]
+        transport.warn(f"Trying again. {error}")
+        yield min(backoff.after(error), left)
+    return answers
+
+
+def unanswered() -> RequestFailed:
+    return RequestFailed("The server has not answered in time.")
+
+
+def is_transient(answer: object) -> bool:
+    return isinstance(answer, RequestFailed) and answer.transient
+
+
+def checked(answer: Any) -> Any:
+    """Raises an answer that is an exception."""
+    if isinstance(answer, RequestFailed):
+        # Many callers may share it, and each would make its traceback longer.
+        raise answer.with_traceback(None)
+    if isinstance(answer, Exception):
+        raise answer
+    return answer

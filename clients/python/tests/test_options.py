@@ -1,0 +1,75 @@
+"""The options of a send: another queue, headers, an expiry and a name."""
+
+import asyncio
+from datetime import date
+
+import pytest
+from support import eventually
+
+import keptlog
+
+
+def test_a_task_can_go_to_another_queue_with_headers(keptlog_server, queue):
+    urgent = keptlog.Queue("urgent")
+
+    @queue.task
+    def day_of_tenant() -> date:
+        return date.fromisoformat(keptlog.current_job().headers["Größe"])
+
+    moved = day_of_tenant.with_options(queue=urgent).with_options(headers={"Größe": "2026-01-02"})
+    job, (other,) = moved.send(), urgent.send_many([moved.prepare()]).jobs
+
+    assert (queue.counts().ready, urgent.counts().ready) == (0, 2)
+    keptlog_server.drain(urgent)
+    assert job.result(0) == other.result(0) == moved.job(job.id).result(0) == date(2026, 1, 2)
+
+
+def test_a_task_cannot_go_where_it_would_not_run(own_clients, queue):
+    task, rival = queue.task(name="t")(lambda: None), keptlog.Queue("rival")
+    rival.task(name="t")(lambda: None)
+
+    for other, problem in ((rival, "another task named"), (keptlog.Queue("far", stream="far"), "another stream")):
+        with pytest.raises(ValueError, match=problem):
+            task.with_options(queue=other).send()
+
+
+def test_a_job_that_has_not_begun_in_time_is_skipped(keptlog_server, queue):
+    task = queue.task(name="t")(lambda: "ran")
+    late, in_time = task.with_options(expires="1ms").send(), task.with_options(expires="1h").send()
+    # The server's clock has passed the expiry once a later job has a later time.
+    eventually(lambda: (task.send().status().sent_at - late.status().sent_at).total_seconds() > 0.002)
+    keptlog_server.drain(queue)
+
+    with pytest.raises(keptlog.JobFailed, match="expired before it began") as failure:
+        late.result(0)
+    assert (failure.value.state, failure.value.skip_reason, late.status().skip_reason) == ("skipped", *["expired"] * 2)
+    assert in_time.result(0) == "ran"
+
+
+@pytest.mark.parametrize(("option", "survivor"), [("unique", 0), ("replace", 2)])
+def test_one_job_of_a_name_stays(keptlog_server, queue, option, survivor):
+    ran = []
+    named = queue.task(name="t")(lambda n: ran.append(n)).with_options(**{option: "doc-7"})
+    jobs = [named.send(0), *queue.send_many([named.prepare(1), named.prepare(2)]).jobs]
+    keptlog_server.drain(queue)
+
+    assert ran == [survivor]
+    with pytest.raises(keptlog.JobFailed, match=r"gave way to the job 0/\d") as failure:
+        jobs[1].result(0)
+    assert failure.value.skip_reason == jobs[1].status().skip_reason == "gave_way"
+    named.send(3)
+    keptlog_server.drain(queue)
+    assert ran == [survivor, 3]
+
+
+def test_cancelling_a_name_ends_only_the_waiting_jobs_of_its_task(queue):
+    task, other = (queue.task(name=name)(lambda: None) for name in ("t", "other"))
+    sends = ((task, "doc-7"), (task, "doc-8"), (other, "doc-7"))
+    jobs = [one.with_options(replace=name, delay="1h").send() for one, name in sends]
+
+    assert (task.cancel_waiting("doc-7"), asyncio.run(task.cancel_waiting_async("doc-7"))) == (1, 0)
+    assert [(status.state, status.skip_reason) for status in map(keptlog.Job.status, jobs)] == [
+        ("skipped", None),
+        ("scheduled", None),
+        ("scheduled", None),
+    ]
