@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 import importlib.util
 import os
+import weakref
 
 import pytest
 from support import TOP, Api, Proxy
@@ -12,6 +13,12 @@ os.environ.setdefault("KEPTLOG_TEST_COMMAND", str(TOP / "bin/keptlog"))
 # Django 6 needs Python 3.12.
 if importlib.util.find_spec("django") is None:
     collect_ignore = ["test_django.py"]
+
+
+@pytest.fixture(autouse=True)
+def _only_own_tasks(monkeypatch):
+    """Keeps a worker from finding the tasks of other tests."""
+    monkeypatch.setattr(keptlog._registry, "_queues", weakref.WeakKeyDictionary())
 
 
 @pytest.fixture

@@ -18,7 +18,7 @@ def worker(*options):
 
 def test_a_handler_that_holds_the_interpreters_lock_keeps_its_job_and_holds_no_other(api):
     before = [hazards.quick.send() for _ in range(30)]
-    holder = hazards.hold_lock.send(6)
+    holder = hazards.hold_lock.send(4)
     after = [hazards.quick.send() for _ in range(5)]
 
     with worker("--concurrency", "1"):
@@ -134,6 +134,7 @@ def test_work_in_the_main_thread_returns_at_sigterm(keptlog_server):
         ("apps/hazards:queue", "Write MODULE:QUEUE"),
         ("hazards", "The module has hazards:queue"),
         ("hazards:queue --concurrency 0", "at least 1"),
+        ("hazards:queue --concurrency other=2", "the worker's queues: hazards"),
     ],
 )
 def test_a_wrong_command_line_says_what_to_write(keptlog_server, arguments, advice):

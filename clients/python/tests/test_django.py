@@ -71,6 +71,7 @@ def test_an_async_task_gets_its_context_in_its_own_queue(tasks, drain):
 
     found = asyncio.run(default_task_backend.aget_result(result.id))
     assert (found.return_value, found.task.queue_name) == ([1, result.id], "urgent")
+    assert importlib.import_module("shop.queues").hooked[-1] == "shop.tasks.describe"
 
 
 def test_a_failed_try_is_ready_until_the_job_is_dead(api, tasks, drain, signalled):
@@ -191,3 +192,12 @@ def test_manage_py_starts_a_worker_for_all_queues_and_imports(keptlog_server, ta
 
     assert results[-1].return_value == "set up by manage.py"
     assert all(query.return_value for query in queries), "each task begins without a connection"
+
+
+def test_manage_py_also_runs_queues_of_keptlog_and_closes_their_connections(keptlog_server, tasks):
+    jobs = [task.send() for task in (tasks.plain_query, tasks.async_query) for _ in range(2)]
+    result = tasks.add.enqueue(1)
+
+    with program("manage.py", "keptlog_worker", "shop.queues:orders", "default", "--concurrency", "orders=1,default=1"):
+        assert [job.result(PATIENCE) for job in jobs] == [True] * 4
+        eventually(lambda: result.refresh() or result.status == "SUCCESSFUL")

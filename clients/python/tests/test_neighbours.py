@@ -2,15 +2,12 @@
 """One job never affects another, or the worker's log."""
 
 import asyncio
-import json
 import threading
 
 import pytest
-from support import PATIENCE, eventually, working
+from support import PATIENCE, eventually, in_state, working
 
 import keptlog
-from keptlog._http import Reply
-from keptlog._worker._claim import Claim
 
 
 def test_a_job_keeps_its_key_after_its_time_limit_until_the_handler_has_ended(keptlog_server):
@@ -117,16 +114,18 @@ def test_the_errors_of_a_task_group_decide_the_outcome(keptlog_server, errors, o
 
 
 def test_the_last_delivery_follows_a_lowered_limit(api, queue):
-    queue.send("t")
-    worker_queue = queue._for_worker()
-    worker_queue.remote.layout()
-    api.call("PUT", "topics/jobs/consumer-groups/jobs", {"options": {"max_deliveries": "2"}})
-    events = [{"delivery_count": count} for count in (1, 2, 3)]
-    body = {"claim_id": "c", "events": events, "lease_ms": 1000, "gaps": [], "last_delivery": True}
+    seen = []
 
-    claim = Claim(worker_queue, Reply(200, {}, json.dumps(body).encode()))
+    @queue.task
+    def fail():
+        seen.append(keptlog.current_job().last_delivery)
+        api.call("PUT", "topics/jobs/consumer-groups/jobs", {"options": {"max_deliveries": "2"}})
+        raise KeyError
 
-    assert [claim.is_last_delivery(event) for event in events] == [False, True, True]
+    with working(queue):
+        in_state(fail.send(), "dead")
+
+    assert seen == [False, True]
 
 
 def test_two_objects_for_one_queue_are_refused(queue):

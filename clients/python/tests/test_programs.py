@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Under the worker command, the user's module behaves as it does in a script."""
 
+import contextlib
 import os
 import signal
 import socket
+import ssl
 import sys
 from pathlib import Path
 
 import pytest
-from support import PATIENCE, eventually, in_state, program
+from support import PATIENCE, Proxy, eventually, in_state, program
+from test_sending import new_certificate
 
 import keptlog
 
@@ -67,14 +70,45 @@ def test_a_replacement_waits_for_the_port_and_ends_the_command_if_it_never_start
         assert worker.wait(PATIENCE) == 1
 
 
-@pytest.mark.parametrize("client", ["function", "context"])
-def test_a_client_can_have_settings_that_only_the_program_can_use(api, log, monkeypatch, client):
+def test_a_client_can_have_a_function_for_its_password_and_present_a_certificate(api, log, tmp_path, monkeypatch):
     job = queue.send("greet")
-    monkeypatch.setenv("TEST_CLIENT", client)
+    certificate, key = new_certificate(tmp_path, "both")
+    tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=certificate)
+    tls.verify_mode = ssl.CERT_REQUIRED
+    tls.load_cert_chain(certificate, key)
+    monkeypatch.setenv("TEST_CLIENT", "files")
     monkeypatch.setenv("TEST_USER", api.create_user("worker", "manage_topics", "poll_messages"))
 
-    with program(*COMMAND, stderr=log):
-        assert job.result(PATIENCE) > 0
+    with contextlib.closing(Proxy(api.url, tls)) as proxy:
+        monkeypatch.setenv("KEPTLOG_CLIENT_URL", proxy.url)
+        with program(*COMMAND, stderr=log):
+            assert job.result(PATIENCE) > 0
+    assert proxy.paths("/users/login")
+
+
+def test_the_command_refuses_an_ssl_context(log, monkeypatch):
+    monkeypatch.setenv("TEST_CLIENT", "context")
+
+    with program(*COMMAND, stderr=log) as worker:
+        assert worker.wait(PATIENCE) == 1
+    assert "cert_file" in Path(log.name).read_text()
+
+
+def test_with_reload_the_command_follows_the_code_also_through_a_mistake(api, log, tmp_path):
+    def save(limit, result):
+        code = f"queue = keptlog.Queue('ordinary', max_deliveries={limit})\nqueue.task(name='t')(lambda: {result})"
+        (tmp_path / "changing.py").write_text(f"import keptlog\n{code}\n")
+
+    save(2, "'old'")
+    with program("-m", "keptlog", "changing:queue", "--reload", cwd=tmp_path, stderr=log) as worker:
+        assert queue.send("t").result(PATIENCE) == "old"
+        save(2, "(")
+        eventually(lambda: "cannot start" in Path(log.name).read_text())
+        save(3, "'the new'")
+        assert queue.send("t").result(PATIENCE) == "the new"
+        assert api.options("ordinary")["max_deliveries"] == "3"
+        worker.terminate()
+        assert worker.wait(PATIENCE) == 0
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="Only Linux has subreapers.")

@@ -25,7 +25,7 @@ def test_senders_workers_and_results_go_on_after_a_foreign_reply(proxy, reply):
     task = queue.task(name="t")(lambda: "kept")
     task.send().status()
     # The first request of each of these kinds gets the foreign reply.
-    kinds = ["/events?", "/schedules", "/claims?", "/jobs/"]
+    kinds = ["/events?", "/schedules", "/work?", "/jobs/"]
 
     def rule(request):
         for kind in kinds:
@@ -61,7 +61,7 @@ def test_a_connection_that_was_closed_while_idle_costs_no_attempt(proxy):
 def test_a_queue_that_is_unavailable_does_not_hold_up_the_workers_other_queues(proxy):
     urgent, bulk = (keptlog.Queue(name, client=keptlog.Client(proxy.url)) for name in ("urgent", "bulk"))
     job = bulk.task(name="t")(lambda: "kept").send()
-    proxy.rule = lambda request: 503 if "/urgent/claims" in request.path else None
+    proxy.rule = lambda request: 503 if "/urgent/work" in request.path else None
 
     with working(urgent, bulk):
         assert job.result(PATIENCE) == "kept"

@@ -102,8 +102,8 @@ def test_progress_travels_with_the_extensions(proxy, caplog):
         seen.set()
         in_state(job, "done")
 
-    assert all(one.path.endswith("/extend") for one in proxy.requests if b"progress" in one.body)
-    assert len(proxy.paths("/extend")) < 200
+    assert all(b'"extend"' in one.body for one in proxy.requests if b"progress" in one.body)
+    assert sum(b'"extend"' in one.body for one in proxy.requests) < 200
     assert "the limit is 1,024" in caplog.text
 
 

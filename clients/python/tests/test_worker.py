@@ -32,7 +32,7 @@ def test_a_failure_is_retried_and_shows_its_reason_and_traceback(api, queue, cap
     assert (status.state, status.delivery_count) == ("dead", 3)
     assert [failure.reason[:13] for failure in status.failures] == ["ValueError: é", "SystemExit: 3", "ValueError: é"]
     assert "in fail" in status.failures[0].detail
-    assert "_runner.py" not in status.failures[0].detail
+    assert "_handlers.py" not in status.failures[0].detail
     assert [record.levelname for record in caplog.records if record.exc_info] == ["WARNING", "WARNING", "ERROR"]
     assert worker["user_agent"].startswith("keptlog-python/0.")
 
@@ -96,11 +96,11 @@ def test_the_hour_of_an_unknown_task_begins_when_the_job_is_due():
 
 
 def test_a_handler_that_computes_for_three_leases_keeps_its_job(keptlog_server):
-    queue = keptlog.Queue("jobs", lease="2s")
+    queue = keptlog.Queue("jobs", lease="1s")
 
     @queue.task
     def compute():
-        until = time.monotonic() + 6
+        until = time.monotonic() + 3
         while time.monotonic() < until:
             pass
         return keptlog.current_job().delivery_count
@@ -128,7 +128,7 @@ def test_short_jobs_share_claims_and_a_slow_one_holds_none_back(api, proxy):
         assert [job.result(PATIENCE) for job in jobs] == list(range(130))
 
     assert runs == list(range(130))
-    assert any("prefetch=" in path and "ack=" in path for path in proxy.paths())
+    assert len(proxy.paths("/work")) < 65
 
 
 def test_a_fifo_queue_keeps_the_order_of_each_key_through_failures(keptlog_server):
@@ -260,11 +260,12 @@ def test_a_lost_reply_to_an_acknowledgement_does_not_repeat_the_job(proxy):
     queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
     runs = []
     job = queue.task(name="t")(lambda: runs.append(1) or "kept").send()
-    proxy.rule = lambda request: "lose the reply" if "ack=" in request.path else None
+    verdicts = ["lose the reply"]
+    proxy.rule = lambda request: verdicts.pop() if verdicts and b'"outcomes"' in request.body else None
 
     with working(queue):
         assert job.result(PATIENCE) == "kept"
-        eventually(lambda: proxy.paths("/ack"))
+        eventually(lambda: sum(b'"outcomes"' in request.body for request in proxy.requests) == 2)
 
     assert runs == [1]
 
@@ -301,7 +302,62 @@ def test_several_queues_serve_as_priorities(proxy):
         assert runs == ["urgent"] * 3 + ["bulk"] * 3
         bulk.send("t", {"name": "late"}).result(PATIENCE)
 
-    assert all("wait_only=true" in path for path in proxy.paths("/claims?") if "wait=" in path)
+    assert all(
+        "wait_only=true" in path for path in proxy.paths("/consumer-groups/") if "/jobs" not in path and "wait=" in path
+    )
+
+
+def test_each_queue_can_have_threads_of_its_own(keptlog_server):
+    urgent, bulk = keptlog.Queue("urgent"), keptlog.Queue("bulk")
+    finish, running = threading.Event(), []
+    for queue in (urgent, bulk):
+        task = queue.task(name="t")(lambda name: running.append(name) or finish.wait(PATIENCE))
+        jobs = [task.send(queue.name) for _ in range(4)]
+
+    with pytest.raises(ValueError, match="queues: urgent, bulk"):
+        keptlog.work([urgent, bulk], concurrency={"urgent": 1}, stop=threading.Event())
+    with working(urgent, bulk, concurrency={"urgent": 1, "bulk": 3}):
+        eventually(lambda: len(running) == 4)
+        assert sorted(running) == ["bulk", "bulk", "bulk", "urgent"]
+        finish.set()
+        jobs[-1].result(PATIENCE)
+
+
+@pytest.mark.parametrize("options", [{}, {"max_deliveries": 1}, {"max_in_flight_per_key": 100}])
+def test_one_request_fills_all_threads_and_their_failures_share_requests(proxy, caplog, options):
+    queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url), backoff="1h", **options)
+    barrier = threading.Barrier(20)
+
+    @queue.task
+    def fail(n: int):
+        barrier.wait(PATIENCE)
+        raise KeyError(n)
+
+    def hold_outcomes_until_all_have_failed(request):
+        if b'"outcomes"' in request.body:
+            eventually(have_failed)
+
+    def have_failed():
+        return sum(record.exc_info is not None for record in caplog.records) == 20
+
+    jobs = [fail.with_options(key="k").send(n) for n in range(20)]
+    proxy.rule = hold_outcomes_until_all_have_failed
+    with working(queue, concurrency=20):
+        eventually(have_failed)
+
+    assert [job.status().reason for job in jobs] == [f"KeyError: {n}" for n in range(20)]
+    assert "slots=20&" in proxy.paths("/work")[0]
+    assert sum(b'"outcomes"' in request.body for request in proxy.requests) < 10
+
+
+def test_the_jobs_of_a_lost_reply_go_back_at_once_and_without_counting(proxy):
+    queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url), max_deliveries=1, lease="1h")
+    job = queue.task(name="t")(lambda: keptlog.current_job().delivery_count).send()
+    verdicts = ["lose the reply"]
+    proxy.rule = lambda request: verdicts.pop() if verdicts and "slots=" in request.path else None
+
+    with working(queue):
+        assert job.result(PATIENCE) == 1
 
 
 def test_a_queue_can_limit_each_key(api):
@@ -327,12 +383,15 @@ def test_the_start_sets_what_differs_and_keeps_pauses(api, proxy, caplog):
     def start():
         proxy.requests.clear()
         with working(queue):
-            eventually(lambda: proxy.paths("/claims"))
+            eventually(lambda: proxy.paths("/work"))
         return [one.body for one in proxy.requests if one.body]
 
     changes = start()
     assert (changes[0], len(changes)) == (b'{"options": {"max_deliveries": "4"}}', 3)
     assert start() == []
+    warnings = [record.getMessage() for record in caplog.records if record.levelname == "WARNING"]
+    assert "Changed the queue jobs as the code says: max_deliveries from 0 to 4." in warnings
+    assert "The queue jobs has max_in_flight=5, which the code does not name." in warnings
     assert {"paused": "true", "max_in_flight": "5"}.items() <= api.options("jobs").items()
     schedules = {one["name"]: one for one in api.call("GET", "topics/jobs/schedules")}
     expected = {"cron": "0 3 * * *", "zone": "Europe/Berlin", "payload": '{"n":1}', "task": "t", "paused": True}
@@ -349,7 +408,7 @@ def test_a_renamed_schedule_is_paused_until_the_code_declares_it_again(api, prox
             tasks[task].schedule(name, cron="@yearly")
         proxy.requests.clear()
         with working(queue):
-            eventually(lambda: proxy.paths("/claims"))
+            eventually(lambda: proxy.paths("/work"))
         return [one["name"] for one in api.call("GET", "topics/jobs/schedules") if one["paused"]]
 
     assert paused_after_start(nightly="report", early="sweep", late="sweep") == []

@@ -32,11 +32,18 @@ class Client:
     act_as: str | None = None
     """The user, if an issuer's token matches several."""
     ca_file: str | os.PathLike[str] | None = None
+    cert_file: str | os.PathLike[str] | None = None
+    """A certificate that the client presents, as to a proxy. The file may also have its key."""
+    key_file: str | os.PathLike[str] | None = None
     ssl_context: ssl.SSLContext | None = None
-    """Replaces `ca_file`, for example to present a certificate."""
+    """Replaces the three files. The worker command cannot use it."""
     retry_timeout: Duration = "2m"
     """How long each call but `result` keeps trying while the server is away."""
     _transports: Latest[Transport] = field(default_factory=Latest, init=False, repr=False)
+
+    def __post_init__(self) -> None:
+        if self.key_file and not self.cert_file:
+            raise ValueError("A key_file needs a cert_file.")
 
     def _transport(self) -> Transport:
         return self._transports.get(os.getpid(), self._connect)
@@ -55,6 +62,8 @@ class Client:
         context = ssl.create_default_context(cafile=self.ca_file or variable("CA_FILE"))
         # From Python 3.13 on, this flag refuses an authority from plain `openssl req -x509`, which curl accepts.
         context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+        if self.cert_file:
+            context.load_cert_chain(self.cert_file, self.key_file)
         return context
 
     def _credentials(self) -> Credentials:

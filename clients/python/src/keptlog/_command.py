@@ -36,16 +36,16 @@ def main() -> None:
     add_arguments(parser)
     options = parser.parse_args()
     if is_child():
-        work_on(list(dict.fromkeys(map(_load_queue, options.queues))), options.log_level)
+        work_on(list(dict.fromkeys(map(load_queue, options.queues))), options)
     else:
         modules = [_module_in(name) for name in options.queues]
         supervise(python_command(_CHILD.format(modules=modules)), options)
 
 
-def work_on(queues: list[Queue], log_level: str) -> None:
+def work_on(queues: list[Queue], options: argparse.Namespace) -> None:
     """Runs the handlers of these queues in a child of the supervisor."""
     with worker_started(queues):
-        work_as_child([queue._for_worker() for queue in queues], [queue._client for queue in queues], log_level)
+        work_as_child([queue._for_worker() for queue in queues], [queue._client for queue in queues], options)
 
 
 def _module_in(name: str) -> str:
@@ -55,8 +55,8 @@ def _module_in(name: str) -> str:
     return module_name
 
 
-def _load_queue(name: str) -> Queue:
-    module_name, _, attribute = name.partition(":")
+def load_queue(name: str) -> Queue:
+    module_name, attribute = _module_in(name), name.partition(":")[2]
     try:
         module = importlib.import_module(module_name)
     except ModuleNotFoundError as error:

@@ -10,7 +10,7 @@ import uuid
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, ParamSpec, Protocol, TypeVar, Unpack, overload
 
-from . import _admin, _batch
+from . import _admin, _batch, _registry
 from ._admin import Counts, JobList, WorkerStatus
 from ._batch import PreparedJob, SentJobs
 from ._client import Client, variable
@@ -26,7 +26,7 @@ from ._status import JobStatus, State
 from ._steps import run, run_async
 from ._task import Task
 from ._task_options import TaskOptions
-from ._worker import CONCURRENCY, SHUTDOWN_TIMEOUT, WorkerQueue, work_in_threads
+from ._worker import CONCURRENCY, SHUTDOWN_TIMEOUT, Concurrency, WorkerQueue, Wrapper, work_in_threads
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -65,6 +65,7 @@ class Queue:
         self._options = {option: option_text(option, value) for option, value in options.items()}
         self._tasks: dict[str, Task[..., Any, Any]] = {}
         self._hooks: list[Callable[[RunningJob], contextlib.AbstractContextManager[None]]] = []
+        self._wrap: Wrapper | None = None
         self._schedules: dict[str, Schedule] = {}
         self._workers: list[object] = []
         """Has an entry for each worker of this process that runs the queue's jobs."""
@@ -86,10 +87,8 @@ class Queue:
         def declare(function: Callable[..., Any]) -> Task[..., Any, Any]:
             if not callable(function):
                 raise TypeError(f"A task must be a function. To name one, write task(name={function!r}).")
-            task: Task[..., Any, Any] = Task(self, function, options)
-            if self._tasks.setdefault(task.name, task) is not task:
-                raise ValueError(f"The queue {self.name} already has a task named {task.name!r}.")
-            return task
+            _registry.register(self)
+            return self._add_task(function, options)
 
         return declare if function is None else declare(function)
 
@@ -259,7 +258,7 @@ class Queue:
     def work(
         self,
         *,
-        concurrency: int = CONCURRENCY,
+        concurrency: Concurrency = CONCURRENCY,
         stop: threading.Event | None = None,
         shutdown_timeout: Duration = SHUTDOWN_TIMEOUT,
     ) -> None:
@@ -269,8 +268,15 @@ class Queue:
     def _decode_result(self, task: str | None, result: Any) -> Any:
         return self._tasks[task]._signature().decode_result(result) if task in self._tasks else result
 
+    def _add_task(self, function: Callable[..., Any], options: TaskOptions) -> Task[..., Any, Any]:
+        task: Task[..., Any, Any] = Task(self, function, options)
+        if self._tasks.setdefault(task.name, task) is not task:
+            raise ValueError(f"The queue {self.name} already has a task named {task.name!r}.")
+        return task
+
     def _for_worker(self) -> WorkerQueue:
-        return WorkerQueue(self._remote(), self._options, self._schedules, self._tasks)
+        others, ambiguities = _registry.other_tasks(self)
+        return WorkerQueue(self._remote(), self._options, self._schedules, self._tasks, others, ambiguities, self._wrap)
 
     def _stream_name(self) -> str:
         return self._stream or variable("STREAM") or "tasks"
@@ -286,11 +292,13 @@ class Queue:
 def work(
     queues: Sequence[Queue],
     *,
-    concurrency: int = CONCURRENCY,
+    concurrency: Concurrency = CONCURRENCY,
     stop: threading.Event | None = None,
     shutdown_timeout: Duration = SHUTDOWN_TIMEOUT,
 ) -> None:
     """Runs jobs in threads of this process, and takes each from the first queue that has one.
+
+    A `concurrency` such as {"urgent": 2, "bulk": 20} gives each queue threads of its own.
 
     It returns after `stop` is set. Without `stop`, a worker in the main thread returns after SIGTERM or Ctrl-C. Running
     jobs get `shutdown_timeout` to finish, and the rest go back to their queue without counting.

@@ -9,6 +9,7 @@ from datetime import datetime
 from typing import Any
 
 from ._codec import to_json
+from ._remote import RemoteQueue
 from ._transport import log
 
 _PROGRESS_MAX_BYTES = 1 << 10
@@ -20,8 +21,14 @@ class RunningJob:
     """The job that a handler is running. `current_job` returns it."""
 
     def __init__(
-        self, event: Any, last_delivery: bool, report: Callable[["RunningJob", bytes], None], queues: Container[object]
+        self,
+        event: Any,
+        last_delivery: bool,
+        report: Callable[["RunningJob", bytes], None],
+        queues: Container[object],
+        remote: RemoteQueue,
     ) -> None:
+        self._remote = remote
         self._worker_queues = queues
         self._event = event
         self._report = report

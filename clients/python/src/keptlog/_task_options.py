@@ -44,6 +44,10 @@ class TaskLimits(NamedTuple):
         """Returns the number of the last delivery in which the handler runs. `on_dead` may need one more."""
         return min(self.max_deliveries or math.inf, max(1, queue_limit - self.has_on_dead))
 
+    def is_spent(self, delivery: int, queue_limit: float) -> bool:
+        """Says whether a job comes once more only because its last try has ended in a crash or at the time limit."""
+        return self.counts_tries and delivery > self.last_try(queue_limit)
+
 
 def limits_of(options: TaskOptions) -> TaskLimits:
     time_limit = seconds(options.get("time_limit", TIME_LIMIT))

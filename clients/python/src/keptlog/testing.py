@@ -3,8 +3,6 @@
 
 import asyncio
 import contextlib
-import copy
-import inspect
 import os
 import re
 import shlex
@@ -12,7 +10,7 @@ import subprocess
 import tempfile
 import time
 import uuid
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -43,46 +41,24 @@ class Server:
         A job that waits for its delay is not due. One that has failed or snoozed is due at once if `retries` is set.
         A failure is logged, and shows in the job's status.
         """
-        if not queues:
-            raise TypeError("Name the queues to drain, as in drain(photos).")
-        for _ in range(_RETRY_ROUNDS):
-            _worker.drain([queue._for_worker() for queue in queues])
-            if not retries or not (waiting := [job for queue in queues for job in _make_retries_due(queue)]):
-                return
-        raise KeptlogError(f"A job is still retrying after {_RETRY_ROUNDS} tries: {waiting[0].get('reason')}")
+        _drain(queues, retries, None)
 
     async def drain_async(self, *queues: Queue, retries: bool = False) -> None:
         """Like `drain`, but async handlers run on the caller's event loop, so they can use its clients and pools.
 
         Plain handlers run in another thread.
         """
-        loop = asyncio.get_running_loop()
-        await asyncio.to_thread(self.drain, *(_on_loop(queue, loop) for queue in queues), retries=retries)
+        await asyncio.to_thread(_drain, queues, retries, asyncio.get_running_loop())
 
 
-def _on_loop(queue: Queue, loop: asyncio.AbstractEventLoop) -> Queue:
-    """Returns a copy of the queue whose async handlers run on this loop."""
-
-    async def here(awaitable: Awaitable[Any]) -> tuple[Any, SystemExit | None]:
-        try:
-            return await awaitable, None
-        except SystemExit as error:  # It would end the test's loop.
-            return None, error
-
-    async def there(awaitable: Awaitable[Any]) -> Any:
-        result, error = await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(here(awaitable), loop))
-        if error:
-            raise error
-        return result
-
-    def moved(function: Callable[..., Any]) -> Callable[..., Any]:
-        return lambda **arguments: there(result) if inspect.isawaitable(result := function(**arguments)) else result
-
-    queue = copy.copy(queue)
-    queue._tasks = {name: copy.copy(task) for name, task in queue._tasks.items()}
-    for task in queue._tasks.values():
-        task.function = moved(task.function)
-    return queue
+def _drain(queues: Sequence[Queue], retries: bool, loop: asyncio.AbstractEventLoop | None) -> None:
+    if not queues:
+        raise TypeError("Name the queues to drain, as in drain(photos).")
+    for _ in range(_RETRY_ROUNDS):
+        _worker.drain([queue._for_worker() for queue in queues], loop)
+        if not retries or not (waiting := [job for queue in queues for job in _make_retries_due(queue)]):
+            return
+    raise KeptlogError(f"A job is still retrying after {_RETRY_ROUNDS} tries: {waiting[0].get('reason')}")
 
 
 def _make_retries_due(queue: Queue) -> list[Any]:

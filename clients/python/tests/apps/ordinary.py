@@ -27,7 +27,13 @@ logging.config.dictConfig(
     }
 )
 client = {
-    "function": keptlog.Client(username=os.environ.get("TEST_USER"), password=lambda: "a-long-password"),
+    "files": keptlog.Client(
+        username=os.environ.get("TEST_USER"),
+        password=lambda: "a-long-password",
+        ca_file=HOME / "both.pem",
+        cert_file=HOME / "both.pem",
+        key_file=HOME / "both.key",
+    ),
     "context": keptlog.Client(ssl_context=ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)),
 }.get(os.environ.get("TEST_CLIENT"))
 queue = keptlog.Queue("ordinary", client=client, backoff="10ms", max_deliveries=2)

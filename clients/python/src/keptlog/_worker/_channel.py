@@ -1,47 +1,60 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The messages between a consumer and its runner. Each is a line whose first byte says its kind.
+"""The messages between the consumer and the handler threads. Each is a pair of a kind and a value.
 
-Each slot has a channel of its own. The runner runs the jobs of a claim one after the other, and reports each outcome
-before it checks whether it may still start the next. A consumer that reads after that deadline therefore knows which
-jobs will never start, even if the runner cannot answer.
+Each handler thread has a channel of its own, and their process has one more for control. A thread runs its jobs one
+after the other, and reports each outcome before it checks whether it may still start the next. A consumer that finds
+the channel empty after that deadline therefore knows which jobs will never start, even if the thread cannot answer.
+
+The messages are pickles. Only the processes of one worker exchange them, and they hold no class of the user.
 """
 
-import base64
 import contextlib
 import pickle
-import select
 import socket
 import threading
-from typing import Any
+from typing import Any, NamedTuple, TypeAlias
 
-CLAIM = b"c"
-"""To the runner: the queue's number, the deadline for starting jobs, `Claim.limit` and the reply, with spaces."""
-DONE = b"d"
-"""From the runner: the current job is done. Its result follows, if it has one."""
-RELEASE = b"r"
-"""From the runner: the current job is not done. The members of its release follow."""
-PROGRESS = b"p"
-"""From the runner: the current job's progress."""
-END = b"e"
-"""From the runner: it starts no more jobs of this claim."""
+Message: TypeAlias = tuple[str, Any]
 
-ALIVE = b"l"
-"""From the runner, on the control channel: no handler holds the interpreter's lock."""
-BLOCKED = b"b"
-"""From the runner, instead of ALIVE: the event loop has not run since the last message, and all handlers need it."""
-STOP = b"s"
-"""To the runner, on the control channel: the id of a claim whose handler should stop, or nothing for all handlers."""
+RUN = "run"
+"""To a thread: its `Jobs`."""
+OUTCOME = "outcome"
+"""From a thread: the current job has ended with this outcome."""
+PROGRESS = "progress"
+"""From a thread: the current job's progress."""
+IDLE = "idle"
+"""From a thread: it starts no more of its jobs."""
 
-READY = b"y"
-"""From a child, on the control channel: the description of its queues."""
-LOG = b"g"
-"""To a child, on the control channel: a level and a message for its log."""
-ASK = b"q"
-"""To a child, on the control channel: call a function for a secret, or make a request."""
-ANSWER = b"a"
-"""From a child, on the control channel: the id of a question, and its value or its error."""
+STOP = "stop"
+"""To the process: the number of a thread whose handler should stop, with the claim and offset of its job, or None for
+all handlers."""
+READY = "ready"
+"""From a child: the description of its queues."""
+ALIVE = "alive"
+"""From a child: no handler holds the interpreter's lock. The value is False if all wait for a blocked event loop."""
+LOG = "log"
+"""To a child: a level and a message for its log."""
+ASK = "ask"
+"""To a child: call the function that a client has for a secret."""
+ANSWER = "answer"
+"""From a child: the id of a question, and its value or its error."""
 
-_READ_BYTES = 1 << 18
+_READ_BYTES = 64 << 10
+_LENGTH_BYTES = 4
+
+
+class Jobs(NamedTuple):
+    """Jobs of one claim for one thread. Only a prefetched claim gives a thread more than one."""
+
+    events: list[Any]
+    queue_number: int
+    claim_id: str
+    queue_limit: float
+    """The queue's `max_deliveries`."""
+    last_reasons: dict[str, str]
+    in_order: bool
+    """Whether a job that is not done keeps the later ones from starting."""
+    start_until: float
 
 
 class Channel:
@@ -51,31 +64,39 @@ class Channel:
         # The application may have set a default timeout for new sockets.
         end.settimeout(None)
         self._socket = end
-        self._buffer = memoryview(bytearray(_READ_BYTES))
-        self._partial = b""
+        self._unread = bytearray()
         self._writing = threading.Lock()
 
-    def write(self, *messages: bytes) -> bool:
+    def write(self, *messages: Message) -> bool:
         """Returns False if the other end has gone. The next read reports that too."""
+        packed = pickle.dumps(messages, pickle.HIGHEST_PROTOCOL)
         try:
             with self._writing:
-                self._socket.sendall(b"\n".join(messages) + b"\n")
+                self._socket.sendall(len(packed).to_bytes(_LENGTH_BYTES) + packed)
         except OSError:
             return False
         return True
 
-    def read(self, timeout: float | None = None) -> list[bytes]:
-        """Returns the messages that have arrived, if any do in time. Raises EOFError if the other end has gone."""
+    def read(self) -> list[Message]:
+        """Waits for bytes, and returns the messages that are whole. Raises EOFError if the other end has gone."""
         try:
-            if timeout is not None and not self._is_readable(max(timeout, 0)):
-                return []
-            count = self._socket.recv_into(self._buffer)
+            received = self._socket.recv(_READ_BYTES)
         except OSError as error:
             raise EOFError from error
-        if not count:
+        if not received:
             raise EOFError
-        *messages, self._partial = (self._partial + self._buffer[:count]).split(b"\n")
+        unread = self._unread
+        unread += received
+        messages: list[Message] = []
+        start = 0
+        while (end := (body := start + _LENGTH_BYTES) + int.from_bytes(unread[start:body])) <= len(unread):
+            messages += pickle.loads(unread[body:end])
+            start = end
+        del unread[:start]
         return messages
+
+    def fileno(self) -> int:
+        return self._socket.fileno()
 
     def hang_up(self) -> None:
         """Makes the reads of both ends raise EOFError, once they have had what is under way."""
@@ -84,21 +105,3 @@ class Channel:
 
     def close(self) -> None:
         self._socket.close()
-
-    def _is_readable(self, timeout: float) -> bool:
-        # The socket's own timeout would also apply to writes. Windows lacks poll, and select cannot take the high
-        # descriptors that a process with many connections has elsewhere.
-        if not hasattr(select, "poll"):
-            return bool(select.select([self._socket], [], [], timeout)[0])
-        poll = select.poll()
-        poll.register(self._socket, select.POLLIN)
-        return bool(poll.poll(timeout * 1000))
-
-
-def pack(value: object) -> bytes:
-    """Only the two processes of one worker exchange these pickles, which hold no class of the user."""
-    return base64.b64encode(pickle.dumps(value))
-
-
-def unpack(packed: bytes) -> Any:
-    return pickle.loads(base64.b64decode(packed))

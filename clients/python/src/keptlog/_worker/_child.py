@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The user's program as the supervisor's child. It describes its queues, and then runs their handlers."""
 
+import argparse
 import dataclasses
 import json
 import logging
@@ -13,11 +14,11 @@ from collections.abc import Sequence
 from typing import Any
 
 from .._client import Client
-from .._errors import RequestFailed
 from .._transport import log
-from ._channel import ANSWER, ASK, LOG, READY, Channel, pack, unpack
+from ._arguments import Concurrency, check_concurrency
+from ._channel import ANSWER, ASK, LOG, READY, Channel, Message
+from ._handlers import Handlers
 from ._queues import WorkerQueue, working_on
-from ._runner import Runner
 from ._shutdown import handling_signals
 
 SOCKETS_VARIABLE = "_KEPTLOG_WORKER_SOCKETS"
@@ -29,34 +30,32 @@ def is_child() -> bool:
     return SOCKETS_VARIABLE in os.environ
 
 
-def work_as_child(queues: Sequence[WorkerQueue], clients: Sequence[Client], log_level: str) -> None:
+def work_as_child(queues: Sequence[WorkerQueue], clients: Sequence[Client], options: argparse.Namespace) -> None:
     """Runs the jobs that the supervisor claims, until it hangs up. `clients` has the client of each queue."""
+    _check(queues, clients, options.concurrency)
     ends = [socket.socket(fileno=int(number)) for number in os.environ.pop(SOCKETS_VARIABLE).split(",")]
     for end in ends:
         end.set_inheritable(False)
-    control, *channels = map(Channel, ends)
+    channels = [Channel(end) for end in ends]
+    control = channels[0]
     if reconfigure := getattr(sys.stdout, "reconfigure", None):
         # A handler's output should reach a container's log at once, and survive a kill.
         reconfigure(line_buffering=True)
-    _set_up_logging(log_level)
+    _set_up_logging(options.log_level)
 
-    def answer(id: int, number: int, what: str, arguments: tuple[Any, ...]) -> None:
+    def answer(id: int, queue_number: int, setting: str) -> None:
         try:
-            if what == "request":
-                value: Any = queues[number].remote.transport.request(*arguments)
-            else:
-                value = "".join(getattr(clients[number], what)())
-        except RequestFailed as error:
-            value = error
+            value: str | Exception = "".join(getattr(clients[queue_number], setting)())
         except Exception as error:  # noqa: BLE001 - The supervisor raises it, but must not import its class.
             value = RuntimeError(f"{type(error).__name__}: {error}")
-        control.write(ANSWER + pack((id, value)))
+        control.write((ANSWER, (id, value)))
 
-    def serve(message: bytes) -> None:
-        if message[:1] == LOG:
-            log.log(*unpack(message[1:]))
-        elif message[:1] == ASK:
-            threading.Thread(target=answer, args=unpack(message[1:]), name="keptlog-answer", daemon=True).start()
+    def serve(message: Message) -> None:
+        kind, value = message
+        if kind == LOG:
+            log.log(*value)
+        elif kind == ASK:
+            threading.Thread(target=answer, args=value, name="keptlog-answer", daemon=True).start()
 
     # A service manager may signal all processes, but the supervisor decides when this one ends. SIG_IGN would be
     # inherited by the programs that handlers start.
@@ -68,11 +67,11 @@ def work_as_child(queues: Sequence[WorkerQueue], clients: Sequence[Client], log_
             "directory": os.getcwd(),
             "log_level": log.getEffectiveLevel(),
         }
-        runner = Runner(queues, control, channels)
-        runner.start_threads()
+        handlers = Handlers(queues, channels)
+        handlers.start_threads()
         # This is JSON, because a pickle could make the supervisor import a class of the program.
-        control.write(READY + json.dumps(description, default=os.fspath).encode())
-        runner.run(serve)
+        control.write((READY, json.dumps(description, default=os.fspath)))
+        handlers.run(serve)
         if sys.platform != "win32":
             # This asks the handlers' programs to end, also if the supervisor was killed.
             os.killpg(os.getpgrp(), signal.SIGTERM)
@@ -82,19 +81,32 @@ def work_as_child(queues: Sequence[WorkerQueue], clients: Sequence[Client], log_
     timer.start()
 
 
+def _check(queues: Sequence[WorkerQueue], clients: Sequence[Client], concurrency: Concurrency) -> None:
+    if any(client.ssl_context for client in clients):
+        sys.exit(
+            "The worker command makes its requests in another process, which an ssl_context cannot reach. "
+            "Give the client ca_file, cert_file and key_file instead, or call keptlog.work in your own program."
+        )
+    try:
+        check_concurrency(concurrency, [queue.remote.name for queue in queues])
+    except ValueError as error:
+        sys.exit(str(error))
+
+
 def _describe(queue: WorkerQueue, client: Client) -> dict[str, Any]:
     settings = {field.name: getattr(client, field.name) for field in dataclasses.fields(client) if field.init}
     # A consumer has its own rules for retries.
     del settings["retry_timeout"]
-    kept = [name for name, value in settings.items() if callable(value) or (name == "ssl_context" and value)]
+    functions = [name for name, value in settings.items() if callable(value)]
     return {
         "name": queue.remote.name,
         "stream": queue.remote.stream,
-        "client": {name: value for name, value in settings.items() if name not in kept},
-        "kept_settings": kept,
+        "client": {name: value for name, value in settings.items() if name not in functions},
+        "functions": functions,
         "options": queue.options,
         "schedules": queue.schedules,
-        "time_limits": {name: task.time_limit for name, task in queue.tasks.items()},
+        "tasks": {name: task._limits for name, task in queue.tasks.items()},
+        "other_tasks": {name: task._limits for name, task in queue.other_tasks.items()},
     }
 
 

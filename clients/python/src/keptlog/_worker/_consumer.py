@@ -1,125 +1,521 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The half of a worker that talks to the server. It starts the slots, and ends them with their runner."""
+"""The half of a worker that talks to the server. A job passes its methods in this order:
+
+    _call_server    decides for which queue the idle threads ask
+    _work           reports the outcomes that are ready and claims jobs, in one request
+    _distribute     divides the claimed jobs among threads
+    _offer          starts them, unless they must run alone
+    _check          gives back prefetched jobs, enforces time limits, and starts `_extend`
+    _receive        notes the job's outcome, which the next `_work` reports
+    _end            settles the jobs that a shutdown or a crash has left
+
+The thread that calls `run` reads the channels and watches the time. Each request has a thread of its own. One lock
+guards all state, and nothing blocks under it.
+"""
 
 import collections
+import contextlib
+import itertools
+import math
+import os
+import queue as queues
+import selectors
+import socket
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, Protocol
+from urllib.parse import quote
 
-from .._transport import log
-from ._channel import STOP, Channel
-from ._gate import Gate
-from ._queues import WorkerQueue, for_new_worker
+from .._errors import RequestFailed
+from .._transport import log, product
+from . import _outcomes
+from ._arguments import Concurrency
+from ._channel import IDLE, OUTCOME, RUN, STOP, Channel, Jobs, Message
+from ._isolation import Isolation, Risk, cannot_afford_crash, risk_of
+from ._outcomes import Release
+from ._queues import WorkerQueue, describe
+from ._requests import Report, Requests
 from ._shutdown import Shutdown
-from ._slot import Slot
-from ._source import Source
+from ._state import Claim, Postponed, QueueState, Run
 
-_POLL_SECONDS = 0.05
-_STOP_GRACE_SECONDS = 1
-_SETTLE_SECONDS = 5
+_TICK_SECONDS = 0.025
+# A second request hides the server's sync. Further outcomes gather meanwhile.
+_CALLS_MAX = 2
+# A claim waits this long for a job. A shutdown waits for it, because abandoning it could delay a job by a whole lease.
+_CLAIM_WAIT_SECONDS = 0.2
+_CLAIM_JOBS_MAX = 1_000
+# A thread gets this much work at a time, in steps that grow by this factor and shrink at once.
+_PREFETCH_SECONDS, _PREFETCH_GROWTH = 0.02, 8
+_NO_PREFETCH_SECONDS = 60
+# This is the longest time for which a slow job keeps prefetched jobs away from idle workers.
+_PREFETCH_HOLD_SECONDS = 0.1
+# A pause between reads lets the outcomes of short jobs arrive together, instead of waking the consumer for each.
+_GATHER_SECONDS = 0.001
+_RETRY_SECONDS = 0.25
+_ISOLATION_DELAY_MAX_SECONDS = 30
+_STUCK_SECONDS = 2
+_STOP_SECONDS = 1
+_LAST_REPORTS_SECONDS = 5
+
+_worker_numbers = itertools.count(1)
+
+
+class Process(Protocol):
+    """The child in which the handler threads run, if they do not run in the consumer's own process."""
+
+    is_retiring: bool
+
+    def exit_text(self, wait: float = 0) -> str | None: ...
+    def is_blocked(self, seconds: float) -> bool: ...
+    def end(self) -> None: ...
 
 
 class Consumer:
-    """Serves one runner in this process, which can neither die alone nor be ended. The supervisor has a subclass."""
+    """Serves the handler threads of one process.
+
+    `suspects` has the ids of jobs that must run alone, because they were running when an earlier process died.
+    """
 
     def __init__(
         self,
-        queues: Sequence[WorkerQueue],
-        control: Channel,
+        declared: Sequence[WorkerQueue],
+        concurrency: Concurrency,
         channels: Sequence[Channel],
         shutdown: Shutdown,
+        *,
+        process: Process | None = None,
         suspects: collections.deque[str] | None = None,
         until_empty: bool = False,
     ) -> None:
-        self.control = control
-        self.shutdown = shutdown
-        self.stopping = threading.Event()
-        self._channels = channels
-        self._has_ended_runner = False
+        self._control, *self._channels = channels
+        # The server tells workers apart by this name.
+        name = f"{product()} ({quote(socket.gethostname())}; pid {os.getpid()}; worker {next(_worker_numbers)})"
+        own = concurrency if isinstance(concurrency, Mapping) else {}
+        self._queues = [
+            QueueState(number, queue, Requests(queue, name), own.get(queue.remote.name, len(self._channels)))
+            for number, queue in enumerate(declared)
+        ]
+        # A claim that waits keeps its threads from the other queues.
+        self._may_wait = not until_empty and (len(declared) == 1 or bool(own))
+        self._shutdown = shutdown
+        self._process = process
+        self._suspects = collections.deque[str](maxlen=0) if suspects is None else suspects
+        self._until_empty = until_empty
+        self._selector = selectors.DefaultSelector()
+        self._outbox: queues.SimpleQueue[tuple[Channel, Message] | None] = queues.SimpleQueue()
+        self._stopping = threading.Event()
+        self._lock = threading.Lock()
+        self._idle = list(reversed(range(len(self._channels))))
+        """The numbers of the idle threads. The one that has run last is taken first."""
+        self._runs: dict[int, Run] = {}
+        self._isolation = Isolation()
+        self._postponed: Postponed | None = None
+        self._check_at = 0.0
         self._failure: BaseException | None = None
-        self._gate = Gate(suspects)
-        self._source = Source(for_new_worker(queues), self._gate, self.stopping, until_empty)
-        self._slots: dict[Slot, threading.Thread] = {}
 
     def run(self) -> None:
-        """Returns after the shutdown, or when the runner has died or is left with only stuck handlers."""
+        """Returns after the shutdown, or when the process has died or is left with only stuck handlers."""
+        for thread, channel in enumerate(self._channels):
+            self._selector.register(channel, selectors.EVENT_READ, thread)
         try:
-            for number, channel in enumerate(self._channels):
-                slot = Slot(channel, self._source, self._gate, self)
-                thread = threading.Thread(target=self._serve, args=(slot,), name=f"keptlog-slot-{number}", daemon=True)
-                thread.start()
-                self._slots[slot] = thread
-            self._wait(lambda: self.shutdown.requested.is_set() or self._failure is not None)
-            self.stopping.set()
+            self._in_background(self._write)
+            self._serve(lambda: self._shutdown.requested.is_set() or self._failure is not None or self._is_finished())
+            self._stopping.set()
             began = time.monotonic()
-            self._wait(lambda: time.monotonic() - began >= self.shutdown.seconds)
+            self._serve(lambda: time.monotonic() - began >= self._shutdown.seconds or self._is_finished())
         finally:
             self._end()
         if self._failure is not None:
             raise self._failure
 
-    def is_stopping(self) -> bool:
-        # A job that reaches a process which has just died must not count as its cause.
-        if self.shutdown.requested.is_set() or self.exit_text():
-            self.stopping.set()
-        return self.stopping.is_set()
+    def _serve(self, is_over: Callable[[], bool], seconds: float = math.inf) -> None:
+        """Reads the channels and watches the time, until the condition holds or the seconds have passed."""
+        deadline, now = time.monotonic() + seconds, -math.inf
+        readable: list[int] = []
+        while True:
+            with self._changing():
+                has_short_jobs = sum([self._receive(thread) for thread in readable])
+                if now >= self._check_at:
+                    self._check(now, set(readable))
+                if now >= deadline or is_over():
+                    return
+            if has_short_jobs:
+                time.sleep(_GATHER_SECONDS)
+            # The time is taken first, so that a channel that is not readable has had no message until then.
+            now, readable = time.monotonic(), []
+            if self._selector.get_map():
+                readable = [key.data for key, _ in self._selector.select(_TICK_SECONDS)]
+            else:
+                time.sleep(_TICK_SECONDS)
 
-    def stop_handler(self, claim_id: str) -> None:
-        self.control.write(STOP + claim_id.encode())
+    @contextlib.contextmanager
+    def _changing(self) -> Iterator[None]:
+        """Holds the lock, and then starts whatever the change has made possible."""
+        with self._lock:
+            yield
+            self._resume_postponed()
+            self._call_server()
 
-    def on_stuck_handler(self, job: str) -> float:
-        """Returns for how many more seconds the job of a handler that does not stop keeps its lease."""
-        return self.shutdown.seconds
+    # --- Claiming ---
 
-    def crash(self) -> str | None:
-        """Says how the runner has died, or returns None if this consumer has ended it."""
-        self.stopping.set()
-        if self._has_ended_runner:
-            return None
-        # The other slots must be counted before the first one leaves.
-        self._gate.count_at_crash()
-        return self.exit_text(_STOP_GRACE_SECONDS) or "The handler's thread has ended."
+    def _call_server(self) -> None:
+        """Gives the idle threads to the first queue that may have jobs."""
+        free = len(self._channels) - sum([queue.taken for queue in self._queues]) if self._may_claim() else 0
+        for queue in self._queues:
+            if queue.pauses:
+                continue
+            # Claims pile up only while the server takes no outcomes.
+            slots = min(free, queue.concurrency - queue.taken) if len(queue.claims) <= 2 * queue.concurrency else 0
+            reports = queue.take_reports() if queue.calls < _CALLS_MAX else []
+            if reports:
+                self._start_work(queue, reports, slots, waits=False)
+            elif not slots:
+                continue
+            elif queue.is_empty:
+                if not queue.is_watched and not self._until_empty:
+                    queue.is_watched = True
+                    self._in_background(self._watch, queue)
+                continue
+            elif queue.calls < _CALLS_MAX and not queue.is_waiting:
+                self._start_work(queue, [], slots, self._may_wait)
+            free -= slots
 
-    def exit_text(self, wait: float = 0) -> str | None:
-        """Says how the runner's process has ended, or returns None if it still lives after `wait` seconds."""
-        return None
+    def _may_claim(self) -> bool:
+        if self._until_empty and any(queue.claims for queue in self._queues):
+            # An outcome can make a job ready, so a queue counts as empty only after all outcomes.
+            return False
+        return not self._is_stopping() and self._postponed is None and self._isolation.admits(Risk.NONE)
 
-    def end_runner(self) -> None:
-        """Python cannot end a thread. A handler that does not stop goes on, but its outcome is ignored."""
+    def _start_work(self, queue: QueueState, reports: list[Report], slots: int, waits: bool) -> None:
+        each = queue.jobs_per_thread if time.monotonic() >= queue.no_prefetch_until else 1
+        slots = min(slots, _CLAIM_JOBS_MAX // each)
+        queue.taken += slots
+        queue.calls += not waits
+        queue.is_waiting |= waits
+        self._in_background(self._work, queue, reports, slots, slots * (each - 1), waits)
 
-    def is_finished(self) -> bool:
-        """Says whether no more outcomes are to be expected."""
-        return not any(thread.is_alive() for thread in self._slots.values())
-
-    def _serve(self, slot: Slot) -> None:
+    def _work(self, queue: QueueState, reports: list[Report], slots: int, prefetch: int, waits: bool) -> None:
+        reply = failure = None
         try:
-            slot.run()
-        except BaseException as error:  # noqa: BLE001 - The method run raises it once the other slots have ended.
-            self._failure = self._failure or error
-        self.stopping.set()
+            reply = queue.requests.work(reports, slots, prefetch, _CLAIM_WAIT_SECONDS if waits else 0)
+        except RequestFailed as error:
+            failure = error
+        with self._changing():
+            queue.taken -= slots
+            queue.calls -= not waits
+            queue.is_waiting &= not waits
+            if reply is None:
+                queue.pauses += 1
+            else:
+                queue.reported(reports)
+                if reply["claims"]:
+                    self._distribute(queue, reply, slots)
+                elif slots:
+                    # The next jobs may be slower than the last ones. A claim that waits gets them soonest.
+                    queue.is_empty, queue.jobs_per_thread = waits or not self._may_wait, 1
+        if failure is not None:
+            self._recover(queue, reports, failure)
 
-    def _wait(self, is_over: Callable[[], bool]) -> None:
-        while not (is_over() or self.exit_text() or self.is_finished()):
-            self._join(_POLL_SECONDS)
+    def _recover(self, queue: QueueState, reports: list[Report], failure: RequestFailed) -> None:
+        try:
+            self._stopping.wait(queue.requests.pause_after(failure, has_only_claimed=not reports))
+        except RequestFailed as error:
+            self._fail(error)
+        with self._changing():
+            queue.pauses -= 1
+        if reports:
+            queue.requests.repeat(reports)
+            with self._changing():
+                queue.reported(reports)
 
-    def _join(self, timeout: float) -> bool:
-        deadline = time.monotonic() + timeout
-        for thread in self._slots.values():
-            thread.join(max(0, deadline - time.monotonic()))
-        return not any(thread.is_alive() for thread in self._slots.values())
+    def _watch(self, queue: QueueState) -> None:
+        queue.requests.wait_for_jobs()
+        with self._changing():
+            queue.is_watched = queue.is_empty = False
+
+    # --- Starting ---
+
+    def _distribute(self, queue: QueueState, reply: Any, slots: int) -> None:
+        queue.is_empty = False
+        if self._has_died():
+            # A job that reaches a process which has just died must not count as its cause.
+            self._stopping.set()
+        granted = sorted(reply["claims"], key=lambda one: one.get("prefetched", False))
+        for index, one in enumerate(granted):
+            for gap in one["gaps"]:
+                log.warning("The queue %s has lost jobs: %s", queue.declared.remote.name, gap)
+            if not (events := one["events"]):
+                continue
+            is_prefetched = one.get("prefetched", False)
+            claim = queue.claims[one["claim_id"]] = Claim(
+                queue,
+                one["claim_id"],
+                one["lease_ms"] / 1000,
+                one.get("lease_expired", False),
+                reply["max_deliveries"] or math.inf,
+                one.get("last_reasons", {}),
+                in_order=is_prefetched and reply["order"] != "none",
+                unreported=len(events),
+            )
+            claim.extend_at = time.monotonic() + claim.extend_seconds
+            # A crash counts for no prefetched job, and a prefetched job never runs alone.
+            if needs_counting := queue.declared.has_single_try(events) or self._has_suspect(events):
+                queue.no_prefetch_until = time.monotonic() + _NO_PREFETCH_SECONDS
+            if not is_prefetched:
+                parts = [[event] for event in events]
+            elif slots > 0 and not needs_counting:
+                parts = _divide(events, reply["order"], max(1, slots // (len(granted) - index)))
+            else:
+                parts = []
+                claim.release(events, _outcomes.returned())
+            for part in parts:
+                self._offer(claim, part, Risk.NONE if is_prefetched else self._risk_of(claim, part[0]))
+            slots -= len(parts)
+
+    def _has_suspect(self, events: list[Any]) -> bool:
+        return bool(self._suspects) and not set(self._suspects.copy()).isdisjoint(event["id"] for event in events)
+
+    def _risk_of(self, claim: Claim, event: Any) -> Risk:
+        limits = claim.queue.declared.limits_of(event)
+        if limits.is_spent(event["delivery_count"], claim.queue_limit) and not limits.has_on_dead:
+            # No code of the user runs for this job.
+            return Risk.NONE
+        if self._has_suspect([event]):
+            return Risk.ISOLATED
+        return risk_of(event, limits.last_try(claim.queue_limit), claim.lease_expired)
+
+    def _offer(self, claim: Claim, events: list[Any], risk: Risk) -> None:
+        if self._is_stopping() or self._postponed or not self._isolation.admits(Risk.NONE) or not self._idle:
+            self._leave_to_others(claim, events, _RETRY_SECONDS if risk is Risk.ISOLATED else 0)
+        elif self._isolation.admits(risk):
+            self._start(claim, events, risk)
+        else:
+            now = time.monotonic()
+            known, waits = self._isolation.patience(events[0]["id"], now)
+            delay = max(_RETRY_SECONDS, min(known, _ISOLATION_DELAY_MAX_SECONDS))
+            if waits:
+                self._postponed = Postponed(claim, events[0], risk, now + known, delay)
+            else:
+                self._leave_to_others(claim, events, delay)
+
+    def _resume_postponed(self) -> None:
+        if job := self._postponed:
+            if self._is_stopping() or time.monotonic() >= job.until or job.claim.extend_at == math.inf:
+                self._postponed = None
+                self._leave_to_others(job.claim, [job.event], job.delay)
+            elif self._isolation.admits(job.risk):
+                self._postponed = None
+                self._start(job.claim, [job.event], job.risk)
+
+    def _leave_to_others(self, claim: Claim, events: list[Any], delay: float) -> None:
+        reason = "The job waits for an idle worker, because one of its earlier workers has died."
+        is_put_off = delay and not self._is_stopping()
+        claim.release(events, _outcomes.put_off(reason, delay) if is_put_off else _outcomes.returned())
+
+    def _start(self, claim: Claim, events: list[Any], risk: Risk) -> None:
+        thread, now = self._idle.pop(), time.monotonic()
+        claim.queue.taken += 1
+        self._runs[thread] = Run(thread, claim, collections.deque(events), now, now)
+        self._isolation.started(thread, risk, events[0]["id"], now)
+        until = now + _PREFETCH_HOLD_SECONDS
+        jobs = Jobs(events, claim.queue.number, claim.id, claim.queue_limit, claim.last_reasons, claim.in_order, until)
+        self._outbox.put((self._channels[thread], (RUN, jobs)))
+
+    # --- Running ---
+
+    def _check(self, now: float, just_read: set[int]) -> None:
+        self._check_at = now + _TICK_SECONDS
+        for run in self._runs.values():
+            # A channel that was readable may have more.
+            if run.thread not in just_read and run.events and now >= run.started + _PREFETCH_HOLD_SECONDS:
+                self._check_time_limit(run, now)
+        for queue in self._queues:
+            if not queue.is_extending and any(now >= claim.extend_at for claim in queue.claims.values()):
+                queue.is_extending = True
+                claims = {claim for claim in queue.claims.values() if claim.extend_at < math.inf}
+                runs = [run for run in self._runs.values() if run.events and run.claim in claims]
+                progress = [(run.claim.id, run.events[0]["offset"], run.progress) for run in runs if run.progress]
+                self._in_background(self._extend, queue, claims, progress)
+
+    def _check_time_limit(self, run: Run, now: float) -> None:
+        """The job keeps its lease until its handler has ended, so that the queue's limits and its order hold."""
+        event, queue = run.events[0], run.claim.queue
+        limit = queue.declared.limits_of(event).time_limit
+        if run.deadline is None:
+            run.deadline, queue.jobs_per_thread = run.job_started + limit, 1
+            run.claim.release(list(run.events)[1:], _outcomes.returned())
+            run.events = collections.deque([event])
+        if now >= run.deadline and run.forced is None:
+            run.deadline, run.forced = now, _outcomes.failed(f"The job has passed its time limit of {limit:g} s.")
+            log.error("%s %s", run.forced["reason"], describe(event))
+            self._stop_handler(run)
+        if self._process is not None and now >= run.deadline + _STUCK_SECONDS and not run.is_stuck:
+            run.is_stuck = self._process.is_retiring = True
+            self._stopping.set()
+            log.error(
+                "A handler does not stop, so its process ends when its other jobs have finished: %s", describe(event)
+            )
+        if self._process is None and now >= run.deadline + max(_STUCK_SECONDS, self._shutdown.seconds):
+            log.error("A handler does not stop, so its job is given up, and its thread is lost: %s", describe(event))
+            run.claim.release([run.events.popleft()], run.forced or _outcomes.returned())
+
+    def _extend(self, queue: QueueState, claims: set[Claim], progress: list[tuple[str, int, bytes]]) -> None:
+        began, shortest = time.monotonic(), min(claims, key=lambda claim: claim.lease_seconds)
+        try:
+            # The timeout leaves time to try another node before the lease ends.
+            timeout = max(1, min(shortest.lease_seconds / 3, 10))
+            reply = queue.requests.extend([claim.id for claim in claims], progress, timeout)
+            next_at = began + shortest.extend_seconds
+        except RequestFailed as error:
+            reply = {"refused": [], "cancelled": []}
+            next_at = time.monotonic() + max(_RETRY_SECONDS, min(error.retry_after, shortest.extend_seconds))
+        lost = {refusal["claim_id"]: refusal["reason"] for refusal in reply["refused"]}
+        cancelled = {(job["claim_id"], job["offset"]) for job in reply["cancelled"]}
+        with self._changing():
+            queue.is_extending = False
+            for claim in claims:
+                claim.extend_at = math.inf if claim.id in lost else next_at
+            for run in [run for run in self._runs.values() if run.events]:
+                if run.claim.id in lost:
+                    log.warning("The job's lease is lost: %s. %s", describe(run.events[0]), lost[run.claim.id])
+                    run.forced = _outcomes.returned()
+                if run.claim.id in lost or (run.claim.id, run.events[0]["offset"]) in cancelled:
+                    self._stop_handler(run)
+
+    def _stop_handler(self, run: Run) -> None:
+        self._outbox.put((self._control, (STOP, (run.thread, run.claim.id, run.events[0]["offset"]))))
+
+    # --- Ending ---
+
+    def _receive(self, thread: int) -> bool:
+        """Takes a thread's messages, and says whether it has several jobs left."""
+        try:
+            messages = self._channels[thread].read()
+        except EOFError:
+            self._selector.unregister(self._channels[thread])
+            self._stopping.set()
+            return False
+        run, now = self._runs[thread], time.monotonic()
+        for kind, value in messages:
+            if kind == IDLE:
+                self._finish(run, now)
+            elif kind != OUTCOME:
+                run.progress = value
+            elif run.events:
+                run.claim.settle(run.events.popleft(), run.forced or value)
+                run.progress, run.job_started = None, now
+                run.ended_count += 1
+        return len(run.events) > 2
+
+    def _finish(self, run: Run, now: float) -> None:
+        """Frees the thread, and learns how many jobs the next one should get."""
+        queue, count = run.claim.queue, run.ended_count
+        proven = count if run.events else 2 if count == 1 else _PREFETCH_GROWTH * count
+        in_time = int(count * _PREFETCH_SECONDS / max(now - run.started, 1e-6))
+        queue.jobs_per_thread = max(1, min(proven, in_time, _CLAIM_JOBS_MAX))
+        run.claim.release(list(run.events), _outcomes.returned())
+        run.events.clear()
+        queue.taken -= 1
+        if self._until_empty:
+            # The handler may have sent a job to any queue.
+            for other in self._queues:
+                other.is_empty = False
+        self._isolation.ended(run.thread)
+        self._idle.append(self._runs.pop(run.thread).thread)
 
     def _end(self) -> None:
-        self.stopping.set()
-        if self.exit_text() is None:
-            self.stop_handler("")
-            self._join(_STOP_GRACE_SECONDS)
-            self._has_ended_runner = self.exit_text() is None
-        self.control.hang_up()
-        # The runner ends before its slots return their jobs, so that those do not run in two places.
-        self.end_runner()
+        self._stopping.set()
+        self._outbox.put((self._control, (STOP, None)))
+        self._serve(lambda: not self._runs or self._has_died(), _STOP_SECONDS)
+        crash = None
+        if self._has_died():
+            crash = (self._process and self._process.exit_text(_STOP_SECONDS)) or "The handler's thread has ended."
+        self._control.hang_up()
+        # The process ends before its jobs go back, so that they do not run in two places. Python cannot end a thread,
+        # so a handler in the consumer's own process goes on, but its outcome is ignored.
+        if self._process is not None:
+            ending = self._in_background(self._process.end)
+            self._serve(lambda: not ending.is_alive())
         for channel in self._channels:
             channel.hang_up()
-        if not self._join(_SETTLE_SECONDS):
+        self._serve(lambda: not self._selector.get_map(), _STOP_SECONDS)
+        with self._changing():
+            runs = list(self._runs.values())
+            for run in runs:
+                if run.events and (release := run.forced or (crash and self._blame(run, crash, len(runs) == 1))):
+                    run.claim.settle(run.events.popleft(), release)
+                self._finish(run, time.monotonic())
+            for queue in self._queues:
+                if queue.requests.unanswered and self._failure is None:
+                    self._start_work(queue, [], 0, waits=False)
+        self._serve(self._has_reported_all, _LAST_REPORTS_SECONDS)
+        if any(queue.claims for queue in self._queues):
             log.warning("The server does not answer, so some jobs may come again only when their lease ends.")
-        for channel in (self.control, *self._channels):
+        self._outbox.put(None)
+        self._selector.close()
+        for channel in (self._control, *self._channels):
             channel.close()
+
+    def _blame(self, run: Run, crash: str, ran_alone: bool) -> Release:
+        event = run.events[0]
+        log.error("%s It was running this job: %s", crash, describe(event))
+        if not cannot_afford_crash(event, run.claim.last_try(event)):
+            return _outcomes.failed(crash)
+        # Another job may be the cause. This one will run alone, and only then does a crash count against it.
+        self._suspects.append(event["id"])
+        return _outcomes.failed(crash) if ran_alone else _outcomes.returned()
+
+    # --- The consumer's own life ---
+
+    def _is_stopping(self) -> bool:
+        return self._stopping.is_set() or self._shutdown.requested.is_set()
+
+    def _has_died(self) -> bool:
+        has_lost_thread = len(self._selector.get_map() or ()) < len(self._channels)
+        return has_lost_thread or (self._process is not None and self._process.exit_text() is not None)
+
+    def _has_reported_all(self) -> bool:
+        return not any(queue.claims or queue.calls or queue.is_waiting for queue in self._queues)
+
+    def _is_finished(self) -> bool:
+        """Says whether no more outcomes are to be expected."""
+        if self._has_died():
+            return True
+        if self._process is not None and self._process.is_retiring:
+            # If the stuck handler holds the interpreter's lock or their event loop, the other jobs will never finish.
+            return self._process.is_blocked(self._shutdown.seconds) or all(run.is_stuck for run in self._runs.values())
+        is_drained = self._until_empty and all(queue.is_empty for queue in self._queues)
+        return (is_drained or self._stopping.is_set()) and not self._runs and self._has_reported_all()
+
+    def _write(self) -> None:
+        """A write blocks while a handler holds the interpreter's lock, so one thread makes all of them."""
+        while entry := self._outbox.get():
+            entry[0].write(entry[1])
+
+    def _in_background(self, function: Callable[..., None], *arguments: Any) -> threading.Thread:
+        def run() -> None:
+            try:
+                function(*arguments)
+            except BaseException as error:  # noqa: BLE001 - The method run raises it once the jobs have ended.
+                self._fail(error)
+
+        thread = threading.Thread(target=run, name="keptlog-consumer", daemon=True)
+        thread.start()
+        return thread
+
+    def _fail(self, error: BaseException) -> None:
+        self._failure = self._failure or error
+        self._stopping.set()
+
+
+def _divide(events: list[Any], order: str, count: int) -> list[list[Any]]:
+    """Divides prefetched jobs into at most `count` parts, and keeps those together that must run in order."""
+    if order == "none":
+        return [events[start::count] for start in range(min(count, len(events)))]
+    parts: dict[int, list[Any]] = {}
+    numbers: dict[str, int] = {}
+    for event in events:
+        key = str(event.get("key")) if order == "key" else ""
+        parts.setdefault(numbers.setdefault(key, len(numbers) % count), []).append(event)
+    return list(parts.values())

@@ -1,20 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The members of the release with which a job goes back to the server, and its traceback for the log."""
+"""How a try ends: the outcome that the server gets, and the traceback for the log."""
 
+import random
 import re
 import traceback
+from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Any, TypeAlias
 
-from .._durations import to_wire
+from .._durations import seconds, to_wire
 from .._errors import Reject, Retry, Snooze
+from .._task_options import TaskLimits
 
 Release: TypeAlias = dict[str, Any]
+"""The members with which a job that is not done goes back to the server."""
+Outcome: TypeAlias = bytes | Release
+"""A job that is done has the JSON of its result, which is empty if it has none."""
 
 _REASON_MAX_BYTES = 255
 _DETAIL_MAX_BYTES = 8_000
 _UNKNOWN_TASK_DELAY = "10s"
 _UNKNOWN_TASK_PATIENCE = timedelta(hours=1)
+_DELAY_MAX_SECONDS = 30 * 86_400
 _CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f\u2028\u2029]")
 _FRAME = re.compile(r'[ |]+File "')
 
@@ -50,18 +57,60 @@ def for_newer_code(reason: str, event: Any) -> Release:
     return failed(reason) | {"min_delay": _UNKNOWN_TASK_DELAY}
 
 
-def of_exception(error: BaseException) -> Release:
+def spent(last_reason: str | None) -> Release:
+    """The job has had its last try, whose failure is already listed."""
+    return {"outcome": "reject", "reason": last_reason or "The job has had all its tries."}
+
+
+def of_exception(
+    error: BaseException, traceback_text: str, retry_on: tuple[type[BaseException], ...] = (BaseException,)
+) -> Release:
     cause = _decisive(error)
     if isinstance(cause, Snooze):
         return put_off("The task has snoozed.", cause.delay)
-    release = (rejected if isinstance(cause, Reject) else failed)(_reason(cause))
+    is_final = isinstance(cause, Reject) or not _is_one_of(cause, (*retry_on, Retry, Snooze))
+    release = (rejected if is_final else failed)(_reason(cause))
     if isinstance(cause, Retry) and cause.delay is not None:
         release["delay"] = to_wire(cause.delay)
-    return release | {"detail": _shortened("".join(traceback.format_exception(error)))}
+    return release | {"detail": _shortened(traceback_text)}
 
 
-def traceback_for_log(error: BaseException) -> str:
-    """Escapes the control characters in an error's messages, which may quote a job's arguments."""
+def under_limits(
+    release: Release,
+    event: Any,
+    limits: TaskLimits,
+    queue_limit: float,
+    queue_options: Mapping[str, str],
+    last_reason: str | None,
+) -> Release:
+    """Applies the task's own limit and back-off. They also hold for a time limit or a crash, which no handler sees."""
+    count = event["delivery_count"]
+    if limits.is_spent(count, queue_limit):
+        # This delivery was only for on_dead, so the job keeps the reason of its last try.
+        release = release | {"reason": spent(last_reason)["reason"]}
+        return without_pause(release) | {"outcome": "reject"} if release["outcome"] == "retry" else release
+    if release["outcome"] != "retry":
+        return release
+    if limits.counts_tries and count >= limits.last_try(queue_limit):
+        return without_pause(release) | ({"delay": "0s"} if limits.has_on_dead else {"outcome": "reject"})
+    if "delay" in release or "min_delay" in release:
+        return release
+    if limits.backoff is not None:
+        longest = max(limits.backoff, seconds(queue_options["backoff_max"]))
+        pause = min(limits.backoff * 2 ** min(count - 1, 64), longest) * random.uniform(1, 1.2)
+        return release | {"delay": to_wire(min(pause, _DELAY_MAX_SECONDS))}
+    return release if seconds(queue_options["backoff"]) else release | {"min_delay": "1s"}
+
+
+def without_pause(release: Release) -> Release:
+    return {name: value for name, value in release.items() if name not in ("delay", "min_delay")}
+
+
+def tracebacks(error: BaseException) -> tuple[str, str]:
+    """Returns an error's traceback, and the same for the log.
+
+    The log's has the control characters of messages escaped, because these may quote a job's arguments.
+    """
     summary = traceback.TracebackException.from_exception(error)
     pending = [summary]
     while pending:
@@ -69,12 +118,18 @@ def traceback_for_log(error: BaseException) -> str:
         if isinstance(notes := one.__notes__, list):
             one.__notes__ = [_escaped(str(note)) for note in notes]
         pending += filter(None, (one.__cause__, one.__context__, *(one.exceptions or ())))
-    parts = []
-    for part in summary.format():
+    parts, escaped = list(summary.format()), []
+    for part in parts:
         # A part is a frame, a message, or one of Python's own sentences between empty lines.
         lines = part.split("\n") if _FRAME.match(part) or part.startswith("\n") else [part.removesuffix("\n"), ""]
-        parts.append("\n".join(map(_escaped, lines)))
-    return "".join(parts).removesuffix("\n")
+        escaped.append("\n".join(map(_escaped, lines)))
+    return "".join(parts), "".join(escaped).removesuffix("\n")
+
+
+def _is_one_of(error: BaseException, kinds: tuple[type[BaseException], ...]) -> bool:
+    """A TaskGroup's error counts if all its members do."""
+    members = error.exceptions if isinstance(error, BaseExceptionGroup) else None
+    return isinstance(error, kinds) or (members is not None and all(_is_one_of(one, kinds) for one in members))
 
 
 def _escaped(text: str) -> str:

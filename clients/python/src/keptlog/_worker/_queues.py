@@ -3,20 +3,18 @@
 
 import contextlib
 import dataclasses
-import itertools
-import os
-import socket
 import threading
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
-from urllib.parse import quote
+import uuid
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, TypeAlias
 
-from .._http import Reply, Request
 from .._remote import RemoteQueue
 from .._schedules import Schedule
-from .._transport import REQUEST_SECONDS, product
+from .._task_options import TaskLimits
 
-_worker_numbers = itertools.count(1)
+Wrapper: TypeAlias = Callable[[Callable[..., Any]], Callable[..., Any]]
+
+_UNKNOWN_TASK = TaskLimits()
 _in_use: list["WorkerQueue"] = []
 _in_use_lock = threading.Lock()
 
@@ -27,21 +25,37 @@ class WorkerQueue:
     options: Mapping[str, str]
     schedules: Mapping[str, Schedule]
     tasks: Mapping[str, Any]
-    """The tasks by name. A consumer reads only their `time_limit`, which is all that a supervisor has of them."""
-    number: int = 0
-    """The queue's place among those of the worker."""
-    headers: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    """The queue's tasks by name. A consumer reads only their `_limits`, which is all that a supervisor has of them."""
+    other_tasks: Mapping[str, Any]
+    """The tasks of the program's other queues, whose jobs may be sent to this one."""
+    ambiguities: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    """For each name that several other queues have, this says so in a sentence."""
+    wrap: Wrapper | None = None
+    """A framework's decorator for each call of the user's code."""
 
-    def post(self, path: str, body: bytes = b"", timeout: float = REQUEST_SECONDS) -> Reply:
-        request = Request("POST", self.remote.layout(timeout).group_path + path, body, self.headers)
-        return self.remote.transport.request(request, timeout)
+    def task(self, name: str) -> Any:
+        return self.tasks.get(name) or self.other_tasks.get(name)
+
+    def why_unknown(self, name: str) -> str:
+        return self.ambiguities.get(name) or f"The worker does not know the task {name!r}."
+
+    def limits_of(self, event: Any) -> TaskLimits:
+        task = self.task(task_of(event) or "")
+        return task._limits if task else _UNKNOWN_TASK
+
+    def has_single_try(self, events: Sequence[Any]) -> bool:
+        """Says whether the task of one of these jobs has a `max_deliveries` of 1."""
+        tasks = map(self.task, {task_of(event) or "" for event in events})
+        return any(task and task._limits.max_deliveries == 1 for task in tasks)
 
 
-def for_new_worker(queues: Sequence[WorkerQueue]) -> list[WorkerQueue]:
-    """Numbers the queues, and gives them the User-Agent by which the server tells workers apart."""
-    name = f"{product()} ({quote(socket.gethostname())}; pid {os.getpid()}; worker {next(_worker_numbers)})"
-    headers = {"Content-Type": "application/json", "User-Agent": name}
-    return [dataclasses.replace(queue, number=number, headers=headers) for number, queue in enumerate(queues)]
+def task_of(event: Any) -> str | None:
+    name = event["headers"].get("keptlog-task")
+    return name if isinstance(name, str) else None
+
+
+def describe(event: Any) -> str:
+    return f"task={task_of(event)!r} id={uuid.UUID(int=int(event['id']))}"
 
 
 @contextlib.contextmanager

@@ -2,11 +2,11 @@
 """Brings a queue's options and schedules on the server in line with the code, when a worker starts."""
 
 import json
+import logging
 import threading
-import time
 from collections.abc import Sequence
 
-from .._errors import RequestFailed
+from .._errors import KeptlogError, RequestFailed
 from .._http import Request
 from .._options import same_value
 from .._schedules import declare_schedules
@@ -24,19 +24,26 @@ def set_up_all(queues: Sequence[WorkerQueue], stop: threading.Event) -> None:
         while not stop.is_set():
             try:
                 set_up(queue)
+                check_task_limits(queue)
                 break
             except RequestFailed as error:
                 if not error.transient:
                     raise
                 queue.remote.transport.warn(f"Trying again. {error}")
-                time.sleep(backoff.after(error))
+                stop.wait(backoff.after(error))
 
 
 def set_up(queue: WorkerQueue) -> None:
     remote = queue.remote
     remote.forget()
     set_options(queue)
-    if remote.layout().options["max_deliveries"] == "0":
+    present = remote.layout().options
+    for name in sorted(_LIMITS - queue.options.keys()):
+        if present.get(name, "") not in _NO_LIMIT:
+            # Each new queue has a max_deliveries, whereas the other limits are somebody's intervention.
+            level = logging.INFO if name == "max_deliveries" else logging.WARNING
+            log.log(level, "The queue %s has %s=%s, which the code does not name.", remote.name, name, present[name])
+    if present["max_deliveries"] == "0" and not all(task._limits.max_deliveries for task in queue.tasks.values()):
         log.warning("The queue %s has no max_deliveries, so a job that always fails is retried for ever.", remote.name)
     declare_schedules(remote, queue.schedules)
 
@@ -59,5 +66,19 @@ def set_options(queue: WorkerQueue) -> None:
             raise remote.lacks(f"the limit {', '.join(lacking)}", error) from None
         log.warning("This user may not change the queue %s as the code says: %s.", remote.name, text)
     else:
-        log.info("Changed the queue %s: %s.", remote.name, text)
+        log.warning("Changed the queue %s as the code says: %s.", remote.name, text)
         remote.forget()
+
+
+def check_task_limits(queue: WorkerQueue) -> None:
+    """Refuses a task whose jobs the server would make dead letters before the worker has given them up."""
+    name, allowed = queue.remote.name, int(queue.remote.layout().options["max_deliveries"])
+    for task_name, task in queue.tasks.items():
+        limits = task._limits
+        needed = (limits.max_deliveries or 1) + limits.has_on_dead
+        if 0 < allowed < needed:
+            purpose = ", of which the last is for its on_dead" if limits.has_on_dead else ""
+            raise KeptlogError(
+                f"The task {task_name!r} needs {needed} deliveries{purpose}, but the queue {name} has "
+                f"max_deliveries={allowed}. Raise the queue's limit, or lower the task's."
+            )

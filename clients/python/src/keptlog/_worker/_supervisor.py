@@ -12,7 +12,6 @@ import math
 import os
 import signal
 import socket
-import ssl
 import subprocess
 import sys
 import threading
@@ -23,60 +22,29 @@ from concurrent.futures import Future
 from typing import Any, NoReturn
 
 from .._client import Client
-from .._credentials import Credentials
-from .._durations import seconds
-from .._errors import KeptlogError, RequestFailed
-from .._http import Endpoint, Reply, Request
+from .._errors import KeptlogError
 from .._remote import RemoteQueue
 from .._schedules import Schedule
-from .._transport import REQUEST_SECONDS, Transport, log
-from ._channel import ALIVE, ANSWER, ASK, LOG, READY, Channel, pack, unpack
+from .._task_options import TaskLimits
+from .._transport import REQUEST_SECONDS, log
+from ._arguments import thread_count
+from ._channel import ALIVE, ANSWER, ASK, LOG, READY, Channel
 from ._child import EXIT_SECONDS, LOG_FORMAT, SOCKETS_VARIABLE
 from ._consumer import Consumer
 from ._queues import WorkerQueue
 from ._setup import set_up_all
-from ._shutdown import SHUTDOWN_TIMEOUT, Shutdown, handling_signals
-from ._threads import CONCURRENCY
+from ._shutdown import Shutdown, handling_signals
 
 _POLL_SECONDS = 0.05
 _RESTART_SECONDS = 0.5
 _FAILED_STARTS_MAX = 3
 # For each of `--processes`, this many with a stuck handler are replaced before they have ended.
 _RETIRING_MAX = 3
-# A runner writes several times a second, unless a handler holds the interpreter's lock.
+# A child writes several times a second, unless a handler holds the interpreter's lock.
 _BLOCKED_SECONDS = 1
 _SECRET_SECONDS = 0.25
-
-
-def add_arguments(parser: argparse.ArgumentParser) -> None:
-    def count(text: str) -> int:
-        if not text.isdecimal() or int(text) < 1:
-            raise argparse.ArgumentTypeError(f"{text!r} is not a whole number of at least 1")
-        return int(text)
-
-    def duration(text: str) -> float:
-        try:
-            return seconds(float(text) if text.replace(".", "", 1).isdecimal() else text)
-        except ValueError as error:
-            raise argparse.ArgumentTypeError(str(error)) from None
-
-    add = parser.add_argument
-    add("--concurrency", type=count, default=CONCURRENCY, help="jobs at once in each process (default: %(default)s)")
-    add("--processes", type=count, default=1, help="processes that run handlers (default: %(default)s)")
-    add(
-        "--shutdown-timeout",
-        type=duration,
-        default=SHUTDOWN_TIMEOUT,
-        metavar="DURATION",
-        help="how long running jobs get after SIGTERM or Ctrl-C (default: %(default)s)",
-    )
-    add(
-        "--log-level",
-        type=str.upper,
-        choices=("DEBUG", "INFO", "WARNING", "ERROR"),
-        default="INFO",
-        help="applies unless your code configures logging (default: %(default)s)",
-    )
+# When it is stopped itself, watchfiles kills a worker that has not ended after 5 s.
+_RELOAD_SHUTDOWN_SECONDS = 2
 
 
 def python_command(code: str) -> list[str]:
@@ -90,7 +58,8 @@ def become_supervisor(command: Sequence[str], options: argparse.Namespace) -> No
     if sys.platform == "win32":
         # There, exec would start a new process, and the caller would take the worker for ended.
         supervise(command, options)
-    values = {name: getattr(options, name) for name in ("concurrency", "processes", "shutdown_timeout", "log_level")}
+    names = ("concurrency", "processes", "shutdown_timeout", "log_level", "reload")
+    values = {name: getattr(options, name) for name in names}
     call = f"supervise({list(command)!a}, argparse.Namespace(**{values!a}))"
     sys.stdout.flush()
     sys.stderr.flush()
@@ -100,17 +69,38 @@ def become_supervisor(command: Sequence[str], options: argparse.Namespace) -> No
 def supervise(command: Sequence[str], options: argparse.Namespace) -> NoReturn:
     """Works until SIGTERM or Ctrl-C, with the options of `add_arguments`. The command must call `work_as_child`."""
     try:
-        _Supervisor(command, options).run()
+        if options.reload:
+            _supervise_with_reloads(command, options)
+        else:
+            _Supervisor(command, options).run()
     except KeptlogError as error:
         sys.exit(f"The worker cannot go on. {error}")
     sys.exit(0)
+
+
+def _supervise_with_reloads(command: Sequence[str], options: argparse.Namespace) -> None:
+    """Restarts the whole worker after each change, so that it also sets the new options and schedules."""
+    try:
+        import watchfiles
+    except ImportError:
+        raise KeptlogError("--reload needs the package watchfiles. Install it with: pip install watchfiles") from None
+    changed = {"reload": False, "shutdown_timeout": min(options.shutdown_timeout, _RELOAD_SHUTDOWN_SECONDS)}
+    watchfiles.run_process(
+        os.getcwd(),
+        target=supervise,
+        args=(command, argparse.Namespace(**vars(options) | changed)),
+        watch_filter=watchfiles.PythonFilter(),
+        callback=lambda changes: print(f"Reloading, because {min(changes)[1]} has changed.", file=sys.stderr),
+        ignore_permission_denied=True,
+    )
 
 
 class _Supervisor:
     """The main thread starts and reaps the children. Each child has a thread that runs its consumer."""
 
     def __init__(self, command: Sequence[str], options: argparse.Namespace) -> None:
-        self._start_child = functools.partial(_Child, command, options.concurrency, dict(os.environ), os.getcwd())
+        threads = thread_count(options.concurrency)
+        self._start_child = functools.partial(_Child, command, threads, dict(os.environ), os.getcwd())
         self._options = options
         self._shutdown = Shutdown(None, options.shutdown_timeout)
         self._children: dict[_Child, threading.Thread] = {}
@@ -158,13 +148,14 @@ class _Supervisor:
             if queues := child.await_queues(self._shutdown.requested):
                 child.predecessors = set()
                 self._set_up(queues)
-                _ChildConsumer(child, queues, self._shutdown, self._suspects).run()
+                concurrency, suspects = self._options.concurrency, self._suspects
+                Consumer(queues, concurrency, child.channels, self._shutdown, process=child, suspects=suspects).run()
         except BaseException as error:  # noqa: BLE001 - The method run raises it once all children have ended.
             self._failure = self._failure or error
             self._shutdown.requested.set()
         finally:
             child.end()
-            for channel in (child.control, *child.channels):
+            for channel in child.channels:
                 channel.close()
 
     def _set_up(self, queues: Sequence[WorkerQueue]) -> None:
@@ -173,7 +164,7 @@ class _Supervisor:
                 set_up_all(queues, self._shutdown.requested)
                 self._is_set_up = True
                 for queue in queues:
-                    tasks = ", ".join(queue.tasks) or "none"
+                    tasks = ", ".join(queue.tasks or queue.other_tasks) or "none"
                     log.info("Working on the queue %s, with these tasks: %s", queue.remote.name, tasks)
 
     def _reap(self) -> None:
@@ -211,7 +202,7 @@ class _Child:
     def __init__(
         self,
         command: Sequence[str],
-        concurrency: int,
+        threads: int,
         variables: dict[str, str],
         directory: str,
         predecessors: set["_Child"],
@@ -224,8 +215,9 @@ class _Child:
         self._ids = itertools.count()
         self._questions: dict[int, Future[Any]] = {}
         self._has_ended = False
-        ours, theirs = zip(*(socket.socketpair() for _ in range(1 + concurrency)), strict=True)
-        self.control, *self.channels = map(Channel, ours)
+        ours, theirs = zip(*(socket.socketpair() for _ in range(1 + threads)), strict=True)
+        self.channels = [Channel(end) for end in ours]
+        self.control = self.channels[0]
         numbers = [end.fileno() for end in theirs]
         inherit: dict[str, Any]
         if sys.platform == "win32":
@@ -247,12 +239,12 @@ class _Child:
         return self._description.done()
 
     def silent_seconds(self) -> float:
-        """Returns the time since the runner's last message. It is infinite before the first and after the last."""
+        """Returns the time since the child's last message. It is infinite before the first and after the last."""
         return time.monotonic() - self._heard_at
 
-    def blocked_seconds(self) -> float:
-        """Returns the time since the runner has last said that a handler can go on."""
-        return time.monotonic() - self._alive_at
+    def is_blocked(self, seconds: float) -> bool:
+        """Says whether no handler has been able to go on for so long."""
+        return time.monotonic() - self._alive_at > max(seconds, _BLOCKED_SECONDS)
 
     def await_queues(self, stop: threading.Event) -> list[WorkerQueue]:
         """Returns the program's queues, or none if it ends before it is ready, or if `stop` is set."""
@@ -291,85 +283,38 @@ class _Child:
     def _listen(self) -> None:
         with contextlib.suppress(EOFError):
             while True:
-                for message in self.control.read():
+                for kind, value in self.control.read():
                     self._heard_at = time.monotonic()
-                    if message[:1] in (READY, ALIVE):
+                    if kind in (READY, ALIVE) and value:
                         self._alive_at = self._heard_at
-                    if message[:1] == READY:
-                        self._description.set_result(json.loads(message[1:]))
-                    elif message[:1] == ANSWER:
-                        id, value = unpack(message[1:])
-                        question = self._questions.pop(id)
-                        (question.set_exception if isinstance(value, Exception) else question.set_result)(value)
+                    if kind == READY:
+                        self._description.set_result(json.loads(value))
+                    elif kind == ANSWER:
+                        question, answer = self._questions.pop(value[0]), value[1]
+                        (question.set_exception if isinstance(answer, Exception) else question.set_result)(answer)
         self._heard_at = -math.inf
 
     def _queue(self, number: int, described: Any) -> WorkerQueue:
-        """Rebuilds a queue. A function or an SSLContext cannot leave the child, so the child is asked to use it."""
-        ask = functools.partial(self._ask, number)
-        if "ssl_context" in described["kept_settings"]:
-            transport: Transport = _Relay(ask, lambda: self._has_ended)
-        else:
-            secrets = {name: _secret(functools.partial(ask, name)) for name in described["kept_settings"]}
-            transport = Client(**described["client"] | secrets)._transport()
+        """Rebuilds a queue. A function cannot leave the child, so the child is asked to call it."""
+
+        def tasks(limits_by_name: dict[str, Any]) -> dict[str, Any]:
+            return {name: types.SimpleNamespace(_limits=TaskLimits(*limits)) for name, limits in limits_by_name.items()}
+
+        secrets = {name: _secret(functools.partial(self._ask, number, name)) for name in described["functions"]}
+        transport = Client(**described["client"] | secrets)._transport()
         return WorkerQueue(
             RemoteQueue(transport, described["stream"], described["name"], described["options"]),
             described["options"],
             {name: Schedule(*members) for name, members in described["schedules"].items()},
-            {name: types.SimpleNamespace(time_limit=limit) for name, limit in described["time_limits"].items()},
+            tasks(described["tasks"]),
+            tasks(described["other_tasks"]),
         )
 
-    def _ask(self, number: int, what: str, *arguments: object) -> Future[Any]:
+    def _ask(self, queue_number: int, setting: str) -> Future[Any]:
         id = next(self._ids)
         question = self._questions[id] = Future()
-        self.control.write(ASK + pack((id, number, what, arguments)))
+        self.control.write((ASK, (id, queue_number, setting)))
         return question
-
-
-class _ChildConsumer(Consumer):
-    def __init__(
-        self, child: _Child, queues: Sequence[WorkerQueue], shutdown: Shutdown, suspects: collections.deque[str]
-    ) -> None:
-        super().__init__(queues, child.control, child.channels, shutdown, suspects)
-        self._child = child
-
-    def on_stuck_handler(self, job: str) -> float:
-        log.error("A handler does not stop, so its process ends when its other jobs have finished: %s", job)
-        self._child.is_retiring = True
-        self.stopping.set()
-        return math.inf
-
-    def is_finished(self) -> bool:
-        if not self._child.is_retiring:
-            return super().is_finished()
-        # If the stuck handler holds the interpreter's lock or their event loop, the other jobs will never finish.
-        is_blocked = self._child.blocked_seconds() > max(self.shutdown.seconds, _BLOCKED_SECONDS)
-        return is_blocked or all(slot.is_stuck or not thread.is_alive() for slot, thread in self._slots.items())
-
-    def exit_text(self, wait: float = 0) -> str | None:
-        return self._child.exit_text(wait)
-
-    def end_runner(self) -> None:
-        self._child.end()
-
-
-class _Relay(Transport):
-    """Has the child make the requests."""
-
-    def __init__(self, ask: Callable[..., Future[Any]], has_ended: Callable[[], bool]) -> None:
-        super().__init__([Endpoint("http://unused.invalid", ssl.create_default_context)], Credentials(), None, 0)
-        self._ask = ask
-        self._has_ended = has_ended
-
-    def request(self, request: Request, timeout: float = REQUEST_SECONDS) -> Reply:
-        deadline = time.monotonic() + timeout + _BLOCKED_SECONDS
-        question: Future[Reply] = self._ask("request", request, timeout)
-        while not self._has_ended():
-            with contextlib.suppress(TimeoutError):
-                return question.result(_POLL_SECONDS)
-            if time.monotonic() > deadline:
-                raise RequestFailed("The process with the ssl_context does not answer.")
-        # The status says that a retry is useless.
-        raise RequestFailed("The process with the ssl_context has ended.", 409)
 
 
 def _secret(ask: Callable[[], Future[Any]]) -> Callable[[], str]:
@@ -408,6 +353,6 @@ class _ChildLog(logging.Handler):
     def emit(self, record: logging.LogRecord) -> None:
         for child in self._children():
             is_listening = child.silent_seconds() < _BLOCKED_SECONDS and not child.exit_text()
-            if is_listening and child.control.write(LOG + pack((record.levelno, record.getMessage()))):
+            if is_listening and child.control.write((LOG, (record.levelno, record.getMessage()))):
                 return
         self._printer.emit(record)

@@ -9,7 +9,6 @@ import pkgutil
 import re
 import socket
 import sys
-import threading
 from collections.abc import Callable, Iterator
 from datetime import datetime
 from types import ModuleType
@@ -18,9 +17,7 @@ from typing import Any, ParamSpec, TypeVar
 from asgiref.sync import sync_to_async
 from django.apps import apps
 from django.conf import settings
-from django.core.cache import caches
 from django.core.exceptions import ImproperlyConfigured
-from django.db import close_old_connections, reset_queries
 from django.tasks import DEFAULT_TASK_QUEUE_NAME, Task, TaskContext, TaskResult, TaskResultStatus
 from django.tasks.backends.base import BaseTaskBackend
 from django.tasks.base import TaskError
@@ -28,7 +25,7 @@ from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist
 from django.tasks.signals import task_enqueued, task_finished, task_started
 from django.utils import timezone
 from django.utils.json import normalize_json
-from django.utils.module_loading import autodiscover_modules
+from django.utils.module_loading import autodiscover_modules, import_string
 
 from .._client import Client
 from .._codec import to_json
@@ -39,12 +36,13 @@ from .._running import current_job
 from .._signature import RESULT_MAX_BYTES
 from .._status import JobStatus
 from .._task_options import TIME_LIMIT
-from .._worker._outcomes import Misfit, of_exception
+from .._worker._outcomes import Misfit, of_exception, tracebacks
+from ._connections import like_a_request
 
 P = ParamSpec("P")
 R = TypeVar("R")
 
-_OPTIONS = ("client", "imports", "queue_options", "stream", "time_limit")
+_OPTIONS = ("around", "client", "imports", "queue_options", "stream", "time_limit")
 _STATUSES = {
     "running": TaskResultStatus.RUNNING,
     "done": TaskResultStatus.SUCCESSFUL,
@@ -52,7 +50,6 @@ _STATUSES = {
 
 # Django creates a backend for each thread, and these should share their connections.
 _senders: dict[str, tuple[Any, dict[str, Queue]]] = {}
-_thread = threading.local()
 
 
 class _Unstorable(Reject):
@@ -113,9 +110,12 @@ class KeptlogBackend(BaseTaskBackend):
         """Returns these queues or all, with the project's tasks, for `keptlog.work` or the `drain` of a test."""
         queues = self._new_queues()
         for name, queue in queues.items():
+            queue._wrap = like_a_request
+            for path in self.options.get("around", ()):
+                queue.around(import_string(path))
             for path, task in self._declared_tasks().items():
-                declare = queue.task(name=path, time_limit=self.options.get("time_limit", TIME_LIMIT))
-                declare(self._handler(task.using(queue_name=name, backend=self.alias)))
+                handler = self._handler(task.using(queue_name=name, backend=self.alias))
+                queue._add_task(handler, {"name": path, "time_limit": self.options.get("time_limit", TIME_LIMIT)})
         return [queues[name] for name in dict.fromkeys(names or self._queue_names)]
 
     def _new_queues(self) -> dict[str, Queue]:
@@ -156,12 +156,7 @@ class KeptlogBackend(BaseTaskBackend):
                 signature.bind(*[None] * task.takes_context, *args or [], **kwargs or {})
             except TypeError as error:
                 raise Misfit(f"The arguments do not fit the task {task.module_path}: {error}") from None
-            _share_caches()
-            _tidy_connections()
-            try:
-                return self._run(task, {"args": args or [], "kwargs": kwargs or {}})
-            finally:
-                _tidy_connections()
+            return self._run(task, {"args": args or [], "kwargs": kwargs or {}})
 
         return handle
 
@@ -183,7 +178,7 @@ class KeptlogBackend(BaseTaskBackend):
             context = [TaskContext(task_result=result)] if task.takes_context else []
             value = _checked(task.call(*context, *result.args, **result.kwargs))
         except BaseException as error:
-            release = of_exception(error)
+            release = of_exception(error, tracebacks(error)[0])
             is_dead = release["outcome"] == "reject" or (job.last_delivery and release["outcome"] == "retry")
             if release["outcome"] != "return":
                 kind = TypeError if isinstance(error, _Unstorable) else type(error)
@@ -247,12 +242,16 @@ class KeptlogBackend(BaseTaskBackend):
 @functools.cache
 def _discover(imports: tuple[str, ...], app_names: tuple[str, ...]) -> dict[str, "Task[..., Any]"]:
     """Returns the tasks in the apps' `tasks` modules, in `imports`, and in the submodules of both."""
-    autodiscover_modules("tasks")
-    roots = [name for app in app_names if (name := f"{app}.tasks") in sys.modules]
-    modules = [module for name in (*roots, *imports) for module in _with_submodules(name)]
+    modules = import_task_modules(imports)
     # isinstance would evaluate lazy objects, such as the settings.
     members = (member for module in modules for member in vars(module).values() if issubclass(type(member), Task))
     return {task.module_path: task for task in members}
+
+
+def import_task_modules(imports: tuple[str, ...] = ()) -> list[ModuleType]:
+    autodiscover_modules("tasks")
+    roots = [name for app in apps.get_app_configs() if (name := f"{app.name}.tasks") in sys.modules]
+    return [module for name in (*roots, *imports) for module in _with_submodules(name)]
 
 
 def _with_submodules(name: str) -> Iterator[ModuleType]:
@@ -270,14 +269,6 @@ def _enqueued_at(job: Job[Any]) -> datetime | None:
     return _local(datetime.fromisoformat(time)) if time else timezone.now()
 
 
-def _share_caches() -> None:
-    """Gives the job its thread's cache backends. Django keeps them in the context, of which each job has its own."""
-    if getattr(_thread, "settings", None) is not caches.settings:
-        _thread.settings, _thread.backends = caches.settings, {alias: caches[alias] for alias in caches}
-    for alias, backend in _thread.backends.items():
-        caches[alias] = backend
-
-
 def _checked(value: Any) -> Any:
     """Returns a task's result as JSON's types. A result that cannot be stored makes a dead letter at once."""
     try:
@@ -286,13 +277,6 @@ def _checked(value: Any) -> Any:
     except (TypeError, ValueError) as error:
         raise _Unstorable(f"TypeError: The result cannot be stored. {error}") from error
     return value
-
-
-def _tidy_connections() -> None:
-    """Does what Django does before and after a request. Like Django's test client, it does nothing in a test."""
-    if not Queue._redirect:
-        reset_queries()
-        close_old_connections()
 
 
 def _class_in(reason: str | None) -> str:

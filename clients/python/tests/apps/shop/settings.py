@@ -7,6 +7,10 @@ TASKS = {
     "default": {
         "BACKEND": "keptlog.django.KeptlogBackend",
         "QUEUES": ["urgent", "default"],
-        "OPTIONS": {"imports": ["shop.reports"], "queue_options": {"default": {"max_deliveries": 2, "backoff": "1h"}}},
+        "OPTIONS": {
+            "around": ["shop.queues.hook"],
+            "imports": ["shop.reports"],
+            "queue_options": {"default": {"max_deliveries": 2, "backoff": "1h"}},
+        },
     }
 }

@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 import functools
 
+from asgiref.sync import sync_to_async
 from django.db import connection
 from django.tasks import task
+
+from shop.queues import orders
 
 
 @task
@@ -26,6 +29,16 @@ def query():
     with connection.cursor() as cursor:
         cursor.execute("SELECT 1")
     return was_closed
+
+
+@orders.task
+def plain_query() -> bool:
+    return query.call()
+
+
+@orders.task
+async def async_query() -> bool:
+    return await sync_to_async(query.call)()
 
 
 @task

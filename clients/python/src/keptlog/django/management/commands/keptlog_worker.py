@@ -8,13 +8,15 @@ from django.core.management.base import BaseCommand, CommandError, CommandParser
 from django.tasks import DEFAULT_TASK_BACKEND_ALIAS, task_backends
 
 from keptlog import Queue, work
-from keptlog._command import work_on
+from keptlog._command import load_queue, work_on
 from keptlog._worker import add_arguments, become_supervisor, is_child
 from keptlog.django import KeptlogBackend
+from keptlog.django._backend import import_task_modules
+from keptlog.django._connections import like_a_request
 
 
 class Command(BaseCommand):
-    help = "Runs the tasks of a Keptlog backend."
+    help = "Runs the tasks of a Keptlog backend, and those of your own keptlog.Queue objects."
     _called_from_command_line: bool
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -22,7 +24,8 @@ class Command(BaseCommand):
             "queues",
             nargs="*",
             metavar="QUEUE",
-            help="each job comes from the first queue that has one (default: those in QUEUES, in their order)",
+            help="a name in QUEUES, or a keptlog.Queue such as shop.tasks:photos. Each job comes from the first queue "
+            "that has one (default: those in QUEUES, in their order)",
         )
         parser.add_argument("--backend", default=DEFAULT_TASK_BACKEND_ALIAS, help="its alias in the setting TASKS")
         add_arguments(parser)
@@ -36,9 +39,11 @@ class Command(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> None:
         queues = _queues(options["backend"], options["queues"])
         if is_child():
-            work_on(queues, options["log_level"])
-        elif options["processes"] > 1:
-            raise CommandError("Under call_command, the worker runs in the caller's process, so leave out processes.")
+            work_on(queues, argparse.Namespace(**options))
+        elif options["processes"] > 1 or options["reload"]:
+            raise CommandError(
+                "call_command runs the worker in the caller's process, so leave out processes and reload."
+            )
         else:
             work(queues, concurrency=options["concurrency"], shutdown_timeout=options["shutdown_timeout"])
 
@@ -50,9 +55,23 @@ def _command_line() -> list[str]:
 
 
 def _queues(alias: str, names: Sequence[str]) -> list[Queue]:
+    own = {name: load_queue(name) for name in names if ":" in name}
+    others = [name for name in dict.fromkeys(names) if name not in own]
+    if not own:
+        return _backend_queues(alias, others)
+    # Any app may declare tasks for these queues.
+    import_task_modules()
+    for queue in own.values():
+        queue._wrap = like_a_request
+    found = own | dict(zip(others, _backend_queues(alias, others) if others else (), strict=True))
+    return list(dict.fromkeys(found[name] for name in names))
+
+
+def _backend_queues(alias: str, names: Sequence[str]) -> list[Queue]:
+    advice = "For a keptlog.Queue, write MODULE:QUEUE, as in shop.tasks:photos."
     backend = task_backends[alias] if alias in task_backends.settings else None
     if not isinstance(backend, KeptlogBackend):
-        raise CommandError(f"The setting TASKS has no keptlog.django.KeptlogBackend under {alias!r}.")
+        raise CommandError(f"The setting TASKS has no keptlog.django.KeptlogBackend under {alias!r}. {advice}")
     if unknown := [name for name in names if name not in backend.queues]:
-        raise CommandError(f"The backend {alias!r} has no queue {unknown[0]!r} in QUEUES.")
+        raise CommandError(f"The backend {alias!r} has no queue {unknown[0]!r} in QUEUES. {advice}")
     return backend.worker_queues(*names)

@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The queues that have tasks in this process. A job may be sent to any queue of its task's stream."""
+
+import gc
+import threading
+import weakref
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from ._queue import Queue
+
+_queues: "weakref.WeakKeyDictionary[Queue, None]" = weakref.WeakKeyDictionary()
+"""Oldest first."""
+_lock = threading.Lock()
+
+
+def register(queue: "Queue") -> None:
+    with _lock:
+        _queues[queue] = None
+
+
+def other_tasks(queue: "Queue") -> tuple[dict[str, Any], dict[str, str]]:
+    """Returns the tasks of the stream's other queues by name, and a sentence for each name that several have.
+
+    An ambiguous name is an error for a queue without tasks, whose jobs can only be those of others. Any other queue
+    may never get such a job, so its worker starts.
+    """
+    tasks, ambiguities = _search(queue)
+    if ambiguities and not queue._tasks:
+        # A queue that an earlier test has dropped lives on in the cycle with its tasks.
+        del tasks
+        gc.collect()
+        tasks, ambiguities = _search(queue)
+        if ambiguities:
+            raise ValueError(f"{min(ambiguities.values())} Rename one, or give {queue.name} a task of its own.")
+    return tasks, ambiguities
+
+
+def _search(queue: "Queue") -> tuple[dict[str, Any], dict[str, str]]:
+    with _lock:
+        others = [one for one in _queues if one.name != queue.name and one._stream_name() == queue._stream_name()]
+    # A module that is imported twice has two objects for its queue, of which the later one counts.
+    found: dict[str, dict[str, Any]] = {}
+    for other in others:
+        for name, task in other._tasks.copy().items():
+            if name not in queue._tasks:
+                found.setdefault(name, {})[other.name] = task
+    tasks = {name: task for name, owners in found.items() if len(owners) == 1 for task in owners.values()}
+    sentence = "The task {!r} is ambiguous in the queue {}, because the queues {} have one of that name."
+    ambiguous = {name: " and ".join(owners) for name, owners in found.items() if len(owners) > 1}
+    return tasks, {name: sentence.format(name, queue.name, owners) for name, owners in ambiguous.items()}

@@ -1,0 +1,190 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The consumer's requests for one queue, and what follows when they fail."""
+
+import itertools
+import json
+import os
+import threading
+import time
+from collections.abc import Mapping, Sequence
+from typing import Any, TypeAlias
+
+from .._durations import to_wire
+from .._errors import RequestFailed
+from .._http import Reply, Request
+from .._transport import REQUEST_SECONDS, Backoff, log
+from . import _outcomes
+from ._outcomes import Outcome
+from ._queues import WorkerQueue
+from ._setup import set_up
+
+Report: TypeAlias = tuple[str, int, Outcome]
+"""A job's claim, its offset and its outcome."""
+
+# An idle worker waits this long in one request, because some proxies end a request after 15 s.
+_IDLE_WAIT_SECONDS = 10
+# The server remembers a claim for this long.
+_REPEAT_SECONDS = 300
+_REFUSAL_SECONDS = 60
+# A request can name 16 unanswered calls. The first ones of an outage are the likeliest to have claimed jobs.
+_UNANSWERED_AT_EACH_END = 8
+
+
+class Requests:
+    """Thread-safe. Each method blocks until its request has ended."""
+
+    def __init__(self, queue: WorkerQueue, user_agent: str) -> None:
+        self._queue = queue
+        self._warn = queue.remote.transport.warn
+        self._headers = {"Content-Type": "application/json", "User-Agent": user_agent}
+        self.options: Mapping[str, str] = {}
+        """The queue's options on the server. Each request sets them, so that reading them never needs one."""
+        self._lock = threading.Lock()
+        self.unanswered: list[str] = []
+        """The calls whose reply was lost. The next request has the server take their jobs back."""
+        self._backoff = Backoff()
+        self._starting_until = time.monotonic() + _REFUSAL_SECONDS
+        self._is_away = False
+        self._refused_since: float | None = None
+
+    def work(self, reports: Sequence[Report], slots: int = 0, prefetch: int = 0, wait: float = 0) -> Any:
+        """Reports outcomes and claims jobs in one attempt, and returns the reply."""
+        call_id = os.urandom(12).hex()
+        query = f"?slots={slots}&prefetch={prefetch}&payload=base64&call_id={call_id}" if slots else ""
+        query += f"&wait={to_wire(wait)}" if wait else ""
+        members = [b'"outcomes":[%s]' % _encode(reports)] if reports else []
+        try:
+            try:
+                reply = self._work(query, members, REQUEST_SECONDS)
+            except RequestFailed as error:
+                if error.status != 404 or error.transient or reports:
+                    raise
+                # The queue was deleted, or `keptlog dev` has started again without its data.
+                set_up(self._queue)
+                reply = self._work(query, members, REQUEST_SECONDS)
+        except RequestFailed:
+            if slots:
+                with self._lock:
+                    self.unanswered.append(call_id)
+                    del self.unanswered[_UNANSWERED_AT_EACH_END:-_UNANSWERED_AT_EACH_END]
+            raise
+        for refusal in reply["refused"]:
+            if refusal["code"] == "invalid_result":
+                log.error("The job has failed for good: offset=%s reason=%r", refusal["offset"], refusal["reason"])
+            else:
+                log.warning("A job may run again: offset=%s. %s", refusal.get("offset"), refusal["reason"])
+        if self._is_away:
+            log.info("The server answers again.")
+        self._backoff, self._starting_until, self._is_away, self._refused_since = Backoff(), 0, False, None
+        return reply
+
+    def pause_after(self, error: RequestFailed, has_only_claimed: bool) -> float:
+        """Returns the pause before the next call, or raises the error if it should end the worker.
+
+        A refusal gets a minute, in which credentials may change. It counts only for a call without outcomes.
+        """
+        now, is_outage = time.monotonic(), error.transient or (error.status or 0) >= 500
+        if not has_only_claimed and _is_final(error):
+            return 0
+        if has_only_claimed and not is_outage and now < self._starting_until:
+            raise error
+        if is_outage or error.code == "tls_failed" or error.field == "exp":
+            self._refused_since = None
+        elif (refused_since := self._refused_since) is None:
+            self._refused_since = now
+        elif has_only_claimed and now - refused_since > _REFUSAL_SECONDS:
+            raise error
+        self._is_away = True
+        self._warn(f"Trying again. {error}")
+        return self._backoff.after(error)
+
+    def repeat(self, reports: Sequence[Report]) -> None:
+        """Sends outcomes apart from new work, and waits through an outage."""
+        deadline, backoff = time.monotonic() + _REPEAT_SECONDS, Backoff()
+        while True:
+            try:
+                self.work(reports)
+                return
+            except RequestFailed as error:
+                claim_id, offset, outcome = reports[0]
+                if error.status == 413 and (half := len(reports) // 2):
+                    self.repeat(reports[:half])
+                    reports = reports[half:]
+                elif error.status == 413 and outcome and isinstance(outcome, bytes):
+                    reports = [(claim_id, offset, _outcomes.rejected(f"The result was refused. {error}"))]
+                elif _is_final(error) or time.monotonic() > deadline:
+                    log.error("The outcomes of %d jobs were not stored, so they may run again. %s", len(reports), error)
+                    return
+                else:
+                    self._warn(f"Trying again. {error}")
+                    time.sleep(backoff.after(error))
+
+    def extend(self, claim_ids: list[str], progress: Sequence[tuple[str, int, bytes]], timeout: float) -> Any:
+        """Extends leases in one attempt. An outage raises, and does not end a claim, because a restart renews it."""
+        members = [b'"extend":%s' % json.dumps(claim_ids).encode()]
+        if progress:
+            entries = [
+                b'{%s,"progress":%s}' % (_place(claim_id, offset), value) for claim_id, offset, value in progress
+            ]
+            members.append(b'"progress":[%s]' % b",".join(entries))
+        try:
+            return self._work("", members, timeout)
+        except RequestFailed as error:
+            if progress and error.status in (400, 413):
+                self._warn(f"The progress of some jobs is dropped. {error}")
+                return self.extend(claim_ids, (), timeout)
+            if not _is_final(error):
+                self._warn(f"Trying again. {error}")
+                raise
+            return {"refused": [{"claim_id": id, "reason": str(error)} for id in claim_ids], "cancelled": []}
+
+    def wait_for_jobs(self) -> None:
+        """Returns when a claim is worth trying. The request claims nothing, and can therefore be abandoned."""
+        try:
+            self._post(f"/claims?wait_only=true&wait={_IDLE_WAIT_SECONDS}s", b"", 2 * _IDLE_WAIT_SECONDS)
+        except RequestFailed as error:
+            # The next claim reports what is wrong. If only waiting is refused, the worker claims once a second.
+            log.debug("Waiting for jobs has failed. %s", error)
+            time.sleep(1)
+
+    def _work(self, query: str, members: list[bytes], timeout: float) -> Any:
+        if named := self.unanswered and self._copy_unanswered():
+            members = [*members, b'"unanswered":%s' % json.dumps(named).encode()]
+        reply = self._post(f"/work{query}", b"{%s}" % b",".join(members) if members else b"", timeout).json()
+        if named:
+            with self._lock:
+                self.unanswered = [id for id in self.unanswered if id not in named]
+        return reply
+
+    def _copy_unanswered(self) -> list[str]:
+        with self._lock:
+            return self.unanswered.copy()
+
+    def _post(self, path: str, body: bytes, timeout: float) -> Reply:
+        layout = self._queue.remote.layout(timeout)
+        self.options = layout.options
+        request = Request("POST", layout.group_path + path, body, self._headers)
+        return self._queue.remote.transport.request(request, timeout)
+
+
+def _is_final(error: RequestFailed) -> bool:
+    """Says whether a call about claims is refused for good. Refused credentials may yet be replaced."""
+    if error.code in ("invalid_credentials", "http_error"):
+        return error.status == 413
+    return error.status in (400, 404, 409, 413)
+
+
+def _encode(reports: Sequence[Report]) -> bytes:
+    entries: list[bytes] = []
+    for (claim_id, outcome), alike in itertools.groupby(reports, lambda report: (report[0], report[2])):
+        offsets = [offset for _, offset, _ in alike]
+        if outcome and isinstance(outcome, bytes):
+            entries += [b'{%s,"outcome":"done","result":%s}' % (_place(claim_id, one), outcome) for one in offsets]
+        else:
+            members = outcome if isinstance(outcome, dict) else {"outcome": "done"}
+            entries.append(json.dumps({"claim_id": claim_id, "offsets": offsets} | members).encode())
+    return b",".join(entries)
+
+
+def _place(claim_id: str, offset: int) -> bytes:
+    return b'"claim_id":"%s","offset":%d' % (claim_id.encode(), offset)

@@ -1,0 +1,136 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a consumer remembers of its queues, its claims and its threads. The consumer's lock guards all of it."""
+
+import collections
+import dataclasses
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+from ._isolation import Risk
+from ._outcomes import Outcome, Release, under_limits
+from ._queues import WorkerQueue
+from ._requests import Report, Requests
+
+# A request can have 2 MB, and a proxy often allows 1 MiB.
+_REPORTS_MAX_BYTES = 512 << 10
+# A cancelled job's handler must hear of it within 3 s.
+_EXTEND_SECONDS = 2
+
+
+@dataclasses.dataclass(eq=False)
+class QueueState:
+    number: int
+    declared: WorkerQueue
+    requests: Requests
+    concurrency: int
+    taken: int = 0
+    """The threads that run this queue's jobs, or for which a request is claiming."""
+    claims: dict[str, "Claim"] = dataclasses.field(default_factory=dict)
+    to_report: dict["Claim", None] = dataclasses.field(default_factory=dict)
+    """The claims whose outcomes should go with the next request, oldest first."""
+    jobs_per_thread: int = 1
+    no_prefetch_until: float = 0
+    calls: int = 0
+    """The calls of `_work` that are under way and do not wait for jobs."""
+    is_waiting: bool = False
+    """Whether a call of `_work` waits for jobs."""
+    pauses: int = 0
+    """The failed calls whose pause is not over."""
+    is_empty: bool = False
+    is_watched: bool = False
+    is_extending: bool = False
+
+    def take_reports(self) -> list[Report]:
+        """Returns the outcomes for one request."""
+        reports: list[Report] = []
+        room = _REPORTS_MAX_BYTES
+        for claim in [claim for claim in self.to_report if not (claim.in_order and claim.reports_under_way)]:
+            count = 0
+            for _, _, outcome in claim.reports:
+                if room <= 0:
+                    break
+                room -= 100 + len(outcome if isinstance(outcome, bytes) else outcome.get("detail", ""))
+                count += 1
+            reports += claim.reports[:count]
+            del claim.reports[:count]
+            claim.reports_under_way += count
+            if not claim.reports:
+                del self.to_report[claim]
+        return reports
+
+    def reported(self, reports: list[Report]) -> None:
+        for id, count in collections.Counter([id for id, _, _ in reports]).items():
+            claim = self.claims[id]
+            claim.reports_under_way -= count
+            claim.unreported -= count
+            if not claim.unreported:
+                del self.claims[id]
+
+
+@dataclasses.dataclass(eq=False)
+class Claim:
+    """One lease for several jobs. It is extended until all their outcomes are reported."""
+
+    queue: QueueState
+    id: str
+    lease_seconds: float
+    lease_expired: bool
+    queue_limit: float
+    last_reasons: dict[str, str]
+    in_order: bool
+    """Whether the server takes the outcomes only in their order, as for the prefetched jobs of a key."""
+    unreported: int
+    reports: list[Report] = dataclasses.field(default_factory=list)
+    reports_under_way: int = 0
+    extend_at: float = 0
+    """It is infinite once the lease is lost."""
+
+    @property
+    def extend_seconds(self) -> float:
+        return min(self.lease_seconds / 3, _EXTEND_SECONDS)
+
+    def last_try(self, event: Any) -> float:
+        return self.queue.declared.limits_of(event).last_try(self.queue_limit)
+
+    def settle(self, event: Any, outcome: Outcome) -> None:
+        if not isinstance(outcome, bytes):
+            limits, options = self.queue.declared.limits_of(event), self.queue.requests.options
+            last_reason = self.last_reasons.get(str(event["offset"]))
+            outcome = under_limits(outcome, event, limits, self.queue_limit, options, last_reason)
+        self.reports.append((self.id, event["offset"], outcome))
+
+    def release(self, events: Sequence[Any], release: Release) -> None:
+        """Settles these jobs, and has the next request report all of the claim's outcomes so far."""
+        for event in events:
+            self.settle(event, release)
+        if self.reports:
+            self.queue.to_report[self] = None
+
+
+@dataclasses.dataclass(eq=False)
+class Run:
+    """The jobs that a handler thread has been given."""
+
+    thread: int
+    claim: Claim
+    events: collections.deque[Any]
+    """The jobs without an outcome. The first one may be running."""
+    started: float
+    job_started: float
+    ended_count: int = 0
+    progress: bytes | None = None
+    deadline: float | None = None
+    """The job's time limit. It is set when the thread may start no more jobs, so that it is certain which one runs."""
+    forced: Release | None = None
+    """Replaces the outcome of a handler that has passed its time limit or lost its lease."""
+    is_stuck: bool = False
+
+
+class Postponed(NamedTuple):
+    """A job that waits for the running handlers to end."""
+
+    claim: Claim
+    event: Any
+    risk: Risk
+    until: float
+    delay: float

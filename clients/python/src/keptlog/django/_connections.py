@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Does around a job what Django does around a request."""
+
+import inspect
+import threading
+from collections.abc import Callable
+from typing import Any
+
+from asgiref.sync import sync_to_async
+from django.core.cache import caches
+from django.db import close_old_connections, reset_queries
+
+from .._queue import Queue
+
+_thread = threading.local()
+
+
+def like_a_request(function: Callable[..., Any]) -> Callable[..., Any]:
+    def call(**arguments: Any) -> Any:
+        _share_caches()
+        _tidy_connections()
+        try:
+            return function(**arguments)
+        finally:
+            _tidy_connections()
+
+    async def call_async(**arguments: Any) -> Any:
+        _share_caches()
+        # The queries of async code run in the thread of sync_to_async, which has the connections.
+        await sync_to_async(_tidy_connections)()
+        try:
+            return await function(**arguments)
+        finally:
+            await sync_to_async(_tidy_connections)()
+
+    return call_async if inspect.iscoroutinefunction(function) else call
+
+
+def _share_caches() -> None:
+    """Gives the job its thread's cache backends. Django keeps them in the context, of which each job has its own."""
+    if getattr(_thread, "settings", None) is not caches.settings:
+        _thread.settings, _thread.backends = caches.settings, {alias: caches[alias] for alias in caches}
+    for alias, backend in _thread.backends.items():
+        caches[alias] = backend
+
+
+def _tidy_connections() -> None:
+    """Like Django's test client, this does nothing in a test."""
+    if not Queue._redirect:
+        reset_queries()
+        close_old_connections()

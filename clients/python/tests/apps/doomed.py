@@ -1,0 +1,30 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A task with one try, which kills its process."""
+
+import os
+import signal
+from pathlib import Path
+
+import keptlog
+
+queue = keptlog.Queue("doomed", lease="1s", backoff="10ms")
+
+
+def note(line: str) -> None:
+    with Path(os.environ["TEST_HOME"], "notes").open("a") as notes:
+        print(line, file=notes)
+
+
+@queue.task
+def quick() -> None:
+    """Makes the worker prefetch."""
+
+
+@queue.task(max_deliveries=1, on_dead=lambda name: note(f"dead {name}: {keptlog.current_job().reason}"))
+def kill(name: str) -> None:
+    note(f"ran {name}")
+    os.kill(os.getpid(), signal.SIGKILL)
+
+
+if __name__ == "__main__":
+    queue.work(concurrency=1)
