@@ -233,7 +233,7 @@ public enum ErrorCode {
     INVALID_CURSOR(400),
     /** A body in the binary form, or a record in it, does not match its checksum. Nothing was stored. */
     CHECKSUM_MISMATCH(400),
-    /** The idempotency key was used for another body or task. Nothing was stored. */
+    /** The idempotency key was used for another body, task or options of a job. Nothing was stored. */
     IDEMPOTENCY_KEY_REUSED(422),
     /** Another inbox of the topic has this name. Delete it to get a new URL. */
     INBOX_NAME_ALREADY_EXISTS(409),

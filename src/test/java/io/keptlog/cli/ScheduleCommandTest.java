@@ -27,10 +27,14 @@ class ScheduleCommandTest {
         String names = CommandUser.names(topic);
         CommandRun set = user.run(
                 "schedule set " + names
-                        + " report --cron @yearly --zone Asia/Tokyo --task export --payload go --key k --header a=b --content-type text/csv");
+                        + " report --cron @yearly --zone Asia/Tokyo --task export --payload go --key k --header a=b --content-type text/csv --expires 600s --unique");
         assertThat(set.out())
                 .as(set.err())
-                .contains("@yearly (Asia/Tokyo)", "Task:     export", "-01-01T00:00:00+09:00");
+                .contains(
+                        "@yearly (Asia/Tokyo)",
+                        "Task:     export",
+                        "unique, expire after 10m",
+                        "-01-01T00:00:00+09:00");
         assertThat(user.run("schedule pause " + names + " report").out()).contains("paused");
         root.get(topic + "/schedules/report")
                 .has("/paused", true)

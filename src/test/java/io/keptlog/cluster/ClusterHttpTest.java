@@ -314,6 +314,21 @@ class ClusterHttpTest {
                                     .valueStream()))
                     .hasSize(8)
                     .doesNotHaveDuplicates());
+
+            List<Reply> receipts = Stream.of(other, client)
+                    .map(broker -> broker.send(
+                            "POST",
+                            topic + "/events?split=lines&key_from=/k&ids=true&expires=1h",
+                            String.join("\n", lines),
+                            "Idempotency-Key",
+                            "once"))
+                    .toList();
+            assertThat(receipts).extracting(Reply::status).containsExactly(201, 200);
+            for (String member : List.of("message_ids", "partition_ids", "offsets", "time")) {
+                assertThat(receipts.getLast().json().findValues(member))
+                        .isNotEmpty()
+                        .isEqualTo(receipts.getFirst().json().findValues(member));
+            }
         }
     }
 

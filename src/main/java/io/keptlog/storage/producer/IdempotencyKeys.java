@@ -152,7 +152,7 @@ public final class IdempotencyKeys {
                 if (!anyBody && block.bodyHash(index) != key.bodyHash()) {
                     throw new KeptlogException(
                             ErrorCode.IDEMPOTENCY_KEY_REUSED,
-                            "This idempotency key was used for another body or task, which is stored at offset "
+                            "This idempotency key was used for another body, task or options of a job, which are stored at offset "
                                     + stored.baseOffset() + ". Nothing was stored.",
                             "Idempotency-Key");
                 }

@@ -223,12 +223,20 @@ class JobOptionsSendTest {
 
         root.post(jobs + "0/cancel", "{}").expect(200);
         root.post(jobs + "3/cancel", "{}").expect(200);
-        Reply repeat = root.send("POST", topic + "/events?group=g", "{}", KEY, "one");
+        Client sender = root.login(root.newUser("{'global': {'send_messages': true}}"), "a word");
+        Reply repeat = sender.send("POST", topic + "/events?group=g", "{}", KEY, "one");
         assertThat(repeat.expect(200).has("/confirmations/0/time", time).at("/cancelled"))
                 .hasToString("[0]");
         assertThat(send("?ids=true&group=g", withKeys(3), "many").at("/cancelled"))
                 .hasToString("[2]");
         assertThat(send("?ids=true&group=none", withKeys(3), "many").expect(200).text())
+                .doesNotContain("cancelled");
+
+        send("?ids=true&expires=1ms", withKeys(1), "late").expect(201);
+        root.get(jobs + "4?wait=30s").has("/state", "skipped").has("/skip_reason", "expired");
+        assertThat(send("?ids=true&expires=1ms&group=g", withKeys(1), "late")
+                        .expect(200)
+                        .text())
                 .doesNotContain("cancelled");
     }
 

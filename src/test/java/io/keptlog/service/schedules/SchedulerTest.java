@@ -19,6 +19,7 @@ import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.ScheduleStamp;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.service.FormatGate;
+import io.keptlog.service.Refusal;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.groups.JobLookup;
 import io.keptlog.service.send.ProduceService;
@@ -420,6 +421,20 @@ class SchedulerTest {
 
         assertThat(attention.known()).isEmpty();
         assertThat(server.log(0).status().persistedEnd()).isEqualTo(jobs()).isOne();
+    }
+
+    @Test
+    void aClusterTakesNoExpiringOrUniqueScheduleUntilAllItsBrokersAreUpgraded() {
+        var cluster = new UpgradingCatalog(server.catalogStore);
+        var rules = new ScheduleRules(new FormatGate(cluster), server.clock);
+        cluster.upgrading(true);
+        for (boolean unique : List.of(true, false)) {
+            var written = new ScheduleRules.Written(
+                    "@daily", null, null, null, "x", null, Map.of(), null, null, unique ? null : "1m", unique);
+            Refusal.expect(
+                    ErrorCode.UPGRADE_IN_PROGRESS,
+                    () -> rules.set(cluster.state(), topic(), "a", written, Declarer.NONE, UserEntry.ROOT_ID));
+        }
     }
 
     @Test

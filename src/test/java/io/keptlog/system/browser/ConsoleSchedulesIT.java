@@ -23,12 +23,15 @@ class ConsoleSchedulesIT extends ConsoleFixture {
         browser.type("task", "leap");
         browser.type("payload", "report");
         browser.type("headers", "team=a=b");
+        browser.type("expires", "10m");
+        browser.click("dialog [name=unique]");
         browser.button("dialog", "Create");
         browser.awaitText("dialog", "never fires");
         browser.type("cron", "0 6 29 2 *");
         browser.button("dialog", "Create");
         browser.awaitText("main", "-02-29 06:00:00 +01:00");
         assertThat(browser.find("table").getText()).contains("<b>leap/day</b>", "Europe/Berlin");
+        client.get(topic + "/schedules").has("/0/expires", "10m").has("/0/unique", true);
         new Browser.Axe(browser).requireNoSeriousFault("schedules");
         browser.screenshot("schedules");
 
