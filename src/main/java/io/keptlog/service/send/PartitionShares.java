@@ -105,6 +105,9 @@ final class PartitionShares {
         /** The partitions that get a share, in ascending order. */
         private final int[] used;
 
+        /** Each event's partition in the high half and its index in the low half, in ascending order. */
+        private final long[] sorted;
+
         private final IdempotencyKey key;
         /** One event with {@link #key}, which is enough to look for a share. */
         private final MessageBatch probe;
@@ -115,6 +118,10 @@ final class PartitionShares {
                     .map(hash -> Integer.remainderUnsigned(hash, count))
                     .toArray();
             used = Arrays.stream(partitions).distinct().sorted().toArray();
+            sorted = IntStream.range(0, partitions.length)
+                    .mapToLong(index -> (long) partitions[index] << Integer.SIZE | index)
+                    .sorted()
+                    .toArray();
             key = count == 1
                     ? once
                     : IdempotencyKey.of(
@@ -143,9 +150,14 @@ final class PartitionShares {
             return partitions;
         }
 
+        private int startOf(int partition) {
+            int found = Arrays.binarySearch(sorted, (long) partition << Integer.SIZE);
+            return found < 0 ? -found - 1 : found;
+        }
+
         private Share share(int partition) {
-            int[] indexes = IntStream.range(0, partitions.length)
-                    .filter(index -> partitions[index] == partition)
+            int[] indexes = Arrays.stream(sorted, startOf(partition), startOf(partition + 1))
+                    .mapToInt(place -> (int) place)
                     .toArray();
             builder.reset();
             for (int index : indexes) {
