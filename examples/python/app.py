@@ -5,7 +5,7 @@ from uuid import UUID
 import keptlog
 from fastapi import FastAPI, Request
 from fastapi.responses import HTMLResponse, PlainTextResponse, RedirectResponse
-from tasks import render
+from tasks import count_pages, reindex, render, reports
 
 app = FastAPI()
 
@@ -21,10 +21,21 @@ async def order(customer: str, pages: int) -> RedirectResponse:
     return RedirectResponse(f"/jobs/{job.id}", 303)
 
 
+@app.post("/batches")
+async def order_many(customers: list[str], pages: int) -> RedirectResponse:
+    sent = await reports.send_many_async([render.prepare(customer, pages) for customer in customers], last=count_pages.prepare())
+    return RedirectResponse(f"/jobs/{sent.last.id}", 303)
+
+
+@app.put("/customers/{customer}", status_code=204)
+async def change(customer: str) -> None:
+    await reindex.with_options(replace=customer, delay="5s").send_async(customer)  # Many changes give one run.
+
+
 @app.get("/jobs/{id}")
 async def show(id: UUID) -> HTMLResponse:
-    status = await render.job(id).status_async()
-    text = f"<h1>{status.state}</h1><p>{escape(str(status.result or status.progress or status.reason or ''))}</p>"
+    status = await reports.job(id).status_async()
+    text = f"<h1>{status.state}</h1><p>{escape(str(status.result or status.progress or status.batch or status.reason or ''))}</p>"
     if status.ended:
         return HTMLResponse(text)
     return HTMLResponse(f'{text}<form method="post" action="/jobs/{id}/cancel"><button>Cancel</button></form>', headers={"Refresh": "1"})
@@ -32,7 +43,7 @@ async def show(id: UUID) -> HTMLResponse:
 
 @app.post("/jobs/{id}/cancel")
 async def cancel(id: UUID) -> RedirectResponse:
-    await render.job(id).cancel_async()
+    await reports.job(id).cancel_async()
     return RedirectResponse(f"/jobs/{id}", 303)
 
 

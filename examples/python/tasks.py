@@ -34,4 +34,16 @@ async def notify(customer: str) -> None:
     print(f"Told {customer} that the report is ready.")
 
 
-render.schedule("nightly", cron="0 3 * * *", zone="Europe/Berlin", arguments={"customer": "ourselves", "pages": 3})
+@reports.task
+def count_pages() -> int:
+    batch = keptlog.current_job().batch
+    assert batch, "Send this task as the last job of a batch."
+    return sum(report.pages for report in batch.results())
+
+
+@reports.task
+def reindex(customer: str) -> None:
+    print(f"Read the present data of {customer}, and indexed it.")
+
+
+render.schedule("nightly", cron="0 3 * * *", zone="Europe/Berlin", arguments={"customer": "ourselves", "pages": 3}, unique=True)

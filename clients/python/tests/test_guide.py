@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """docs/python.md and examples/python, as a reader follows them."""
 
+import ast
 import importlib.metadata
 import os
 import re
 import subprocess
 import sys
+import types
 import uuid
 
+import fastapi.testclient
 import pytest
-from support import APPS, PATIENCE, TOP, program
+from support import APPS, PATIENCE, TOP, eventually, program, working
 
 import keptlog
 
@@ -42,13 +45,68 @@ def test_a_program_with_the_names_that_must_not_change(keptlog_server):
         assert run("photos.py", cwd=APPS).endswith(" {'url': 'cat.png?w=200'}\ndone\n")
 
 
+def test_a_program_with_batches_names_schedules_and_admin_calls(keptlog_server):
+    with program("-m", "keptlog", "tasks:urgent", "tasks:docs", cwd=APPS / "documents"):
+        batch, schedules, jobs, changed = run("tasks.py", cwd=APPS / "documents").splitlines()
+        pages = [f"page {page}" for page in range(40)]
+        assert batch.startswith(f"{', '.join(pages)} {pages} ")
+        assert (sorted(ast.literal_eval(schedules)), changed) == (["acme", "nightly"], "0 0")
+        assert jobs.startswith("0 [] [WorkerStatus(")
+        eventually(lambda: keptlog.Queue("urgent").counts().done == 1)
+
+
+def execute(code, names):
+    exec(code, names)  # noqa: S102 - The code is the guide's own.
+
+
+def block_with(text):
+    (block,) = (block for block in blocks("python") if text in block)
+    return block
+
+
+@pytest.fixture
+def tasks(keptlog_server, monkeypatch):
+    """The example's module `tasks`, without its pauses."""
+    module = types.ModuleType("tasks")
+    monkeypatch.setitem(sys.modules, "tasks", module)
+    execute((EXAMPLE / "tasks.py").read_text().replace("time.sleep(0.2)", "pass"), vars(module))
+    return module
+
+
+def test_the_recipes_for_many_jobs_and_for_schedules(tasks, capsys):
+    with working(tasks.reports):
+        execute(block_with("sent.results("), vars(tasks))
+    execute(block_with("set_schedule("), vars(tasks))
+
+    printed = capsys.readouterr().out
+    assert "[Report(customer='acme', pages=3), Report(customer='globex', pages=3)]" in printed
+    assert "('acme', datetime.datetime(" in printed
+    assert [schedule.name for schedule in tasks.reports.schedules()] == ["nightly"]
+
+
+def test_the_recipe_for_an_admin_page(keptlog_server, tasks):
+    execute(block_with("APIRouter"), recipe := {})
+    app = fastapi.FastAPI()
+    app.include_router(recipe["router"])
+    browser = fastapi.testclient.TestClient(app)
+    first, *_ = (tasks.render.send("acme", 5_000) for _ in range(5))
+    keptlog_server.drain(tasks.reports)
+
+    page = browser.get("/admin/").json()
+    assert (page["counts"]["dead"], page["dead"][0]["reason"]) == (5, "A report can have at most 1000 pages.")
+    assert browser.post("/admin/retry", json=[first.id]).json() == {"retried": 1}
+    assert browser.post("/admin/retry?task=render").json() == {"retried": 4}
+    browser.post("/admin/paused?paused=true").raise_for_status()
+    assert tasks.reports.counts().paused
+
+
 @pytest.mark.parametrize("file", ["tasks.py", "app.py", "test_app.py"])
 def test_the_guide_quotes_the_example(file):
     assert (EXAMPLE / file).read_text().partition("\n")[2] in blocks("python")
 
 
 def test_the_example_passes_its_tests(keptlog_url):
-    assert "2 passed" in run("-m", "pytest", "-p", "no:cacheprovider", cwd=EXAMPLE, KEPTLOG_TEST_URL=keptlog_url)
+    assert "4 passed" in run("-m", "pytest", "-p", "no:cacheprovider", cwd=EXAMPLE, KEPTLOG_TEST_URL=keptlog_url)
 
 
 def test_the_user_for_production_can_do_everything(api, keptlog_server, own_clients):

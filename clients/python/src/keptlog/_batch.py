@@ -93,10 +93,10 @@ class SentJobs(Generic[R, L]):
 class Batch:
     """The other jobs of a batch, as its last job sees them in `current_job().batch`. All of them have ended."""
 
-    def __init__(self, remote: RemoteQueue, decode: Decode[Any], partition: int, claimed: Mapping[str, int]) -> None:
+    def __init__(self, remote: RemoteQueue, decode: Decode[Any], claimed: Mapping[str, int]) -> None:
         self._remote = remote
         self._decode = decode
-        self._partition = partition
+        self._partition = claimed["partition_id"]
         self._first_offset = claimed["from_offset"]
         self.total = claimed["total"]
         self.failed = claimed["failed"]

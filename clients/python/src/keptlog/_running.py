@@ -6,11 +6,13 @@ import contextvars
 import uuid
 from collections.abc import Callable, Container
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ._codec import to_json
-from ._remote import RemoteQueue
 from ._transport import log
+
+if TYPE_CHECKING:
+    from ._batch import Batch
 
 _PROGRESS_MAX_BYTES = 1 << 10
 
@@ -26,9 +28,7 @@ class RunningJob:
         last_delivery: bool,
         report: Callable[["RunningJob", bytes], None],
         queues: Container[object],
-        remote: RemoteQueue,
     ) -> None:
-        self._remote = remote
         self._worker_queues = queues
         self._event = event
         self._report = report
@@ -39,6 +39,8 @@ class RunningJob:
         """Whether the job becomes a dead letter if this try fails."""
         self.reason: str | None = None
         """In a task's `on_dead`, this says why the job has failed for good. It is None in a handler."""
+        self.batch: Batch | None = None
+        """The other jobs, if this is the last job of a batch."""
 
     def __repr__(self) -> str:
         return f"<RunningJob {self.id}>"

@@ -23,6 +23,11 @@ async def use() -> None:
     assert_type(await (await count.send_async("a")).result_async(), int)
     assert_type(count.job("id").result(), int)
     assert_type(await count("a"), int)
+    sent = queue.send_many([resize.prepare("a.png")], last=count.prepare("a"))
+    assert_type(sent.results(), list[dict[str, str]])
+    assert_type(sent.last.result(), int)
+    assert_type((await queue.send_many_async([count.prepare("a")])).last, None)
+    resize.prepare(url=1)  # type: ignore[arg-type]
     resize.send(url=1)  # type: ignore[arg-type]
     resize.send()  # type: ignore[call-arg]
     resize.with_options(delay=1).send("a.png", height=1)  # type: ignore[call-arg]

@@ -247,6 +247,10 @@ class Consumer:
                 log.warning("The queue %s has lost jobs: %s", queue.declared.remote.name, gap)
             if not (events := one["events"]):
                 continue
+            for batch in one.get("batches", ()):
+                for event in events:
+                    if event["offset"] == batch["offset"]:
+                        event["batch"] = batch | {"partition_id": one["partition_id"]}
             is_prefetched = one.get("prefetched", False)
             claim = queue.claims[one["claim_id"]] = Claim(
                 queue,

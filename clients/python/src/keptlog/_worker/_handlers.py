@@ -15,6 +15,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
 from .. import _tracing
+from .._batch import Batch
 from .._running import CURRENT, RunningJob
 from .._transport import log
 from . import _outcomes
@@ -114,7 +115,9 @@ class HandlerThread:
         queue, is_traced = self._queues[jobs.queue_number], _tracing.is_configured()
         for event in jobs.events:
             is_last = event["delivery_count"] >= jobs.queue_limit
-            job = RunningJob(event, is_last, self._report, self._addresses, queue.remote)
+            job = RunningJob(event, is_last, self._report, self._addresses)
+            if "batch" in event:
+                job.batch = Batch(queue.remote, queue.decode_result, event["batch"])
             with self._lock:
                 self._job, self._place = job, (jobs.claim_id, event["offset"])
                 job._cancelled = self._stopped in (None, self._place)

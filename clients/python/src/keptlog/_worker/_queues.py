@@ -36,6 +36,9 @@ class WorkerQueue:
     def task(self, name: str) -> Any:
         return self.tasks.get(name) or self.other_tasks.get(name)
 
+    def decode_result(self, name: str | None, result: Any) -> Any:
+        return task._signature().decode_result(result) if (task := self.task(name or "")) else result
+
     def why_unknown(self, name: str) -> str:
         return self.ambiguities.get(name) or f"The worker does not know the task {name!r}."
 
