@@ -141,7 +141,7 @@ class ClientOwnersTest extends ClientFixture {
                     && served.size() == 3;
         });
         assertThat(second.requests)
-                .filteredOn(request -> request.contains("/claims"))
+                .filteredOn(request -> request.contains("/claims") || request.contains("slots="))
                 .allMatch(request -> request.contains("prefer_partition=1"));
     }
 

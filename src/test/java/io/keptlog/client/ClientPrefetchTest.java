@@ -12,6 +12,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -93,7 +94,23 @@ class ClientPrefetchTest extends ClientFixture {
         given(JOBS, Map.of());
         worker(client).concurrency(4).start(handled::add);
         assertEachWasHandledOnceInItsFirstDelivery();
-        assertThat(proxy.count("/claims")).isLessThan(JOBS / 4);
+        assertThat(proxy.count("/work")).isLessThan(JOBS / 4);
+    }
+
+    @Test
+    void threadsShareTheirRequestsAlsoIfTheirJobsFailAndCannotBePrefetched() {
+        given(JOBS, Map.of("max_deliveries", "1", "order", "none", "pause_after", "0"));
+        var together = new CyclicBarrier(20);
+        worker(client).concurrency(20).start(event -> {
+            together.await(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+            throw new IllegalStateException("job " + event.offset());
+        });
+
+        until(() -> group().deadLetters() == JOBS);
+
+        assertThat(proxy.requests).hasSizeLessThan(JOBS / 2);
+        assertThat(direct.admin().jobs(stream, TOPIC, GROUP, JobFilter.in(Job.State.DEAD)))
+                .allMatch(job -> job.reason().endsWith("job " + job.event().offset()));
     }
 
     @Test
@@ -103,8 +120,10 @@ class ClientPrefetchTest extends ClientFixture {
         worker(client).maxMessages(1).start(handled::add);
         until(() -> handled.size() == 5 && group().lag() == 0);
         assertThat(proxy.count("prefetch")).isZero();
-        assertThat(proxy.count("&ack=")).isEqualTo(5);
-        assertThat(proxy.count("/ack")).isZero();
+        assertThat(proxy.requests)
+                .filteredOn(request -> request.endsWith(FaultyProxy.REPORT))
+                .hasSize(5)
+                .allMatch(request -> request.contains("slots=1"));
     }
 
     /** If each claim stayed with one thread, the thread would change only between claims. */
@@ -121,7 +140,7 @@ class ClientPrefetchTest extends ClientFixture {
         long changesOfThread = LongStream.range(1, 5 * JOBS)
                 .filter(offset -> !threads.get(offset).equals(threads.get(offset - 1)))
                 .count();
-        assertThat(changesOfThread).isGreaterThan(proxy.count("/claims?"));
+        assertThat(changesOfThread).isGreaterThan(proxy.count("slots="));
     }
 
     @ParameterizedTest
@@ -237,10 +256,10 @@ class ClientPrefetchTest extends ClientFixture {
         direct.admin().createGroup(stream, TOPIC, GROUP, Map.of());
         store(IntStream.range(0, 40).mapToObj(i -> Message.text("job")).toList());
         proxy.next("prefetch", proxy.loseReply());
-        worker(client).lease(Duration.ofSeconds(3)).start(handled::add);
+        worker(client).lease(Duration.ofHours(1)).start(handled::add);
         until(() -> handled.size() >= 40 && group().lag() == 0);
         assertThat(handled).allMatch(event -> event.deliveryCount() == 1);
-        assertThat(proxy.count("/ack")).isPositive();
+        assertThat(proxy.count("/work" + FaultyProxy.REPORT)).isPositive();
     }
 
     @Test

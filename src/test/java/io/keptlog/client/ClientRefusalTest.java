@@ -92,7 +92,7 @@ class ClientRefusalTest extends ClientFixture implements WorkerListener {
     void aRequestWhoseTokenIsReplacedOnItsWayIsSentAgain() {
         Client user = root.as(root.newUser(MAY_WORK), PASSWORD);
         var token = new AtomicReference<>(newToken(user, "old"));
-        proxy.next("/claims", (exchange, body) -> {
+        proxy.next("/work", (exchange, body) -> {
             token.set(newToken(user, "new"));
             user.delete("/personal-access-tokens/old").expect(204);
             proxy.pass(exchange, body);
@@ -125,12 +125,11 @@ class ClientRefusalTest extends ClientFixture implements WorkerListener {
     void aRunningJobKeepsItsLeaseAndItsResult() {
         store("a");
         var extended = new CountDownLatch(1);
-        proxy.next("/extend", FORBIDDEN, (exchange, body) -> {
+        proxy.next(FaultyProxy.EXTENSION, FORBIDDEN, (exchange, body) -> {
             proxy.pass(exchange, body);
             extended.countDown();
         });
-        proxy.next("&ack=", FORBIDDEN);
-        proxy.next("/ack", FORBIDDEN);
+        proxy.next(FaultyProxy.REPORT, FORBIDDEN, FORBIDDEN);
         worker(client).lease(Duration.ofSeconds(6)).start(event -> {
             see(event);
             extended.await();
@@ -142,7 +141,7 @@ class ClientRefusalTest extends ClientFixture implements WorkerListener {
 
     @Test
     void aRefusalAtTheStartEndsTheWorker() {
-        proxy.next("/claims", FORBIDDEN);
+        proxy.next("/work", FORBIDDEN);
         assertThatThrownBy(worker(client).start(this::see).termination()::join).hasMessageContaining("403");
         assertThat(heard).containsExactly("fatal 403");
     }
@@ -156,8 +155,8 @@ class ClientRefusalTest extends ClientFixture implements WorkerListener {
             store("a");
             until(() -> !heard.isEmpty());
             nanos.set(Duration.ofSeconds(59).toNanos());
-            long claims = proxy.count("/claims");
-            until(() -> proxy.count("/claims") >= claims + 2);
+            long claims = proxy.count("/work");
+            until(() -> proxy.count("/work") >= claims + 2);
 
             nanos.set(Duration.ofSeconds(60).toNanos());
             assertThatThrownBy(worker.termination()::join).hasMessageContaining("403");

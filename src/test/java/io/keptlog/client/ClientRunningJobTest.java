@@ -220,7 +220,7 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
         String largest = "x".repeat((64 << 10) - 2);
         var longestBody = new AtomicInteger();
         refuse(
-                "/claims",
+                FaultyProxy.REPORT,
                 body -> longestBody.accumulateAndGet(body.length(), Math::max) > 0 && body.length() > 400_000,
                 413,
                 "Too large");
@@ -302,8 +302,8 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
             if (event.offset() == 0) {
                 direct.admin().cancelJob(stream, TOPIC, GROUP, 0, 1);
                 // The worker sends an extension only after it has read the reply to the one before.
-                long before = proxy.count("/extend");
-                until(() -> proxy.count("/extend") >= before + 2);
+                long before = proxy.count(FaultyProxy.EXTENSION);
+                until(() -> proxy.count(FaultyProxy.EXTENSION) >= before + 2);
             }
         });
 
@@ -327,14 +327,25 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
     }
 
     @Test
+    void aProxysOwnBadRequestIsAnOutageAndCostsNoResult() {
+        FaultyProxy.Fault page = (exchange, body) -> reply(exchange, 400, "<html>Bad Request</html>");
+        proxy.next(FaultyProxy.REPORT, page, page, page);
+        store("a");
+        worker().start(event -> event.job().setResult(1));
+
+        assertThat(ended(0).resultJson()).isEqualTo("1");
+        assertThat(heard).isEmpty();
+    }
+
+    @Test
     void aProxyThatRefusesProgressCostsNoLeaseAndOneThatRefusesResultsMakesDeadLetters() {
-        refuseAsTooLarge("/extend", "progress");
-        refuseAsTooLarge("/claims", "results");
+        refuseAsTooLarge(FaultyProxy.EXTENSION, "progress");
+        refuseAsTooLarge(FaultyProxy.REPORT, "result");
         store("a", "b", "c");
         worker().start(event -> {
             event.job().setProgress(1);
             if (event.offset() == 0) {
-                until(() -> proxy.count("/extend") >= 2);
+                until(() -> proxy.count(FaultyProxy.EXTENSION) >= 2);
             }
             event.job().setResult(1);
         });

@@ -218,7 +218,7 @@ class ClientSharingTest extends ClientFixture {
             handled.add(event.text());
         });
         until(() -> idle.get() >= 12);
-        assertThat(proxy.count("/claims") - proxy.count(IDLE_WAIT)).isEqualTo(4);
+        assertThat(proxy.count("/work")).isBetween(1L, 4L);
         assertThat(proxy.count(IDLE_WAIT)).isOne();
 
         store("a", "b", "c", "d");
@@ -257,7 +257,7 @@ class ClientSharingTest extends ClientFixture {
     void anIdleWorkerWhoseWaitIsCutKeepsClaiming() {
         proxy.next(IDLE_WAIT, (exchange, body) -> exchange.sendResponseHeaders(504, -1));
         idleWorker(event -> handled.add(event.text()));
-        until(() -> proxy.count(IDLE_WAIT) == 1 && proxy.count("/claims") > 8);
+        until(() -> proxy.count(IDLE_WAIT) == 1 && proxy.count("/work") > 4);
 
         store("a");
 

@@ -3,6 +3,7 @@ package io.keptlog.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import com.google.common.util.concurrent.Uninterruptibles;
 import java.io.IOException;
@@ -21,6 +22,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.json.JsonMapper;
 
 @Tag("long")
 class ClientWorkerTest extends ClientFixture {
@@ -103,8 +105,7 @@ class ClientWorkerTest extends ClientFixture {
     void outlastsAnOutageAndRepeatsALostAcknowledgement() throws IOException {
         store("a");
         proxy.goAway();
-        proxy.next("&ack=", proxy.loseReply());
-        proxy.next("/ack", FaultyProxy.refuse(503, "server_busy", 0), proxy.loseReply());
+        proxy.next(FaultyProxy.REPORT, proxy.loseReply(), FaultyProxy.refuse(503, "server_busy", 0), proxy.loseReply());
         var listener = new WorkerListener() {
             @Override
             public void onOutage(KeptlogException why) {
@@ -119,7 +120,7 @@ class ClientWorkerTest extends ClientFixture {
         Worker worker = worker().listener(listener).start(this::see);
         until(() -> seen.size() == 1);
         proxy.comeBack();
-        until(() -> proxy.count("/ack") == 3);
+        until(() -> proxy.count(FaultyProxy.REPORT) == 4);
         worker.close();
         assertThat(seen).containsExactly("no_reply", "a/1");
         assertThat(group().lag()).isZero();
@@ -136,7 +137,7 @@ class ClientWorkerTest extends ClientFixture {
             }
         };
         var stopping = FaultyProxy.refuse(503, "shutting_down", 0);
-        proxy.next("/claims?", stopping, stopping);
+        proxy.next("?wait=", stopping, stopping);
         worker().nanoClock(() -> nanos.addAndGet(seen.isEmpty() ? 0 : 10_000_000_000L))
                 .listener(listener)
                 .start(this::see);
@@ -144,7 +145,7 @@ class ClientWorkerTest extends ClientFixture {
         assertThat(seen).containsExactly("a/1");
 
         // An idle worker's wait for work may take the first of these.
-        proxy.next("/claims?", stopping, stopping, stopping);
+        proxy.next("?wait=", stopping, stopping, stopping);
         until(() -> seen.contains("shutting_down"));
     }
 
@@ -152,7 +153,7 @@ class ClientWorkerTest extends ClientFixture {
     void extendsItsLeaseAndInterruptsTheHandlerWhenTheClaimIsLost() {
         store("a");
         proxy.next(
-                "/extend",
+                FaultyProxy.EXTENSION,
                 FaultyProxy.refuse(503, "server_busy", 0),
                 proxy::pass,
                 FaultyProxy.refuse(409, "claim_expired", 0));
@@ -242,7 +243,7 @@ class ClientWorkerTest extends ClientFixture {
     @Test
     void saysWhenItCannotExtendALease() {
         store("a");
-        proxy.next("/extend", FaultyProxy.refuse(503, "server_busy", 0));
+        proxy.next(FaultyProxy.EXTENSION, FaultyProxy.refuse(503, "server_busy", 0));
         var heard = new CopyOnWriteArrayList<String>();
         var listener = new WorkerListener() {
             @Override
@@ -256,7 +257,7 @@ class ClientWorkerTest extends ClientFixture {
             }
         };
         worker().lease(Duration.ofSeconds(2)).listener(listener).start(this::seeAndWait);
-        until(() -> proxy.count("/extend") >= 2);
+        until(() -> proxy.count(FaultyProxy.EXTENSION) >= 2);
         assertThat(heard).first().isIn("server_busy", "no_reply");
         until(() -> heard.contains("back"));
         release.countDown();
@@ -343,7 +344,7 @@ class ClientWorkerTest extends ClientFixture {
         until(() -> seen.size() == 1);
         worker.pause();
         release.countDown();
-        until(() -> proxy.count("/release") == 1);
+        until(() -> proxy.count(FaultyProxy.REPORT) == 1);
         Worker other = direct.newWorker(stream, TOPIC, GROUP).start(event -> seen.add("other " + event.text()));
         awaitFinished();
         other.close();
@@ -436,23 +437,26 @@ class ClientWorkerTest extends ClientFixture {
                 .satisfies(job -> assertThat(job.due()).isAfter(Instant.now().plus(Duration.ofMinutes(50))));
     }
 
-    /** The first extensions hang for a third of a lease, as those of a stalled partition do. */
+    /** The first extensions hang, as those of a stalled partition do. */
     @Test
-    void extensionsThatHangDelayNoOthers() {
+    void extensionsAreSharedAndThoseThatHangDelayNoOthers() {
         int jobs = 24;
         store(IntStream.range(0, jobs).mapToObj(i -> Message.text("j" + i)).toList());
-        var underWay = new AtomicInteger();
-        var most = new AtomicInteger();
-        FaultyProxy.Fault hang = (exchange, body) -> {
-            most.accumulateAndGet(underWay.incrementAndGet(), Math::max);
-            // Longer than the client waits, so that two rounds of eight threads can overlap, but not three.
-            var unused = release.await(3, TimeUnit.SECONDS);
-            underWay.decrementAndGet();
+        FaultyProxy.Fault hang = proxy.holdUntil(release, proxy::pass);
+        var shared = new AtomicInteger();
+        FaultyProxy.Fault count = (exchange, body) -> {
+            shared.accumulateAndGet(
+                    JsonMapper.shared().readTree(body).path("progress").size(), Math::max);
+            proxy.pass(exchange, body);
         };
-        proxy.next("/extend", Collections.nCopies(100 * jobs, hang).toArray(FaultyProxy.Fault[]::new));
-        worker().concurrency(jobs).lease(Duration.ofSeconds(9)).start(this::seeAndWait);
+        proxy.next(FaultyProxy.EXTENSION, hang, hang);
+        proxy.next(FaultyProxy.EXTENSION, Collections.nCopies(jobs, count).toArray(FaultyProxy.Fault[]::new));
+        worker().concurrency(jobs).lease(Duration.ofHours(1)).start(event -> {
+            event.job().setProgress(1);
+            seeAndWait(event);
+        });
         try {
-            until(() -> most.get() > 16);
+            await().atMost(Duration.ofSeconds(20)).until(() -> shared.get() > 1);
         } finally {
             release.countDown();
         }

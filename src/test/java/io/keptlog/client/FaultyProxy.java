@@ -29,6 +29,11 @@ final class FaultyProxy implements AutoCloseable {
     private static final Set<String> NOT_COPIED =
             Set.of("connection", "content-length", "host", "transfer-encoding", "date");
 
+    /** A rule or a count can name the calls that extend leases, and those that report outcomes, by these texts. */
+    static final String EXTENSION = "#extend";
+
+    static final String REPORT = "#outcomes";
+
     /** Method and URI of each request. */
     final List<String> requests = new CopyOnWriteArrayList<>();
 
@@ -83,12 +88,18 @@ final class FaultyProxy implements AutoCloseable {
     private void serve(HttpExchange exchange) throws IOException {
         try (exchange) {
             byte[] body = exchange.getRequestBody().readAllBytes();
-            Fault fault = faultFor(exchange.getRequestURI().toString());
-            requests.add(exchange.getRequestMethod() + " " + exchange.getRequestURI());
+            String uri = exchange.getRequestURI() + kindOfWork(exchange, body);
+            Fault fault = faultFor(uri);
+            requests.add(exchange.getRequestMethod() + " " + uri);
             fault.apply(exchange, body);
         } catch (InterruptedException closed) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    private static String kindOfWork(HttpExchange exchange, byte[] body) {
+        String json = exchange.getRequestURI().getPath().endsWith("/work") ? new String(body, UTF_8) : "";
+        return json.contains("\"outcomes\"") ? REPORT : json.contains("\"extend\"") ? EXTENSION : "";
     }
 
     HttpResponse<byte[]> forward(HttpExchange exchange, byte[] body) throws IOException, InterruptedException {

@@ -4,6 +4,7 @@ package io.keptlog.client;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.keptlog.client.internal.JsonText;
+import io.keptlog.client.internal.LogText;
 import java.lang.System.Logger.Level;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -100,7 +101,7 @@ final class ClaimedJob implements RunningJob {
     private void warnOfProgress(String why) {
         if (!hasWarned) {
             hasWarned = true;
-            ClientContext.LOG.log(Level.WARNING, "A job's progress was dropped, because " + why + ".");
+            ClientContext.LOG.log(Level.WARNING, "A job's progress was dropped, because " + LogText.escaped(why) + ".");
         }
     }
 

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import io.keptlog.client.internal.LogText;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Passes the events of one claim to the handler, and acknowledges or releases them. Only a call that returns acknowledges events. It stops at the first event that
+ * Passes the events of one claim to the handler, and collects their outcomes. Only a call that returns finishes events. It stops at the first event that
  * fails, because later ones may have the same key. For one thread.
  */
 final class Delivery {
-    private final Claim claim;
     private final Lease lease;
     private final List<Event> events;
     /** The most events in one call. */
@@ -25,7 +26,6 @@ final class Delivery {
     private @Nullable Throwable failure;
 
     Delivery(Claim claim, Lease lease, boolean inBatches) {
-        this.claim = claim;
         this.lease = lease;
         this.events = claim.events;
         this.end = events.size();
@@ -50,7 +50,7 @@ final class Delivery {
         }
     }
 
-    /** The events that are done. If these are all, the caller may acknowledge them itself instead of calling {@link #settle}. */
+    /** The events that are done. */
     int done() {
         return done;
     }
@@ -70,7 +70,7 @@ final class Delivery {
                     System.Logger.Level.WARNING,
                     "A batch has failed, so its events are handled one by one: first=" + part.get(0) + " events="
                             + part.size(),
-                    thrown);
+                    LogText.escaped(thrown));
             step = 1;
         }
     }
@@ -81,21 +81,23 @@ final class Delivery {
         failure = why;
     }
 
-    void settle(WorkerListener listener) throws InterruptedException {
-        claim.acknowledge(events.subList(0, done));
+    List<Outcome> outcomes() {
+        List<Outcome> outcomes = new ArrayList<>(Outcome.done(events.subList(0, done)));
         int next = done;
         if (failure != null && done == end) {
-            List<Event> failedEvents = events.subList(done, done + failed);
-            boolean isReturned = failure instanceof ReturnException;
             // A batch that was interrupted names no event. When its lease has run out, its events come one to a claim.
             if (failed == 1 || !lease.hasFailed()) {
-                claim.fail(failedEvents, failure);
-            }
-            if (!isReturned) {
-                listener.onFailure(failedEvents.get(0), failure);
+                outcomes.addAll(Outcome.failed(events.subList(done, done + failed), failure));
             }
             next += failed;
         }
-        claim.returnEvents(events.subList(next, events.size()));
+        outcomes.addAll(Outcome.returned(events.subList(next, events.size())));
+        return outcomes;
+    }
+
+    void tellOfFailure(WorkerListener listener) {
+        if (failure != null && done == end && !(failure instanceof ReturnException)) {
+            listener.onFailure(events.get(done), failure);
+        }
     }
 }

@@ -77,7 +77,7 @@ final class GroupRequests {
         return clientIsBusy && System.nanoTime() - keepsUpUntilNanos < 0;
     }
 
-    /** One attempt to acknowledge or release. */
+    /** One attempt to report outcomes. */
     Answer settle(Request request, int partition) throws IOException, InterruptedException {
         return send(request, partition, shouldShare());
     }

@@ -74,6 +74,7 @@ final class Lease implements AutoCloseable {
 
     private static final class Call {
         final Thread thread = Thread.currentThread();
+        final Duration limit;
         final long deadlineNanos;
         final List<Event> events;
         State state = State.HELD;
@@ -82,7 +83,12 @@ final class Lease implements AutoCloseable {
 
         Call(List<Event> events, Duration limit) {
             this.events = events;
+            this.limit = limit;
             deadlineNanos = System.nanoTime() + limit.toNanos();
+        }
+
+        TimeoutException timedOut() {
+            return new TimeoutException("The handler has passed its time limit of " + limit.toMillis() + " ms.");
         }
     }
 
@@ -129,9 +135,11 @@ final class Lease implements AutoCloseable {
 
     private void extend() {
         try {
-            claim.extend(
-                    runningEvents(),
-                    Duration.ofMillis(Math.max(claim.leaseMillis / EXTENSIONS_PER_LEASE, REQUEST_MIN_MILLIS)));
+            Duration limit = Duration.ofMillis(Math.max(claim.leaseMillis / EXTENSIONS_PER_LEASE, REQUEST_MIN_MILLIS));
+            if (!claim.extend(runningEvents(), limit)) {
+                end(State.LOST);
+                return;
+            }
             interruptCancelled();
             backoff.reset();
             outage.succeeded();
@@ -190,8 +198,7 @@ final class Lease implements AutoCloseable {
             return new Result(State.STOPPING, null);
         }
         if (ended == State.TIMED_OUT) {
-            var timedOut =
-                    new TimeoutException("The handler has passed its time limit of " + limit.toMillis() + " ms.");
+            TimeoutException timedOut = call.timedOut();
             if (thrown != null) {
                 // Its stack shows where the handler was waiting.
                 timedOut.addSuppressed(thrown);
@@ -248,8 +255,22 @@ final class Lease implements AutoCloseable {
             state = State.LOST;
             ClientContext.LOG.log(
                     Level.ERROR,
-                    "A handler has not stopped after its time limit, so its job is given up and comes again when the lease ends: "
+                    "A handler has not stopped after its time limit, so its job is given up: "
                             + calls.getFirst().events.get(0));
+            // The jobs of other threads may keep the claim's lease running, so a single job cannot wait for its end.
+            List<Outcome> failures = calls.stream()
+                    .filter(call -> call.state == State.TIMED_OUT && call.events.size() == 1)
+                    .flatMap(call -> Outcome.failed(call.events, call.timedOut()).stream())
+                    .toList();
+            extensions.execute(() -> report(failures));
+        }
+    }
+
+    private void report(List<Outcome> outcomes) {
+        try {
+            claim.report(outcomes);
+        } catch (InterruptedException shutDown) {
+            Thread.currentThread().interrupt();
         }
     }
 

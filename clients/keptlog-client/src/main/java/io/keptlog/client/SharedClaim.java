@@ -34,8 +34,10 @@ final class SharedClaim {
 
     // Guarded by this object's monitor.
     private final OrderingGroups groups;
-    private final List<Event> done = new ArrayList<>();
-    private final List<Event> notStarted = new ArrayList<>();
+    /** The outcomes that the server has not been told, oldest first. */
+    private final List<Outcome> unreported = new ArrayList<>();
+
+    private int done;
     private State state = State.OPEN;
     private int members = 1;
     private @Nullable Future<?> limit;
@@ -109,11 +111,12 @@ final class SharedClaim {
 
     private synchronized int next(int finished, BooleanSupplier mayStart) {
         if (finished != OrderingGroups.NONE) {
-            done.add(claim.events.get(finished));
+            unreported.addAll(Outcome.done(List.of(claim.events.get(finished))));
+            done++;
             groups.done(finished);
         }
         // The timer can be late, for example when the whole process was frozen.
-        if (done.size() < claim.events.size()
+        if (done < claim.events.size()
                 && (!mayStart.getAsBoolean() || System.nanoTime() - startNanos > HOLD_MAX.toNanos())) {
             abort();
         }
@@ -136,14 +139,14 @@ final class SharedClaim {
 
     private synchronized void abort() {
         if (state == State.OPEN) {
-            notStarted.addAll(groups.takeRest());
+            unreported.addAll(Outcome.returned(groups.takeRest()));
             end(State.ABORTED);
         }
     }
 
     private synchronized void end(State how) {
         state = how;
-        prefetchSizer.handled(done.size(), how == State.ALL_DONE, System.nanoTime() - startNanos);
+        prefetchSizer.handled(done, how == State.ALL_DONE, System.nanoTime() - startNanos);
         if (limit != null) {
             limit.cancel(false);
         }
@@ -162,21 +165,16 @@ final class SharedClaim {
 
     /** @param failure null if the handler was never called, or was stopped for a shutdown or a cancelled job */
     private void notDone(Event event, @Nullable Throwable failure) throws InterruptedException {
+        Throwable cause = failure instanceof BatchFailedException named ? named.reason() : failure;
+        List<Outcome> outcome =
+                cause == null ? Outcome.returned(List.of(event)) : Outcome.failed(List.of(event), cause);
         synchronized (this) {
+            unreported.addAll(outcome);
             abort();
-            if (failure == null) {
-                notStarted.add(event);
-            }
         }
-        // Acknowledge first, so that the server does not count dead letters as consecutive when there were successes
-        // between them.
         settle();
-        if (failure != null) {
-            Throwable cause = failure instanceof BatchFailedException named ? named.reason() : failure;
-            claim.fail(List.of(event), cause);
-            if (!(cause instanceof ReturnException)) {
-                listener.onFailure(event, cause);
-            }
+        if (cause != null && !(cause instanceof ReturnException)) {
+            listener.onFailure(event, cause);
         }
     }
 
@@ -184,16 +182,15 @@ final class SharedClaim {
         // Each request has a deadline, which limits this wait.
         settling.lockInterruptibly();
         try {
-            claim.acknowledge(take(done));
-            claim.returnEvents(take(notStarted));
+            claim.report(takeUnreported());
         } finally {
             settling.unlock();
         }
     }
 
-    private synchronized List<Event> take(List<Event> events) {
-        List<Event> taken = List.copyOf(events);
-        events.clear();
+    private synchronized List<Outcome> takeUnreported() {
+        List<Outcome> taken = List.copyOf(unreported);
+        unreported.clear();
         return taken;
     }
 }

@@ -7,6 +7,7 @@ import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -27,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Handles the events of a topic together with the other workers of its group, in any number of processes. Each of its threads claims events,
- * calls the handler, and acknowledges or releases them; leases are extended meanwhile. The group's {@code order} decides what may run in
+ * calls the handler, and reports how they have ended; leases are extended meanwhile. The threads share their requests. The group's {@code order} decides what may run in
  * parallel: by default, everything but the events of one key. A group that does not exist at the start is created.
  * <p>While events take only a few milliseconds, the worker claims several at once and its threads share them. It gives back those that it has not
  * started after 100 ms, and a crash does not count as their delivery. {@link Builder#maxMessages} turns this off.
@@ -47,6 +48,10 @@ public final class Worker implements AutoCloseable {
     private final ClientContext context;
     private final String groupPath;
     private final ClaimFetcher claims;
+    private final WorkCalls calls;
+    /** Null unless each thread claims several events at once. */
+    private final @Nullable BatchClaims batches;
+
     private final IdleThreads idle;
     private final BatchHandler handler;
     private final boolean inBatches;
@@ -95,14 +100,11 @@ public final class Worker implements AutoCloseable {
                 context.requestTimeout());
         var owners = new PartitionOwners(context, settings.topicPath);
         owners.askEarly();
+        var requests = new GroupRequests(context, groupPath, settings.topic, settings.group, owners, outage);
         claims = new ClaimFetcher(
-                new GroupRequests(context, groupPath, settings.topic, settings.group, owners, outage),
-                maxMessages,
-                settings.lease,
-                settings.partition,
-                owners,
-                settings.createsGroup ? createGroup : null,
-                listener);
+                requests, settings.lease, settings.partition, owners, settings.createsGroup ? createGroup : null);
+        calls = new WorkCalls(requests, claims, listener, gate::admits);
+        batches = maxMessages == 1 ? null : new BatchClaims(claims, calls, maxMessages);
         sharing = new WorkSharing(claims::isSharing);
         idle = new IdleThreads(context, claims, gate::mayStart, listener::onIdle);
         threads = settings.threadFactory == null
@@ -153,15 +155,15 @@ public final class Worker implements AutoCloseable {
         }
     }
 
-    /** A claim whose events are all done, and whose lease runs until they are acknowledged. */
-    private record Done(Claim claim, Lease lease) implements AutoCloseable {
+    /** A claim whose events have been handled, and whose lease runs until their outcomes are reported. */
+    private record Done(Claim claim, Lease lease, List<Outcome> outcomes) implements AutoCloseable {
         @Override
         public void close() {
             lease.close();
         }
     }
 
-    /** Claims and handles events for as long as each request can acknowledge the previous claim. Returns the milliseconds to pause afterwards. */
+    /** Claims and handles events for as long as each request can report the previous claim. Returns the milliseconds to pause afterwards. */
     private long claimAndHandle(Backoff backoff) throws InterruptedException {
         try {
             SharedClaim joined = sharing.join();
@@ -204,20 +206,27 @@ public final class Worker implements AutoCloseable {
         }
     }
 
-    /** Calls {@link ClaimFetcher#next}, or only acknowledges if the gate is closed or enough events are prefetched. */
+    /**
+     * Reports the outcomes and claims again, unless the gate is closed or enough events are prefetched. Returns null if
+     * nothing was claimed, but the thread should try again at once.
+     */
     private @Nullable Claim claimAfter(@Nullable Done done) throws IOException, InterruptedException {
         try (done) {
-            if (gate.mayStart() && (done == null || sharing.claimAgain())) {
-                return claims.next(done == null ? null : done.claim, prefetches ? prefetchSizer.events() - 1 : 0);
+            int jobs = prefetches ? prefetchSizer.events() : 1;
+            if (done == null) {
+                return !gate.mayStart() ? null : batches != null ? batches.next() : calls.next(jobs);
             }
-            if (done != null) {
-                done.claim.acknowledge(done.claim.events);
+            if (gate.mayStart() && sharing.claimAgain()) {
+                return batches != null
+                        ? batches.next(done.claim, done.outcomes)
+                        : calls.report(done.claim, done.outcomes, jobs);
             }
+            done.claim.report(done.outcomes);
             return null;
         }
     }
 
-    /** Returns null if this thread has nothing left to acknowledge. */
+    /** Returns null if this thread has nothing left to report. */
     private @Nullable Done handle(Claim claim) throws InterruptedException {
         var lease = new Lease(claim, timer, extensions, outage, inBatches, shutdownTimeout, gate::abandon);
         lease.start(leases);
@@ -231,25 +240,24 @@ public final class Worker implements AutoCloseable {
             return work(shared);
         }
         sharing.claimed(true, null);
-        boolean allDone = false;
+        Done done = null;
         try {
-            allDone = deliver(claim, lease);
-            return allDone ? new Done(claim, lease) : null;
+            done = new Done(claim, lease, deliver(claim, lease));
+            return done;
         } finally {
-            if (!allDone) {
+            if (done == null) {
                 lease.close();
             }
         }
     }
 
-    /** Returns true if all events are done, and the caller must acknowledge them. Otherwise it acknowledges or releases each itself. */
-    private boolean deliver(Claim claim, Lease lease) throws InterruptedException {
+    /** Returns the outcomes, which the caller must report. */
+    private List<Outcome> deliver(Claim claim, Lease lease) throws InterruptedException {
         var delivery = new Delivery(claim, lease, inBatches);
         long startNanos = System.nanoTime();
         WorkerGate.Admission admission = gate.beginHandling(claim.risk, claim.events.get(0));
         if (admission.busyFor() != null) {
-            claim.leaveToIdleWorker(admission.busyFor());
-            return false;
+            return Outcome.leftToIdleWorker(claim.events, admission.busyFor());
         }
         if (admission.isAllowed()) {
             try {
@@ -258,12 +266,14 @@ public final class Worker implements AutoCloseable {
                 gate.endHandling();
             }
         }
-        boolean allDone = delivery.done() == claim.events.size();
-        prefetchSizer.handled(delivery.done(), allDone, System.nanoTime() - startNanos);
-        if (!allDone) {
-            delivery.settle(listener);
+        prefetchSizer.handled(delivery.done(), delivery.done() == claim.events.size(), System.nanoTime() - startNanos);
+        try {
+            delivery.tellOfFailure(listener);
+        } catch (RuntimeException | Error e) {
+            // The worker stops, but this thread must still report its outcomes.
+            stopForBug(e);
         }
-        return allDone;
+        return delivery.outcomes();
     }
 
     private @Nullable Done work(SharedClaim shared) throws InterruptedException {
@@ -271,7 +281,7 @@ public final class Worker implements AutoCloseable {
                 gate.beginHandling(CrashRisk.NONE, shared.claim.events.get(0)).isAllowed();
         try {
             boolean last = shared.work(handler, handlerTimeout, () -> allowed && gate.mayStart(), gate::endHandling);
-            return last ? new Done(shared.claim, shared.lease) : null;
+            return last ? new Done(shared.claim, shared.lease, Outcome.done(shared.claim.events)) : null;
         } finally {
             gate.endHandling();
         }

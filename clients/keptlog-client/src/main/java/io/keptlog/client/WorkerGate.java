@@ -58,8 +58,13 @@ final class WorkerGate {
 
     /** Whether this thread may call the handler once more. */
     boolean mayStart() {
+        return admits(Thread.currentThread());
+    }
+
+    /** The same for any thread. It takes no lock. */
+    boolean admits(Thread thread) {
         Thread only = exclusive;
-        return !stopped && !paused && (only == null || only.equals(Thread.currentThread()));
+        return !stopped && !paused && (only == null || only.equals(thread));
     }
 
     /**

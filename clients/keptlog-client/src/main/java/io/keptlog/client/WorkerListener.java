@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import io.keptlog.client.internal.LogText;
 import java.lang.System.Logger.Level;
 import java.util.List;
 
@@ -17,7 +18,9 @@ public interface WorkerListener {
      */
     default void onFailure(Event event, Throwable failure) {
         ClientContext.LOG.log(
-                Level.WARNING, "The handler failed: " + event + " delivery=" + event.deliveryCount(), failure);
+                Level.WARNING,
+                "The handler failed: " + event + " delivery=" + event.deliveryCount(),
+                LogText.escaped(failure));
     }
 
     /** The handler was interrupted because its job is cancelled. The job ends as skipped, which is no failure. */

@@ -5,6 +5,7 @@ import io.keptlog.client.Event;
 import io.keptlog.client.EventHandler;
 import io.keptlog.client.KeptlogException;
 import io.keptlog.client.Reader;
+import io.keptlog.client.internal.LogText;
 import java.net.HttpURLConnection;
 import java.time.Duration;
 import java.time.Instant;
@@ -127,7 +128,7 @@ final class BroadcastContainer extends ListenerContainer {
                 LOG.error(
                         "A broadcast listener failed, and its event is skipped: listener=" + name() + " partition="
                                 + event.partition() + " offset=" + event.offset(),
-                        failure);
+                        LogText.escaped(failure));
             }
             // A handler that leaves its thread interrupted would fail every later poll.
             var unused = Thread.interrupted();

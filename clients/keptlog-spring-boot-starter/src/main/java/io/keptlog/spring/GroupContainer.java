@@ -6,6 +6,7 @@ import io.keptlog.client.KeptlogException;
 import io.keptlog.client.RejectException;
 import io.keptlog.client.Worker;
 import io.keptlog.client.WorkerListener;
+import io.keptlog.client.internal.LogText;
 import io.keptlog.client.internal.ServerRefused;
 import java.util.List;
 import java.util.Map;
@@ -177,6 +178,6 @@ final class GroupContainer extends ListenerContainer implements WorkerListener {
                 (failure instanceof RejectException ? "An event was rejected" : "A listener failed") + ": listener="
                         + name() + " partition=" + event.partition() + " offset=" + event.offset() + " delivery="
                         + event.deliveryCount(),
-                failure);
+                LogText.escaped(failure));
     }
 }

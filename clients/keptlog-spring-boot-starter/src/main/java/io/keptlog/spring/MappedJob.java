@@ -4,6 +4,7 @@ package io.keptlog.spring;
 import io.keptlog.client.JobBatch;
 import io.keptlog.client.RejectException;
 import io.keptlog.client.RunningJob;
+import io.keptlog.client.internal.LogText;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -33,7 +34,8 @@ record MappedJob(RunningJob job, JsonMapper mapper) implements RunningJob {
         try {
             job.setProgressJson(mapper.writeValueAsString(value));
         } catch (JacksonException e) {
-            LOG.warn("A job's progress was dropped, because it is not JSON: " + e.getOriginalMessage());
+            LOG.warn("A job's progress was dropped, because it is not JSON: "
+                    + LogText.escaped(String.valueOf(e.getOriginalMessage())));
         }
     }
 
