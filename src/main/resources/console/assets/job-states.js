@@ -51,7 +51,7 @@ export const ENDINGS = {
   },
   skipped: {
     title: 'Skipped',
-    text: 'Somebody has cancelled or skipped these jobs, or the option on_dead_letter has skipped them.',
+    text: 'These jobs were cancelled or skipped, gave way to a job of the same name, or expired before they began.',
     one: 'Somebody has cancelled or skipped the job, or the option on_dead_letter has skipped it.',
   },
   discarded: {

@@ -85,8 +85,16 @@ function batchOf({total, done, failed, open}) {
   return `It is the last job of a batch with ${format.plural(total, 'other job')}: ${counts}.`;
 }
 
+const SKIP_REASONS = {
+  gave_way: 'The job gave way to another job of the same name, so it did not run.',
+  expired: 'The job expired before it began, so it did not run.',
+};
+
 function meaningOf(job) {
   const known = STATES[job.state] ?? {title: spaced(job.state)};
+  if (job.skip_reason in SKIP_REASONS) {
+    return {...known, one: SKIP_REASONS[job.skip_reason]};
+  }
   if (job.state === 'ready' && job.source_queue !== undefined) {
     return {
       ...known,
@@ -105,6 +113,7 @@ function present(job, at) {
   const {title, tone = 'plain', one} = meaningOf(job);
   const worker = [job.user, job.user_agent, job.address].filter(Boolean).join(', ');
   const holder = job.held_by !== undefined && {partition_id: job.partition_id, offset: job.held_by};
+  const survivor = job.gave_way_to !== undefined && {partition_id: job.partition_id, offset: job.gave_way_to};
   const sentences = [
     job.state === 'held' && job.batch?.open > 0 ? 'The job waits for the other jobs of its batch.' : one,
     job.delivery_count > 0 &&
@@ -120,6 +129,8 @@ function present(job, at) {
     h('p', {}, sentences.filter(Boolean).join(' ')),
     job.batch && h('p', {}, batchOf(job.batch)),
     holder && h('p', {}, 'It is held by the ', h('a', {href: jobAddress(at, holder)}, `job ${numberOf(holder)}`), '.'),
+    survivor &&
+      h('p', {}, 'It gave way to the ', h('a', {href: jobAddress(at, survivor)}, `job ${numberOf(survivor)}`), '.'),
     progressOf(job),
     job.reason !== job.failures?.[0]?.reason && reasonOf(job.reason),
     job.queue && job.lease_expired && leaseAdvice(job),

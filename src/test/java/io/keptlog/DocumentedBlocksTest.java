@@ -33,6 +33,7 @@ class DocumentedBlocksTest {
             Map.entry("docs/reference/api.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/backup.md", "archive/LostDiskIT"),
             Map.entry("docs/batches.md", "system/DocumentedCommandsIT"),
+            Map.entry("docs/unique-jobs.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/celery.md", "system/SqsGuideIT"),
             Map.entry("docs/cluster.md", "cluster/ClusterGuideIT"),
             Map.entry("docs/claims.md", "system/DocumentedCommandsIT"),

@@ -67,6 +67,21 @@ class FindJobCommandTest {
     }
 
     @Test
+    void saysWhichJobAJobGaveWayToAndCancelsAName(@Autowired Client root, @LocalServerPort int port)
+            throws IOException {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fillWith("replace=doc-7&task=reindex", 2);
+        String[] path = group.topic().split("/", -1);
+        CommandUser user = CommandUser.of(root, port, directory);
+        String cancel = "group cancel " + path[2] + " " + path[4] + " " + group.name() + " --name doc-7";
+        String id = root.get(group.path() + "/jobs/0/0").text("/message_id");
+
+        assertThat(user.run(cancel).out()).contains("Cancelled 0 waiting jobs", "add --task");
+        assertThat(user.run(cancel + " --task reindex").out()).isEqualTo("Cancelled 1 waiting job.\n");
+        assertThat(user.run("job " + id + " --stream " + path[2]).out())
+                .containsSubsequence("0/0: skipped", "gave way to the job 0/1");
+    }
+
+    @Test
     void countsTheBatchOfALastJobAndNamesTheLetterThatHoldsIt(@Autowired Client root, @LocalServerPort int port)
             throws IOException {
         WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fillBatch("a", "b", "b", "b", "last");

@@ -108,6 +108,22 @@ class ClientAdminTest extends ClientFixture {
     }
 
     @Test
+    void aJobSaysThatItGaveWayAndItsNameCanBeCancelled() {
+        Admin jobs = direct.admin();
+        jobs.createGroup(stream, TOPIC, "named", Map.of("lease", "1h"));
+        store(List.of(Message.text("first").withUnique("a"), Message.text("second").withUnique("a")));
+        JobReport second = jobs.job(stream, TOPIC, "named", 0, 1);
+
+        assertThat(second.skipReason()).isEqualTo("gave_way");
+        assertThat(second.gaveWayTo()).hasValue(0);
+        assertThat(jobs.cancelWaitingJobs(stream, TOPIC, "named", "other", "a")).isZero();
+        assertThat(jobs.cancelWaitingJobs(stream, TOPIC, "named", null, "a")).isOne();
+        assertThat(jobs.job(stream, TOPIC, "named", 0, 0))
+                .returns(JobEnding.SKIPPED, JobReport::ending)
+                .returns(null, JobReport::skipReason);
+    }
+
+    @Test
     void listsScheduledJobsPageByPageAndCancelsOrHastensThem() {
         Admin admin = client.admin();
         admin.createGroup(stream, TOPIC, "mail", Map.of());

@@ -93,6 +93,21 @@ final class ClaimsThroughTwoBrokers {
         other.set("'paused': true").expect(204);
         await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> one.get().has("/paused", true));
         one.claim("").expect(204);
+        checkNames(first, second);
+    }
+
+    private static void checkNames(Client first, Client second) {
+        first.createTopic("work", "named", 1, "replicated");
+        WorkGroup one = WorkGroup.create(first, Client.topic("work", "named"), "");
+        int offset = 0;
+        for (WorkGroup through : new WorkGroup[] {one, one.as(second)}) {
+            through.fillWith("replace=a&task=t", 2);
+            through.user().get(one.path() + "/jobs/0/" + offset).has("/gave_way_to", offset + 1);
+            through.user().get(one.path() + "/jobs?state=skipped").has("/jobs/0/skip_reason", "gave_way");
+            through.post("/jobs/cancel-waiting", "{'name': 'a', 'task': 't'}").has("/count", 1);
+            through.claim("").expect(204);
+            offset += 2;
+        }
     }
 
     private static double lag(Client first, Client second, String name) {

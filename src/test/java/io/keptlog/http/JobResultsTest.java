@@ -47,6 +47,21 @@ class JobResultsTest {
     }
 
     @Test
+    void cancellingANameReachesEveryPartitionAndRefusesABadName() {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(2), "")
+                .fillWith("unique=a&partition_id=0", 2)
+                .fillWith("unique=a&partition_id=1&deliver_after=1h", 1);
+        for (String body : List.of("{}", "{'name': ''}", "{'name': '" + "x".repeat(256) + "'}")) {
+            group.post("/jobs/cancel-waiting", body).expect(400).has("/field", "name");
+        }
+        group.post("/jobs/cancel-waiting", "{'name': 'a', 'state': 'dead'}").expect(400);
+
+        group.post("/jobs/cancel-waiting", "{'name': 'a'}").has("/count", 2);
+        group.claim("").expect(204);
+        assertThat(group.get().has("/balance/skipped", 3).at("/attention")).isEmpty();
+    }
+
+    @Test
     void onlyTheClaimOfALastJobTellsOfABatch() {
         WorkGroup group = group("before").fillBatch("a", "b", "last");
         Reply others = group.claim("max_messages=9");

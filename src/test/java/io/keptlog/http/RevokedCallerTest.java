@@ -125,6 +125,7 @@ class RevokedCallerTest {
             new Route("lookUpJobs", "the jobs' ends", RevokedCallerTest::awaitsEnds),
             new Route("lookUpJobs", "the group", t -> t.manyJobsAwaitGroup("/jobs/lookup")),
             new Route("cancelJobs", "the group", t -> t.manyJobsAwaitGroup("/jobs/cancel")),
+            new Route("cancelWaitingJobs", "the group", RevokedCallerTest::cancelNameAwaitsGroup),
             new Route("pollMessages", "a stream", t -> t.streams(t.topic + "/messages")),
             new Route("readEvents", "a stream", t -> t.streams(t.topic + "/events")),
             new Route("readByLink", "a stream", t -> t.streams(t.readLink())),
@@ -382,6 +383,14 @@ class RevokedCallerTest {
         group.fill("secret");
         revokedDuringCall(ReadEventsHandler.class, "events", () -> user.get(topic + "/events/0/0"))
                 .expect(refusal(403));
+    }
+
+    private void cancelNameAwaitsGroup() {
+        group.fillWith("unique=a", 1);
+        revokedDuringCall(
+                        JobLookup.class, "router", () -> group.as(user).post("/jobs/cancel-waiting", "{'name': 'a'}"))
+                .expect(refusal(403));
+        group.claim("").expect(200);
     }
 
     private void cancelAwaitsGroup() {

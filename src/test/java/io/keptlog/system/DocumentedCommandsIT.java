@@ -112,6 +112,11 @@ class DocumentedCommandsIT {
     }
 
     @Test
+    void manySendsOfANameGiveOneRun() throws Exception {
+        assertThat(seen("docs/unique-jobs.md")).contains("[{\"version\":3}]", "{\"count\":1}");
+    }
+
+    @Test
     void aLastJobComesAfterItsBatchAndReadsItsResults() throws Exception {
         assertThat(seen("docs/batches.md")).contains("[\"Dear\",\"Anna\"]");
     }

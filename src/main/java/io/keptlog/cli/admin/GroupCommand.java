@@ -27,7 +27,7 @@ import tools.jackson.databind.node.ObjectNode;
         description = "Manages consumer groups, and shows their lag and what holds them up.",
         footer = ServerCommand.EXIT_CODES,
         synopsisSubcommandLabel =
-                "(list | show | create | update | pause | resume | reset | jobs | retry | skip | clear-lost | delete)",
+                "(list | show | create | update | pause | resume | reset | jobs | retry | skip | cancel | clear-lost | delete)",
         subcommands = {
             GroupCommand.ListAll.class,
             GroupCommand.Show.class,
@@ -39,6 +39,7 @@ import tools.jackson.databind.node.ObjectNode;
             JobCommands.Jobs.class,
             JobCommands.RetryJobs.class,
             JobCommands.SkipJobs.class,
+            GroupCommand.Cancel.class,
             GroupCommand.ClearLost.class,
             GroupCommand.Delete.class
         })
@@ -257,6 +258,36 @@ public final class GroupCommand {
             } else {
                 output.printDone("reset", group, "Reset " + title() + " to " + to + ".");
             }
+        }
+    }
+
+    @Command(
+            name = "cancel",
+            description =
+                    "Cancels the waiting jobs that were sent with a name, by --unique or --replace. Running jobs and dead letters stay.",
+            footer = "Example: keptlog group cancel wiki changes indexer --task reindex --name doc-7")
+    static final class Cancel extends Subcommand {
+        @Option(names = "--name", required = true, paramLabel = "NAME", description = "The name of the jobs.")
+        private String name = "";
+
+        @Option(
+                names = "--task",
+                paramLabel = "TASK",
+                description = "The whole name of their task. Without it, only jobs that have no task are cancelled.")
+        private @Nullable String task;
+
+        @Override
+        protected void run(ServerClient client) throws IOException, InterruptedException {
+            JsonNode cancelled = change(
+                    client,
+                    "POST",
+                    "/jobs/cancel-waiting",
+                    task == null ? Map.of("name", name) : Map.of("name", name, "task", task));
+            long count = cancelled.path("count").asLong();
+            output.print(
+                    cancelled,
+                    "Cancelled " + Output.count(count, "waiting job") + "."
+                            + (count == 0 && task == null ? " If the jobs have a task, add --task." : ""));
         }
     }
 

@@ -97,6 +97,18 @@ final class JobText {
                 : "It waits for its batch.";
     }
 
+    private static String skipped(JsonNode job, String when) {
+        return switch (job.path("skip_reason").asString("")) {
+            case "gave_way" ->
+                job.has("gave_way_to")
+                        ? "It gave way to the job " + job.path("partition_id") + "/" + job.path("gave_way_to")
+                                + ", which has the same name."
+                        : "It gave way to another job of the same name.";
+            case "expired" -> "It expired before it began.";
+            default -> "It was skipped or cancelled" + when;
+        };
+    }
+
     private static String state(JsonNode job) {
         String name = job.path("state").asString();
         String worker = job.has("user") ? "A worker of the user " + safe(job.path("user")) : "A worker";
@@ -112,7 +124,7 @@ final class JobText {
                 })
                 .orElseGet(() -> switch (JobEnd.parse(name).orElse(JobEnd.FINISHED)) {
                     case DONE -> worker + " acknowledged it" + when;
-                    case SKIPPED -> "It was skipped or cancelled" + when;
+                    case SKIPPED -> skipped(job, when);
                     case DISCARDED -> "It was purged, or deleted in its dead letter queue" + when;
                     case HANDED_OVER -> "It was handed over to another queue" + when;
                     case LOST -> "The group has lost it, usually because its message was deleted or damaged first.";

@@ -281,6 +281,17 @@ class ConsoleSupportIT extends ConsoleFixture {
     }
 
     @Test
+    void aJobThatGaveWayLinksToTheJobThatStayed() {
+        WorkGroup group = WorkGroup.create(client, topicWith("names", 0), "").fillWith("replace=a&partition_id=0", 2);
+        logIn();
+
+        browser.page(boardOf(group));
+        search("0:0");
+        browser.awaitText(".way", "gave way to another job of the same name");
+        browser.awaitText(".way a", "job 0:1");
+    }
+
+    @Test
     void aLastJobsPageCountsItsBatch() {
         WorkGroup group = WorkGroup.create(client, topicWith("batch", 0), "").fillBatch("a", "b", "c", "last");
         group.rejectNext();

@@ -56,6 +56,14 @@ public record WorkGroup(Client user, String topic, String name) {
         return this;
     }
 
+    /** Sends so many events with these parameters, such as {@code unique=a}, each in a request of its own. */
+    public WorkGroup fillWith(String query, int count) {
+        for (int i = 0; i < count; i++) {
+            user.send("POST", topic + "/events?" + query, "job " + i).expect(201);
+        }
+        return this;
+    }
+
     public Reply claim(String query, String... headers) {
         return user.send("POST", path() + "/claims" + (query.isEmpty() ? "" : "?" + query), "", headers);
     }

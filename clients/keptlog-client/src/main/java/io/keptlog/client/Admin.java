@@ -255,6 +255,21 @@ public final class Admin {
         return new JobReport(cancelled, job.topic(), job.group(), job.event());
     }
 
+    /**
+     * Cancels the jobs that were sent with this task and with this {@linkplain Message#withUnique unique} or
+     * {@linkplain Message#withReplace replacing} name. Running jobs and dead letters stay as they are.
+     *
+     * @param task null for the jobs that have none
+     * @return how many there were; fewer if a reply was lost
+     */
+    public long cancelWaitingJobs(String stream, String topic, String group, @Nullable String task, String name) {
+        String path = ClientContext.groupPath(stream, topic, group) + "/jobs/cancel-waiting";
+        Map<String, String> body = task == null ? Map.of("name", name) : Map.of("name", name, "task", task);
+        return call(isRetry -> context.send(request("POST", path, body)).json())
+                .path("count")
+                .asLong();
+    }
+
     private static JobCalls.Place place(String stream, JobReport job) {
         Event event = job.event();
         return place(

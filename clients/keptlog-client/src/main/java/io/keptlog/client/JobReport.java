@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import java.util.OptionalLong;
 import io.keptlog.client.internal.JsonText;
 import java.time.Instant;
 import java.util.List;
@@ -165,6 +166,18 @@ public final class JobReport {
     /** Whether the job is done, and may have had a result that has expired or was dropped. */
     public boolean isResultGone() {
         return json.path("result_gone").asBoolean(false);
+    }
+
+    /** Why the server itself has skipped the job, which is {@code gave_way} or {@code expired}. It is null for any other job. */
+    public @Nullable String skipReason() {
+        return json.path("skip_reason").stringValue(null);
+    }
+
+    /** The offset of the job of the same name and partition to which this job gave way, while the server knows it. */
+    public OptionalLong gaveWayTo() {
+        return json.has("gave_way_to")
+                ? OptionalLong.of(json.path("gave_way_to").asLong())
+                : OptionalLong.empty();
     }
 
     /** How the other jobs of a last job's batch stand. It is null for other jobs, in lists, and once the group has forgotten their ends. */
