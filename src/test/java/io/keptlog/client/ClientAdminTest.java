@@ -111,7 +111,8 @@ class ClientAdminTest extends ClientFixture {
     void aJobSaysThatItGaveWayAndItsNameCanBeCancelled() {
         Admin jobs = direct.admin();
         jobs.createGroup(stream, TOPIC, "named", Map.of("lease", "1h"));
-        store(List.of(Message.text("first").withUnique("a"), Message.text("second").withUnique("a")));
+        store(List.of(
+                Message.text("first").withUnique("a"), Message.text("second").withUnique("a")));
         JobReport second = jobs.job(stream, TOPIC, "named", 0, 1);
 
         assertThat(second.skipReason()).isEqualTo("gave_way");

@@ -387,8 +387,7 @@ class RevokedCallerTest {
 
     private void cancelNameAwaitsGroup() {
         group.fillWith("unique=a", 1);
-        revokedDuringCall(
-                        JobLookup.class, "router", () -> group.as(user).post("/jobs/cancel-waiting", "{'name': 'a'}"))
+        revokedDuringCall(JobLookup.class, "router", () -> group.as(user).post("/jobs/cancel-waiting", "{'name': 'a'}"))
                 .expect(refusal(403));
         group.claim("").expect(200);
     }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
-import java.util.OptionalLong;
 import io.keptlog.client.internal.JsonText;
 import java.time.Instant;
 import java.util.List;
 import java.util.OptionalInt;
+import java.util.OptionalLong;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
