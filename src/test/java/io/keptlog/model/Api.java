@@ -28,7 +28,8 @@ final class Api {
     private static final AwsV4HttpSigner SIGNER = AwsV4HttpSigner.create();
     private static final int ATTEMPTS_MAX = 8;
     /** Without chains, whose bodies are no text. */
-    private static final Pattern SHAREABLE = Pattern.compile("(?!.*split=batches).*/(events|claims(/.*)?)(\\?.*)?");
+    private static final Pattern SHAREABLE =
+            Pattern.compile("(?!.*split=batches).*/(events|work|claims(/.*)?)(\\?.*)?");
 
     private final Model model;
     private String login = Client.basic(Client.USERNAME, Client.PASSWORD);

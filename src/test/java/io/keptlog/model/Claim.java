@@ -24,7 +24,11 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
             Delivery.missed(group, reply);
             return null;
         }
-        JsonNode json = reply.json();
+        return received(group, reply.json(), begun);
+    }
+
+    /** Checks a claim that the server has granted to a request that was sent at this time. */
+    static Claim received(Group group, JsonNode json, long begun) {
         List<JsonNode> events = json.path("events").valueStream().toList();
         var claim = new Claim(
                 group,
@@ -68,22 +72,26 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
         if (!Api.isDone(reply) && !Api.isInDoubt(reply)) {
             return;
         }
+        for (int i = 0; i < some.size(); i++) {
+            noteAcknowledgement(some.get(i), results.get(i), begun, reply);
+        }
+    }
+
+    /** @param reply is a success or in doubt */
+    void noteAcknowledgement(Job job, @Nullable String result, long begun, Reply reply) {
+        Model model = group.topic.model;
         boolean warned = reply.header("Keptlog-Warning").contains("result_not_kept");
         Rule.RESULT_IS_THE_JOBS_OWN.require(
                 !warned || model.isTroubled() || model.diskWasShort,
-                "a healthy server has dropped the results of %s",
-                some);
-        for (int i = 0; i < some.size(); i++) {
-            some.get(i)
-                    .results
-                    .acknowledged(
-                            this,
-                            results.get(i),
-                            begun,
-                            Api.isDone(reply),
-                            warned || (Api.isInDoubt(reply) && model.fenced));
-            acknowledged(some.get(i), Api.isDone(reply));
-        }
+                "a healthy server has dropped the result of %s",
+                job);
+        job.results.acknowledged(
+                this, result, begun, Api.isDone(reply), warned || (Api.isInDoubt(reply) && model.fenced));
+        acknowledged(job, Api.isDone(reply));
+    }
+
+    String id() {
+        return path.substring(path.lastIndexOf('/') + 1);
     }
 
     /** Pairs the first offsets of the claim with these JSON texts, and leaves out those that are null. */

@@ -37,6 +37,8 @@ enum Operation {
     ANSWER_LATER(2, 3, Workers::answerLater, "extendClaim"),
     SUCCEED(2, 4, Workers::succeed, "acknowledgeClaim", "DeleteMessage", "DeleteMessageBatch"),
     FAIL(1, 4, Workers::fail, "releaseClaim", "ChangeMessageVisibility", "ChangeMessageVisibilityBatch"),
+    REPORT(2, 4, WorkCalls::report, "reportAndClaim"),
+    LOSE_REPLY(4, 1, WorkCalls::loseReply),
     EXHAUST(2, 3, Workers::exhaust),
     HANG_UP(4, 2, Workers::hangUp),
 

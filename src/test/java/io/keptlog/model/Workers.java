@@ -35,7 +35,7 @@ final class Workers {
         }
     }
 
-    private static Stream<Group> busyGroups(Model model) {
+    static Stream<Group> busyGroups(Model model) {
         return model.groups().filter(group -> !group.jobs().allMatch(Job::isFinished));
     }
 
@@ -69,9 +69,13 @@ final class Workers {
     /** The server crashes in the middle of the acknowledgement, or soon after it. */
     static void succeedInACrash(Model model, Dice dice) {
         Delivery delivery = next(model, dice).orElseThrow(Dice.NoChoice::new);
-        model.node().crashAfter(dice.below(4), dice.oneIn(2) ? Server.Ending.KILL : Server.Ending.POWER_CUT);
+        crashSoon(model, dice);
         delivery.acknowledge();
         Results.check(delivery.group());
+    }
+
+    static void crashSoon(Model model, Dice dice) {
+        model.node().crashAfter(dice.below(4), dice.oneIn(2) ? Server.Ending.KILL : Server.Ending.POWER_CUT);
     }
 
     static void hangUp(Model model, Dice dice) {
