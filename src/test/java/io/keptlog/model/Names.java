@@ -43,39 +43,48 @@ final class Names {
         Topic topic = dice.pick(model.topics());
         for (int requests = 1 + dice.below(3); requests > 0; requests--) {
             String task = task(dice);
-            String key = dice.oneIn(4) ? "c" : null;
-            // Keys may lead to different partitions, and a receipt for several of them would not tell the offsets.
+            // A request has one key, because a receipt for several partitions would not tell the offsets.
             String text = text(dice);
+            String key = dice.oneIn(4) ? "c" : text;
             var messages = new ArrayList<Message>();
-            var events = new ArrayList<Map<String, String>>();
             for (int left = 1 + dice.below(2); left > 0; left--) {
-                int delay = Sends.delaySeconds(model, dice);
-                Message message = Sends.create(topic, Objects.requireNonNullElse(key, text), delay, false);
+                Message message = Sends.create(topic, key, Sends.delaySeconds(model, dice), false);
                 message.task = task;
                 message.jobName = new Name(text, dice.oneIn(2));
-                var event = new TreeMap<>(
-                        Map.of("text", message.payload, message.jobName.replaces ? "replace" : "unique", text));
-                if (delay > 0) {
-                    event.put("deliver_after", delay + "s");
-                }
-                model.expiries.give(List.of(message), dice);
-                Expiries.addTo(event, message);
                 messages.add(message);
-                events.add(event);
             }
-            boolean persisted = dice.oneIn(3);
-            var headers = new ArrayList<>(List.of("Content-Type", "application/vnd.keptlog.events+json"));
-            headers.addAll(persisted ? List.of("Keptlog-Durability", "persisted") : List.of());
-            String query = (task == null ? "" : "&task=" + task) + (key == null ? "" : "&key=" + key);
-            Reply reply = model.api
-                    .http(
-                            "POST",
-                            topic.path + "/events" + query.replaceFirst("&", "?"),
-                            Map.of("events", events),
-                            headers.toArray(String[]::new))
-                    .once();
-            Sends.record(messages, reply, persisted);
+            send(messages, dice.oneIn(3));
         }
+    }
+
+    static void send(List<Message> messages, boolean persisted) {
+        Topic topic = messages.getFirst().topic;
+        var headers = new ArrayList<>(List.of("Content-Type", "application/vnd.keptlog.events+json"));
+        headers.addAll(persisted ? List.of("Keptlog-Durability", "persisted") : List.of());
+        Reply reply = topic.model
+                .api
+                .http(
+                        "POST",
+                        topic.path + "/events",
+                        Map.of("events", messages.stream().map(Names::event).toList()),
+                        headers.toArray(String[]::new))
+                .once();
+        Sends.record(messages, reply, persisted);
+    }
+
+    private static Map<String, String> event(Message message) {
+        Name name = message.jobName;
+        var event = new TreeMap<>(Map.of("text", message.payload, name.replaces ? "replace" : "unique", name.text));
+        if (!name.text.equals(message.key)) {
+            event.put("key", message.key);
+        }
+        if (message.task != null) {
+            event.put("task", message.task);
+        }
+        if (message.dueMillis > 0) {
+            event.put("deliver_after", Math.ceilDiv(message.dueMillis - message.sentMillis, 1_000) + "s");
+        }
+        return event;
     }
 
     private static String text(Dice dice) {
