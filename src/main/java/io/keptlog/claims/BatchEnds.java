@@ -3,10 +3,12 @@ package io.keptlog.claims;
 
 import io.keptlog.domain.claims.BatchCounts;
 import io.keptlog.domain.claims.JobEnd;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -42,14 +44,27 @@ final class BatchEnds {
         return Batch.of(ends);
     }
 
-    /** Notes this end for the unfinished jobs among the offsets. Call it before they leave the window. */
+    /** Returns the unfinished jobs among these offsets that have a last job, unless that job is among them too. */
+    OffsetRanges awaitedAmong(OffsetRanges offsets) {
+        return OffsetRanges.of(Arrays.stream(window.holds.lastJobsOf(offsets))
+                .filter(last -> !offsets.contains(last))
+                .flatMap(last -> LongStream.range(
+                        Objects.requireNonNull(window.get(last)).batchOffset(), last))
+                .filter(offset -> offsets.contains(offset) && window.get(offset) != null)
+                .toArray());
+    }
+
+    /**
+     * Notes this end for a result of {@link #awaitedAmong}. It must not ask whether those jobs are in the window, because
+     * a replay begins behind the jobs that its first record has finished.
+     */
     void note(OffsetRanges offsets, JobEnd end) {
         for (long lastOffset : window.holds.lastJobsOf(offsets)) {
             Job last = Objects.requireNonNull(window.get(lastOffset));
             long first = last.batchOffset();
             byte[] ends = Objects.requireNonNull(last.batch).ends();
             for (int i = 0; i < ends.length; i++) {
-                if (offsets.contains(first + i) && window.get(first + i) != null) {
+                if (offsets.contains(first + i)) {
                     ends[i] = (byte) end.stored();
                 }
             }
@@ -67,7 +82,7 @@ final class BatchEnds {
     void restore(Map<Long, Batch> saved) {
         saved.forEach((offset, batch) -> {
             window.update(offset, job -> job.batch = batch);
-            note(OffsetRanges.range(offset - batch.total, offset), JobEnd.DONE);
+            note(awaitedAmong(OffsetRanges.range(offset - batch.total, offset)), JobEnd.DONE);
         });
     }
 

@@ -216,7 +216,7 @@ sealed interface Change {
      */
     record Holds(OffsetRanges held, OffsetRanges freed, long wallMillis) implements Derived {}
 
-    /** The last jobs note this end for the unfinished jobs of their batches among these offsets. Their {@link Finished} follows. */
+    /** The last jobs note this end for these jobs of their batches, whose {@link Finished} follows. */
     record EndsInBatches(OffsetRanges offsets, JobEnd end) implements Change {}
 
     /** These running jobs are cancelled. Each ends as skipped when it stops running, unless its worker finishes it. */

@@ -125,7 +125,8 @@ final class ClaimState {
             if (window.startOffset() <= record.offset()) {
                 // No change has ended these jobs, so the records that said how they ended are missing.
                 state.history.forgetBefore(record.offset() + 1);
-                state.batches.note(OffsetRanges.range(0, record.offset() + 1), JobEnd.FINISHED);
+                state.batches.note(
+                        state.batches.awaitedAmong(OffsetRanges.range(0, record.offset() + 1)), JobEnd.FINISHED);
                 window.finish(0, record.offset() + 1, JobCategory.IN_PARTITION);
             }
             window.extendTo(record.end());

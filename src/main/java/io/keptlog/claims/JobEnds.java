@@ -110,8 +110,11 @@ final class JobEnds {
         } else if (cause.inHistory != null) {
             history.record(offsets, cause.inHistory, worker);
         }
-        if (cause.inHistory != null && cause != Cause.DONE && window.holds.lastJobsOf(offsets).length > 0) {
-            changes.make(new Change.EndsInBatches(offsets, cause.inHistory));
+        if (cause.inHistory != null && cause != Cause.DONE) {
+            OffsetRanges awaited = state.batches.awaitedAmong(offsets);
+            if (!awaited.isEmpty()) {
+                changes.make(new Change.EndsInBatches(awaited, cause.inHistory));
+            }
         }
         long before = window.knownOffsets() - window.count(JobCategory.ALL);
         changes.make(new Change.Finished(offsets));

@@ -79,6 +79,14 @@ class BatchesTest {
     }
 
     @Test
+    void aReplayKnowsTheEndsInTheGroupsVeryFirstRecord() {
+        node.produceBatch("a", "b", "c");
+        skip(LongStream.of(0, 1));
+        node.kill();
+        assertThat(batches(node.claim(9))).containsExactly(new BatchCounts(0, 2, 2, 0));
+    }
+
+    @Test
     void aWaitingLastJobHasNoPlaceInItsKeysOrderAndAFreeOneKeepsIts() {
         node.produceBatch("a", "k");
         node.produce("k");
