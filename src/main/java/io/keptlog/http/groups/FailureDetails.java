@@ -7,6 +7,7 @@ import io.keptlog.http.headers.Warning;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.workers.Failure;
 import io.keptlog.service.workers.FailureService;
+import io.keptlog.service.workers.FailureService.Report;
 import io.keptlog.service.workers.WorkerRegistry;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
@@ -52,19 +53,18 @@ class FailureDetails {
                 response);
     }
 
-    record Report(String claimId, List<Long> offsets, String reason, String detail) {}
-
     void keep(GroupName group, List<Report> reports, HttpServletResponse response) {
+        if (reports.isEmpty()) {
+            return;
+        }
         try {
-            for (Report one : reports) {
-                String kept = Failure.shortened(one.detail);
-                failures.add(group, one.claimId, Longs.toArray(one.offsets), one.reason, kept);
-                if (!kept.equals(one.detail)) {
-                    Warning.DETAIL_CUT.add(
-                            response,
-                            "Only the beginning and the end of 'detail' are kept, " + Failure.DETAIL_MAX_BYTES
-                                    + " bytes in all.");
-                }
+            failures.add(group, reports);
+            if (reports.stream()
+                    .anyMatch(one -> !Failure.shortened(one.detail()).equals(one.detail()))) {
+                Warning.DETAIL_CUT.add(
+                        response,
+                        "Only the beginning and the end of 'detail' are kept, " + Failure.DETAIL_MAX_BYTES
+                                + " bytes in all.");
             }
         } catch (IOException | KeptlogException e) {
             LOG.debug("The detail of a failure was not kept.", e);

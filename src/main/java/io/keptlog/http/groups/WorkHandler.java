@@ -30,6 +30,7 @@ import io.keptlog.service.groups.WorkService.Effect;
 import io.keptlog.service.groups.WorkService.Refusal;
 import io.keptlog.service.groups.WorkService.Slots;
 import io.keptlog.service.groups.WorkService.Verdict;
+import io.keptlog.service.workers.FailureService;
 import io.keptlog.service.workers.WorkerRegistry;
 import io.keptlog.service.workers.WorkerService;
 import jakarta.servlet.http.HttpServletRequest;
@@ -194,7 +195,7 @@ class WorkHandler {
 
         /** Keeps the details of the jobs that this call has released, so a repeated call adds none. */
         private void keepDetails(List<Effect> effects, WorkBody body) {
-            var failures = new ArrayList<FailureDetails.Report>();
+            var failures = new ArrayList<FailureService.Report>();
             for (Effect one : effects) {
                 var alike = new LinkedHashMap<WorkBody.Detail, List<Long>>();
                 for (long offset : one.effect().released()) {
@@ -205,7 +206,7 @@ class WorkHandler {
                     }
                 }
                 alike.forEach((detail, offsets) -> failures.add(
-                        new FailureDetails.Report(one.claimId(), offsets, detail.reason(), detail.text())));
+                        new FailureService.Report(one.claimId(), offsets, detail.reason(), detail.text())));
             }
             details.keep(group, failures, response);
         }

@@ -3,6 +3,7 @@ package io.keptlog.service.workers;
 
 import io.keptlog.domain.Deadline;
 import io.keptlog.storage.ScratchFiles;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -35,6 +36,8 @@ public final class DetailFiles {
     private static final int FRAME_BYTES = 2 * Integer.BYTES;
 
     private static final int FILE_MAX_BYTES = 64 << 10;
+    /** A write goes into one file, so larger ones would leave the files half empty. */
+    private static final int WRITE_MAX_BYTES = FILE_MAX_BYTES / 4;
     /** A file takes at least a block, so this also limits their number. */
     private static final int FILE_MIN_BYTES = 4 << 10;
 
@@ -77,11 +80,29 @@ public final class DetailFiles {
 
     /** @param groupName a part of a file's name */
     void add(String groupName, long timeMillis, byte[] body) throws IOException {
-        byte[] record = ByteBuffer.allocate(FRAME_BYTES + body.length)
-                .putInt(body.length)
-                .putInt(checksum(ByteBuffer.wrap(body)))
-                .put(body)
-                .array();
+        addAll(groupName, timeMillis, List.of(body));
+    }
+
+    /** Adds records with few writes, because opening a file costs more than writing a record. */
+    void addAll(String groupName, long timeMillis, List<byte[]> bodies) throws IOException {
+        var records = new ByteArrayOutputStream();
+        for (byte[] body : bodies) {
+            if (records.size() > 0 && records.size() + FRAME_BYTES + body.length > WRITE_MAX_BYTES) {
+                append(groupName, timeMillis, records.toByteArray());
+                records.reset();
+            }
+            records.writeBytes(ByteBuffer.allocate(FRAME_BYTES)
+                    .putInt(body.length)
+                    .putInt(checksum(ByteBuffer.wrap(body)))
+                    .array());
+            records.writeBytes(body);
+        }
+        if (records.size() > 0) {
+            append(groupName, timeMillis, records.toByteArray());
+        }
+    }
+
+    private void append(String groupName, long timeMillis, byte[] records) throws IOException {
         lockAndLoad();
         try {
             Group group = groups.computeIfAbsent(groupName, Group::new);
@@ -89,14 +110,14 @@ public final class DetailFiles {
             long number = last == null ? timeMillis : Math.max(timeMillis, last.getKey() + 1);
             boolean continues = last != null
                     && group.mayAppend
-                    && last.getValue() + record.length <= FILE_MAX_BYTES
+                    && last.getValue() + records.length <= FILE_MAX_BYTES
                     && number - last.getKey() < Duration.ofDays(1).toMillis();
             if (last != null && continues) {
                 number = last.getKey();
             }
             group.mayAppend = false;
             try {
-                files.append(group.file(number), record);
+                files.append(group.file(number), records);
             } catch (IOException e) {
                 // Otherwise each attempt on a full disk would count as a file, and push out what is kept.
                 if (!continues) {
@@ -106,7 +127,7 @@ public final class DetailFiles {
                 throw e;
             }
             group.mayAppend = true;
-            resize(group, number, group.sizes.getOrDefault(number, 0L) + record.length);
+            resize(group, number, group.sizes.getOrDefault(number, 0L) + records.length);
             makeRoom(group);
         } finally {
             lock.unlock();

@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.zip.Deflater;
 import java.util.zip.DeflaterOutputStream;
 import java.util.zip.InflaterInputStream;
 
@@ -22,9 +23,12 @@ final class FailureCodec {
 
     private FailureCodec() {}
 
-    static byte[] encode(int partitionId, long incarnation, long[] offsets, Failure failure) throws IOException {
+    /** @param deflater can serve many records, because making one costs more than compressing a stack trace */
+    static byte[] encode(int partitionId, long incarnation, long[] offsets, Failure failure, Deflater deflater)
+            throws IOException {
         var deflated = new ByteArrayOutputStream();
-        try (var out = new DeflaterOutputStream(deflated)) {
+        deflater.reset();
+        try (var out = new DeflaterOutputStream(deflated, deflater)) {
             out.write(failure.detail().getBytes(UTF_8));
         }
         byte[] reason = failure.reason().getBytes(UTF_8);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.workers;
 
+import com.google.common.primitives.Longs;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
@@ -18,6 +19,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import java.util.zip.Deflater;
 
 /** Keeps the details that workers give with their failures. In a cluster, each broker keeps those that it was given. Thread-safe. */
 public final class FailureService {
@@ -67,19 +69,23 @@ public final class FailureService {
         queryForMany = brokers.register("failures-of-jobs", Jobs.class, OfJobs.class, jobs -> findHere(log, jobs));
     }
 
-    /**
-     * Call it after the release has succeeded.
-     *
-     * @param detail at most {@link Failure#DETAIL_MAX_BYTES}
-     */
-    public void add(GroupName name, String claimId, long[] offsets, String reason, String detail) throws IOException {
+    /** Has what a worker has said about the failure of some jobs of one claim. */
+    public record Report(String claimId, List<Long> offsets, String reason, String detail) {}
+
+    /** Call it after the release has succeeded. A long detail is {@link Failure#shortened shortened}. */
+    public void add(GroupName name, List<Report> reports) throws IOException {
         NamedGroup group = NamedGroup.find(catalog.state(), name);
-        ClaimId claim = ClaimId.parse(claimId, group.id());
-        var failure = new Failure(clock.millis(), reason, detail);
-        log.add(
-                group.fileName(),
-                failure.timeMillis(),
-                FailureCodec.encode(claim.partitionId(), claim.incarnation(), offsets, failure));
+        long nowMillis = clock.millis();
+        var records = new ArrayList<byte[]>();
+        try (var deflater = new Deflater(Deflater.BEST_SPEED)) {
+            for (Report one : reports) {
+                ClaimId claim = ClaimId.parse(one.claimId, group.id());
+                var failure = new Failure(nowMillis, one.reason, Failure.shortened(one.detail));
+                records.add(FailureCodec.encode(
+                        claim.partitionId(), claim.incarnation(), Longs.toArray(one.offsets), failure, deflater));
+            }
+        }
+        log.addAll(group.fileName(), nowMillis, records);
     }
 
     /** @param partitionId unsigned 32-bit number */

@@ -11,10 +11,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import java.util.Random;
+import java.util.zip.Deflater;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -32,7 +34,30 @@ class DetailFilesTest {
     }
 
     private static void add(DetailFiles log, String group, long offset, long time, String detail) throws IOException {
-        log.add(group, time, FailureCodec.encode(0, 1, new long[] {offset}, new Failure(time, "why", detail)));
+        log.add(group, time, encode(offset, time, detail));
+    }
+
+    private static byte[] encode(long offset, long time, String detail) throws IOException {
+        try (var deflater = new Deflater()) {
+            return FailureCodec.encode(0, 1, new long[] {offset}, new Failure(time, "why", detail), deflater);
+        }
+    }
+
+    @Test
+    void manyRecordsThatAreAddedTogetherSpanSeveralFilesAndCanAllBeFound() throws IOException {
+        ScratchFiles files = ScratchFiles.inMemory();
+        var log = new DetailFiles(files, 1 << 20);
+        var records = new ArrayList<byte[]>();
+        for (int offset = 0; offset < 2_000; offset++) {
+            records.add(encode(offset, 1, "line " + offset));
+        }
+
+        log.addAll("group", 1, records);
+
+        assertThat(files.sizes().values()).hasSizeGreaterThan(1).allMatch(size -> size <= 64 << 10);
+        for (int offset = 0; offset < 2_000; offset += 37) {
+            assertThat(details(log, "group", offset)).containsExactly("line " + offset);
+        }
     }
 
     private static List<String> details(DetailFiles log, String group, long offset) throws IOException {
