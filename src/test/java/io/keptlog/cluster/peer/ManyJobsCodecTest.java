@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.peer;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.cluster.peer.proto.Partition;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Decided;
+import io.keptlog.domain.claims.JobEnd;
+import io.keptlog.domain.claims.JobResult;
+import io.keptlog.domain.claims.JobStatus;
+import io.keptlog.domain.claims.JobStatuses;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** The calls about many jobs, and their replies, on their way between brokers. */
+class ManyJobsCodecTest {
+    private static <R> void assertArrives(ClaimCall<R> call, R reply) {
+        assertThat(ClaimCodec.call(ClaimCodec.request(Partition.getDefaultInstance(), 1, call)))
+                .usingRecursiveComparison()
+                .isEqualTo(call);
+        assertThat(ClaimCodec.reply(ClaimCodec.reply(reply), call))
+                .usingRecursiveComparison()
+                .isEqualTo(reply);
+    }
+
+    @Test
+    void theyArriveAsTheyWereSent() {
+        long[] offsets = {3, 1L << 40};
+        var done = new JobStatus(null, JobEnd.DONE, false, 5, new JobResult(7, new byte[] {'1'}), null, null, null);
+
+        assertArrives(new ClaimCall.AwaitEnds(offsets, 500, -9), offsets);
+        assertArrives(new ClaimCall.CancelJobs(offsets), new Decided(2, 4L, null, offsets));
+        assertArrives(
+                new ClaimCall.FindJobs(List.of(new ClaimCall.FindJob(3, null, true))),
+                new JobStatuses(List.of(done, JobStatus.NO_JOB)));
+    }
+}
