@@ -97,7 +97,7 @@ export function payloadOf({ data, text }: WireEvent): unknown {
 }
 
 /** An event's id in the form of a UUID, which is the id of its job. */
-export function uuidOf(event: WireEvent): string {
+export function uuidOf(event: Pick<WireEvent, "id">): string {
   const hex = BigInt(event.id).toString(16).padStart(32, "0");
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20)}`;
 }

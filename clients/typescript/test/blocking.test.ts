@@ -67,6 +67,16 @@ test("while a handler blocks, its claim's finished jobs are acknowledged and the
   unblock();
 });
 
+test("a job that ends just before its neighbour blocks is acknowledged meanwhile", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue();
+  const { input, unblock } = blocker(f);
+  const [job] = [await queue.send("end together"), await queue.send("end together", input)];
+  await Program.start(f, "worker").printed(/blocking/);
+  assert.equal(await job.result({ timeout: "20s" }), "finished");
+  unblock();
+});
+
 test("a job that arrives for a free slot of a blocked worker goes back uncounted", async (t) => {
   const f = new Fixture(t);
   const queue = f.queue({ lease: "1h" });

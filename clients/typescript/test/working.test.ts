@@ -270,6 +270,19 @@ test("in a FIFO queue, the jobs of a key run one at a time and in order, also wh
   assert.deepEqual(log, { a: expected, b: expected, c: expected });
 });
 
+test("short and long results of one key reach the server whole and in order", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue({}, "jobs.fifo");
+  // The results lie on both sides of the length up to which they travel between the threads in shared memory.
+  const textOf = (n: number) => "é".repeat(n % 3 === 0 ? 100 + (n % 50) : n % 5);
+  const task = queue.task("text", ({ n }: { n: number }) => textOf(n));
+  const jobs = await Promise.all(Array.from({ length: 150 }, (_, n) => task.send({ n }, { key: "a" })));
+  await drain(queue);
+  assert.deepEqual(f.warnings, []);
+  const results = await Promise.all(jobs.map((job) => job.result({ timeout: 0 })));
+  results.forEach((result, n) => assert.equal(result, textOf(n)));
+});
+
 test("a worker claims from its queues in their order, and waits on each when it is idle", async (t) => {
   const f = new Fixture(t);
   const proxy = await startProxy(t);

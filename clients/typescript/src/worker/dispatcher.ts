@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 import { RequestFailed } from "../errors.js";
 import type { Transport } from "../http/transport.js";
-import { taskOf, uuidOf, type WireEvent } from "../wire.js";
+import { taskOf, uuidOf } from "../wire.js";
 import { Cells } from "./cells.js";
 import { Delivery, type TaskRules } from "./delivery.js";
 import { type CrashRisk, crashRiskOf, Isolation } from "./isolation.js";
 import { type Leased, Leases } from "./leases.js";
 import type { FromKeeper, Interruption, Jobs, KeeperSettings, PoolSettings } from "./messages.js";
+import { Outbox } from "./outbox.js";
 import { failed, type Outcome, putOff, type Release, RETURNED } from "./outcome.js";
 import { HOLD_TIME } from "./prefetch.js";
 import { type Ended, Source } from "./source.js";
@@ -29,6 +30,8 @@ interface HeldQueue {
   readonly pool: Pool;
   readonly source: Source<Job>;
   readonly leases: Leases<Job>;
+  /** How many jobs have ended here. */
+  ended: number;
 }
 
 /** The jobs that came in one reply. */
@@ -39,6 +42,8 @@ interface Arrival {
   readonly jobs: Job[];
   /** By `performance.now()`. */
   readonly time: number;
+  /** How many jobs of the queue had ended before. */
+  readonly endedBefore: number;
   withoutOutcome: number;
   /** Ends after `HOLD_TIME`, or when a job has waited in vain to run alone. */
   timer: NodeJS.Timeout | undefined;
@@ -47,7 +52,9 @@ interface Arrival {
 interface Job extends Ended, Leased {
   readonly number: number;
   readonly arrival: Arrival;
-  readonly event: WireEvent;
+  /** The message's id as a decimal number. */
+  readonly id: string;
+  readonly task: string;
   readonly delivery: Delivery;
   readonly risk: CrashRisk;
   isAdmitted: boolean;
@@ -71,13 +78,14 @@ interface Job extends Ended, Leased {
  * 2. `#receive` leases the jobs of the reply, and gives back those that must not run here now.
  * 3. `#handOver` passes the others to the main thread, whose `Slots` run them.
  * 4. `#checkStarts` soon takes back the jobs that have not started, and counts the time of the others.
- * 5. `#end` queues a job's outcome for the next call, after which `#forget` drops the job.
+ * 5. `#end` gets a job's outcome from the `Outbox` and queues it for the next call, after which `#forget` drops the job.
  */
 export class Dispatcher {
   readonly #settings: KeeperSettings;
   readonly #post: (message: FromKeeper) => void;
   readonly #pools: Pool[];
   readonly #queues: HeldQueue[];
+  readonly #outbox: Outbox;
   readonly #isolation = new Isolation();
   /** The jobs whose outcomes the server does not have yet, by their numbers, oldest first. */
   readonly #jobs = new Map<number, Job>();
@@ -88,17 +96,20 @@ export class Dispatcher {
   #isStalled = false;
   /** The number of the next job at the time when a drain last began to look through all queues. */
   #roundBeganAt = 0;
+  /** Reads the outbox while jobs run, because a main thread that is blocked sends no reminder. */
+  #outboxTimer: NodeJS.Timeout | undefined;
   #isScheduled = false;
   #state: "working" | "stopping" | "stopped" = "working";
 
   constructor(settings: KeeperSettings, transports: readonly Transport[], post: (message: FromKeeper) => void) {
     this.#settings = settings;
     this.#post = post;
+    this.#outbox = new Outbox(settings.outbox);
     const pools = new Map<PoolSettings, Pool>();
     this.#queues = settings.queues.map((own, index) => {
       const pool = pools.get(own.pool) ?? { size: own.pool.concurrency, queues: [], busy: 0, asked: 0 };
       const source = new Source<Job>(own, transports[own.client] as Transport, this.#schedule);
-      const queue = { index, pool, source, leases: new Leases(source.call, source.log, this.#interrupt) };
+      const queue = { index, pool, source, leases: new Leases(source.call, source.log, this.#interrupt), ended: 0 };
       pools.set(own.pool, pool);
       pool.queues.push(queue);
       return queue;
@@ -134,10 +145,14 @@ export class Dispatcher {
 
   #beginCalls(queue: HeldQueue, mayClaim: boolean): void {
     const { pool, source } = queue;
-    // While prefetched jobs wait, the next claim is near, and the outcomes can go with it.
-    while (source.mayCall && (pool.busy <= pool.size || source.isFull)) {
+    while (source.mayCall) {
+      const free = pool.size - pool.busy - pool.asked;
+      const wantsJobs = mayClaim && source.mayHaveJobs && free + source.prefetch.lead > 0;
+      // While prefetched jobs wait, the next claim is near, and the outcomes can go with it.
+      if (!wantsJobs && pool.busy > pool.size && !source.isFull) return;
       const ended = source.takeEnded();
-      const slots = mayClaim && !source.isFull ? Math.max(0, pool.size - pool.busy - pool.asked) : 0;
+      // The server prefetches only for a call that has a slot.
+      const slots = wantsJobs && !source.isFull ? Math.max(1, free) : 0;
       if (ended.length === 0 && slots === 0) return;
       void this.#call(queue, ended, slots);
     }
@@ -148,7 +163,7 @@ export class Dispatcher {
     const { drains } = this.#settings;
     // With several queues, a claim that waits in one would hold the slots that another may need.
     const mayWait = this.#queues.length === 1 && !drains;
-    const prefetch = source.prefetch.count(slots);
+    const prefetch = slots === 0 ? 0 : source.prefetch.count;
     const asked = slots + (source.prefetch.isGranted ? prefetch : 0);
     const wanted = { slots, prefetch, wait: mayWait && ended.length === 0 ? CLAIM_WAIT : 0 };
     pool.asked += asked;
@@ -158,7 +173,8 @@ export class Dispatcher {
     if (work === undefined) await source.repeat(ended);
     for (const job of ended) this.#forget(job);
     if (work !== undefined && work.reply.claims.length > 0) {
-      this.#receive(queue, work);
+      this.#receive(queue, work, slots);
+      if (mayWait && !source.prefetch.hasBacklog) void source.linger();
     } else if (work !== undefined && slots > 0) {
       source.prefetch.reset();
       source.isEmpty = !mayWait;
@@ -167,25 +183,38 @@ export class Dispatcher {
     this.#schedule();
   }
 
-  #receive(queue: HeldQueue, { reply, text }: Work): void {
+  #receive(queue: HeldQueue, { reply, text }: Work, slots: number): void {
     const { source, pool, leases } = queue;
     const count = reply.claims.reduce((sum, { events }) => sum + events.length, 0);
     const memory = new SharedArrayBuffer(count);
     const message = { type: "jobs", queue: queue.index, text, first: this.#nextNumber, memory } as const;
     const [cells, time] = [new Cells(memory), performance.now()];
-    const arrival: Arrival = { queue, message, cells, jobs: [], time, withoutOutcome: count, timer: undefined };
+    const arrival: Arrival = {
+      queue,
+      message,
+      cells,
+      jobs: [],
+      time,
+      endedBefore: queue.ended,
+      withoutOutcome: count,
+      timer: undefined,
+    };
     pool.busy += count;
     source.prefetch.isGranted = reply.claims.some(({ prefetched }) => prefetched);
+    // In an ordered queue, the slots get only one job of each key.
+    source.prefetch.hasBacklog = count >= slots || reply.order !== "none";
     for (const claim of reply.claims) {
       const jobs = claim.events.map((event): Job => {
-        const delivery = new Delivery(reply, claim, event, source.settings, source.tasks.get(taskOf(event)));
+        const task = taskOf(event);
+        const delivery = new Delivery(reply, claim, event, source.settings, source.tasks.get(task));
         return {
           number: this.#nextNumber++,
           claimId: claim.claim_id,
           offset: event.offset,
           isOrdered: claim.prefetched === true && reply.order !== "none",
           arrival,
-          event,
+          id: event.id,
+          task,
           delivery,
           risk: crashRiskOf(claim, delivery),
           isAdmitted: false,
@@ -220,11 +249,11 @@ export class Dispatcher {
 
   /** Lets a job wait until it is the worker's only one, or leaves it to an idle worker. */
   #isolate(job: Job): void {
-    const { arrival, event, delivery } = job;
+    const { arrival, delivery } = job;
     // The calls under way may still bring jobs, which a crash would hit. `#step` waits for them.
     if (this.#isolation.allows(job.risk)) return void (this.#alone = job);
     const [oldest = job] = this.#jobs.values();
-    const name = [arrival.queue.index, event.partition_id, job.offset, delivery.count].join(" ");
+    const name = [arrival.queue.index, job.id, job.offset, delivery.count].join(" ");
     const { wait, delay } = this.#isolation.plan(name, oldest.arrival.time);
     // The hook `onDead` still needs the reason of the last try.
     const reason = (delivery.isSpent && delivery.lastReason) || "waits for an idle worker after an expired lease";
@@ -245,10 +274,12 @@ export class Dispatcher {
     this.#post(arrival.message);
     clearTimeout(arrival.timer);
     arrival.timer = setTimeout(() => this.#checkStarts(arrival), HOLD_TIME);
+    this.#outboxTimer ??= setInterval(() => this.readOutbox(), HOLD_TIME);
   }
 
   /** A job can get up to `HOLD_TIME` more than its time limit, and in return a short one needs no timer. */
   #checkStarts({ jobs }: Arrival): void {
+    this.readOutbox();
     for (const job of jobs) {
       if (job.hasEnded || job.timer !== undefined) continue;
       if (!this.#takeBack(job)) {
@@ -280,7 +311,9 @@ export class Dispatcher {
 
   /** The try has failed, but the job keeps its lease while the handler runs, so that limits and order still hold. */
   #timeIsUp(job: Job): void {
-    const { arrival, delivery, event } = job;
+    this.readOutbox();
+    if (job.hasEnded) return;
+    const { arrival, delivery } = job;
     const reason = `The handler has passed its time limit of ${delivery.task.timeLimit} ms.`;
     job.failure = job.rejection ?? delivery.afterFailure(failed(reason));
     arrival.cells.timeOut(indexOf(job));
@@ -289,7 +322,7 @@ export class Dispatcher {
       const { log, settings } = arrival.queue.source;
       log.warn(
         "A handler has not stopped after its time limit, so its job is given up and may run again beside it: " +
-          `queue=${settings.name} task=${JSON.stringify(taskOf(event))} id=${uuidOf(event)}`,
+          `queue=${settings.name} task=${JSON.stringify(job.task)} id=${uuidOf(job)}`,
       );
       this.#post({ type: "givenUp", job: job.number });
       this.#end(job, RETURNED);
@@ -313,10 +346,24 @@ export class Dispatcher {
     this.#countTime(job);
   }
 
+  readOutbox(): void {
+    this.#outbox.read(this.#endByNumber);
+    if (this.#jobs.size > 0) return;
+    clearInterval(this.#outboxTimer);
+    this.#outboxTimer = undefined;
+  }
+
+  /** Takes an outcome that has come as a message. Those in the outbox are older. */
   ended(number: number, outcome: Outcome): void {
+    this.readOutbox();
+    this.#endByNumber(number, outcome);
+    this.#outbox.detourEnded();
+  }
+
+  readonly #endByNumber = (number: number, outcome: Outcome): void => {
     const job = this.#jobs.get(number);
     if (job !== undefined) this.#end(job, outcome);
-  }
+  };
 
   /** Only the first outcome of a job counts. */
   #end(job: Job, outcome: Outcome): void {
@@ -330,9 +377,11 @@ export class Dispatcher {
     if (job.outcome.outcome === "return") job.outcome = { reason: delivery.lastReason, ...job.outcome };
     clearTimeout(job.timer);
     if (this.#alone === job && !job.isAdmitted) this.#alone = undefined;
+    if (job.isAdmitted) arrival.queue.ended++;
     if (--arrival.withoutOutcome === 0) {
       clearTimeout(arrival.timer);
-      if (job.isAdmitted) source.prefetch.record(arrival.jobs.length, performance.now() - arrival.time);
+      if (job.isAdmitted)
+        source.prefetch.record(arrival.queue.ended - arrival.endedBefore, performance.now() - arrival.time);
     }
     pool.busy--;
     source.add(job);

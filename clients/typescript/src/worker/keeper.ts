@@ -6,12 +6,16 @@ import { reveal } from "../http/credentials.js";
 import type { Transport, TransportSettings } from "../http/transport.js";
 import { defaultAuthorities } from "./authorities.js";
 import type { FromKeeper, KeeperSettings, ToKeeper } from "./messages.js";
+import { Outbox } from "./outbox.js";
+import type { Outcome } from "./outcome.js";
 
 /** The build sets this to the bundled keeper-thread.ts. A file of its own would get lost in an application's bundle. */
 declare const KEEPER_PROGRAM: string;
 
 /** How often the thread hears of new secrets and authorities. */
 const UPDATE_INTERVAL = 1_000;
+/** During a long run of short jobs, the thread is woken after so many, so that it can claim the next ones in time. */
+const OUTCOMES_PER_WAKE_UP = 128;
 
 export interface KeeperListener {
   receive(message: FromKeeper): void;
@@ -27,7 +31,10 @@ export class Keeper {
   readonly #transports: readonly Transport[];
   readonly #thread: Thread;
   readonly #updateTimer: NodeJS.Timeout;
+  readonly #outbox: Outbox;
   #authorities: KeeperSettings["authorities"];
+  /** How many outcomes the outbox has got in this turn of the event loop. */
+  #written = 0;
 
   /** @param transports the transports of the worker's queues. The thread makes its own from their settings */
   static async start(
@@ -45,11 +52,13 @@ export class Keeper {
     const clients = await Promise.all(copies);
     const addresses = await rememberHosts(clients.flatMap(({ urls }) => urls));
     const authorities = defaultAuthorities(clients);
-    return new Keeper(transports, { ...work, clients, secrets, addresses, authorities }, listener);
+    const outbox = new Outbox().memory;
+    return new Keeper(transports, { ...work, clients, secrets, addresses, authorities, outbox }, listener);
   }
 
   private constructor(transports: readonly Transport[], settings: KeeperSettings, listener: KeeperListener) {
     this.#transports = transports;
+    this.#outbox = new Outbox(settings.outbox);
     this.#authorities = settings.authorities;
     // Without execArgv and NODE_OPTIONS, the application's loaders and instrumentation stay out of this thread.
     const env = { ...process.env, NODE_OPTIONS: "" };
@@ -67,6 +76,17 @@ export class Keeper {
   post(message: ToKeeper): void {
     this.#thread.postMessage(message);
   }
+
+  ended(job: number, outcome: Outcome): void {
+    if (!this.#outbox.write(job, outcome)) return this.post({ type: "ended", job, outcome });
+    if (++this.#written === 1) setImmediate(this.#endTurn);
+    else if (this.#written % OUTCOMES_PER_WAKE_UP === 0) this.post({ type: "readOutbox" });
+  }
+
+  readonly #endTurn = (): void => {
+    this.#written = 0;
+    this.post({ type: "readOutbox" });
+  };
 
   async close(): Promise<void> {
     clearInterval(this.#updateTimer);

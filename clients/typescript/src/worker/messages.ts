@@ -26,6 +26,8 @@ export interface KeeperSettings {
   readonly secrets: Map<number, string>;
   readonly addresses: Addresses;
   readonly authorities: readonly string[] | undefined;
+  /** The shared memory of the `Outbox`. */
+  readonly outbox: SharedArrayBuffer;
   /** In the order of their priority. */
   readonly queues: readonly QueueSettings[];
   /** How many milliseconds a handler has to end after its time limit, before its job is given up. */
@@ -39,6 +41,7 @@ export type ToKeeper =
   | { type: "progress"; job: number; json: string }
   | { type: "onDead"; job: number; outcome: Release }
   | { type: "ended"; job: number; outcome: Outcome }
+  | { type: "readOutbox" }
   | { type: "pong" }
   | { type: "secret"; client: number; secret: string }
   | { type: "authorities"; authorities: KeeperSettings["authorities"] }

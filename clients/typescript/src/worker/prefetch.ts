@@ -2,8 +2,8 @@
 
 /** A job that has not started this long after the keeper has handed it over goes back to its queue. */
 export const HOLD_TIME = 100;
-/** A reply should have about as many jobs as the worker finishes in this time. */
-const REPLY_TIME = 20;
+/** A worker prefetches about as many jobs as it finishes in this time. */
+const PREFETCH_TIME = 20;
 const JOBS_MAX = 1_000;
 const GROWTH = 4;
 /** How long a queue is not prefetched after it had a job that allows only one delivery. */
@@ -13,26 +13,34 @@ const SUSPENSION = 10_000;
 export class Prefetch {
   /** Whether the last reply with jobs had prefetched ones. The server ignores the wish if the queue has limits. */
   isGranted = false;
-  /** How many jobs the worker finishes in `REPLY_TIME`, estimated from the speed of the last reply. */
+  /** Whether that reply may have left jobs behind. If not, prefetching would only keep a crash from counting. */
+  hasBacklog = false;
+  /** How many jobs the worker finishes in `PREFETCH_TIME`, estimated from its speed during the last reply. */
   #inTime = 0;
-  /** The most jobs for the next reply. It grows only step by step, because the next jobs may be much slower. */
+  /** The most jobs to prefetch. It grows only step by step, because the next jobs may be much slower. */
   #limit = 0;
   #suspendedUntil = 0;
 
-  count(slots: number): number {
-    if (slots === 0 || performance.now() < this.#suspendedUntil) return 0;
-    return Math.max(0, Math.min(this.#limit, this.#inTime) - slots);
+  get count(): number {
+    const count = Math.min(this.#limit, this.#inTime);
+    return this.hasBacklog && performance.now() >= this.#suspendedUntil ? count : 0;
   }
 
-  /** Records a reply whose last job has ended. */
+  /** The next claim begins when fewer jobs than this wait for a slot, so that no slot idles until its reply. */
+  get lead(): number {
+    return this.isGranted ? Math.ceil(this.count / 2) : 0;
+  }
+
+  /** Records that so many of the queue's jobs have ended between a reply and the end of its last job. */
   record(jobs: number, elapsed: number): void {
-    this.#inTime = Math.floor((jobs * REPLY_TIME) / Math.max(elapsed, 0.001));
+    this.#inTime = Math.floor((jobs * PREFETCH_TIME) / Math.max(elapsed, 0.001));
     this.#limit = elapsed < HOLD_TIME ? Math.min(JOBS_MAX, Math.max(this.#limit, GROWTH * jobs)) : 0;
   }
 
   /** Begins without prefetching again, after the queue was empty. */
   reset(): void {
     this.#limit = 0;
+    this.hasBacklog = false;
   }
 
   suspend(): void {

@@ -11,6 +11,10 @@ import type { WorkedQueue } from "./worked-queue.js";
 /** A test's fake timers may replace this function later. */
 const nextTick = process.nextTick.bind(process);
 
+interface SlotsListener extends ExecutionListener {
+  ended(job: number, outcome: Outcome): void;
+}
+
 interface Waiting extends ClaimedJob {
   /** The next job of its key, which may start when this one is done. */
   successor: Waiting | undefined;
@@ -24,14 +28,14 @@ interface Pool {
 
 /** Runs the jobs that the keeper hands over, as many at a time as their pool allows. It makes no requests. */
 export class Slots {
-  readonly #listener: ExecutionListener;
+  readonly #listener: SlotsListener;
   readonly #pools = new Map<PoolSettings, Pool>();
   /** By the jobs' numbers. */
   readonly #running = new Map<number, { job: Waiting; pool: Pool; execution: Execution }>();
   #isStopped = false;
   #isScheduled = false;
 
-  constructor(listener: ExecutionListener) {
+  constructor(listener: SlotsListener) {
     this.#listener = listener;
   }
 
@@ -120,12 +124,12 @@ export class Slots {
     const { job, pool } = running;
     this.#running.delete(number);
     pool.free++;
-    this.#listener.post({ type: "ended", job: number, outcome });
+    this.#listener.ended(number, outcome);
     if (outcome.outcome === "done") {
       if (job.successor !== undefined) pool.ready.push(job.successor);
     } else {
       for (let later = job.successor; later !== undefined; later = later.successor) {
-        this.#listener.post({ type: "ended", job: later.number, outcome: RETURNED });
+        this.#listener.ended(later.number, RETURNED);
       }
     }
     this.#schedule();

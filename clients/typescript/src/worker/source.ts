@@ -16,6 +16,7 @@ const CHARACTERS_PER_CALL = 512 << 10;
 const CHARACTERS_PER_OUTCOME = 100;
 /** A server that is stopping ends each wait at once, so fruitless waits begin at least this far apart. */
 const EMPTY_ROUND_TIME = 100;
+const LINGER_TIME = 2;
 
 export interface Ended extends Report {
   /** Whether the server takes the outcomes of this job's claim only in their order. */
@@ -145,6 +146,14 @@ export class Source<Job extends Ended> {
     }
     if (++this.#emptyRounds > 1) await pause(began + EMPTY_ROUND_TIME - performance.now());
     this.#isWatching = this.isEmpty = false;
+    this.#changed();
+  }
+
+  /** Lets the queue count as empty for a moment, so that the outcome of a lone quick job is not behind the next claim. */
+  async linger(): Promise<void> {
+    this.isEmpty = true;
+    await pause(LINGER_TIME);
+    this.isEmpty = false;
     this.#changed();
   }
 

@@ -51,7 +51,11 @@ export class Worker {
   constructor(queues: readonly Queue[], settings: WorkerSettings) {
     this.#queues = queues;
     this.#settings = settings;
-    this.#slots = new Slots({ post: (message) => this.#keeper?.post(message), onFailure: settings.onFailure });
+    this.#slots = new Slots({
+      post: (message) => this.#keeper?.post(message),
+      ended: (job, outcome) => this.#keeper?.ended(job, outcome),
+      onFailure: settings.onFailure,
+    });
   }
 
   /** Returns after the shutdown. If the server refuses the worker for good, it shuts down and throws that refusal. */

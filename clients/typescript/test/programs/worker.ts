@@ -34,6 +34,15 @@ queue.task("block later", async (input: { until: string }) => {
   return block(input);
 });
 
+// Both jobs end in one turn of the event loop, long after their start, and the second one then blocks.
+let together: Promise<void> | undefined;
+queue.task("end together", async (input: { until?: string }) => {
+  await (together ??= sleep(300));
+  if (input.until === undefined) return "finished";
+  for (let step = 0; step < 50; step++) await Promise.resolve();
+  return block({ until: input.until });
+});
+
 queue.task("finish after SIGTERM", async () => {
   const signalled = once(process, "SIGTERM");
   print("waiting for SIGTERM");
