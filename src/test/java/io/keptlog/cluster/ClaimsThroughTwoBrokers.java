@@ -88,6 +88,11 @@ final class ClaimsThroughTwoBrokers {
                     .contains("stored_offset=1", "stored_in=ack_quorum");
         }
 
+        for (WorkGroup through : new WorkGroup[] {one, other}) {
+            through.post("/reset", "{'to': 'first'}").expect(204);
+            reportAndRefill(through);
+        }
+
         other.post("/reset", "{'to': 'first'}").expect(204);
         one.claim("partition_id=0").has("/events/0/text", "a");
         other.set("'paused': true").expect(204);
@@ -119,5 +124,24 @@ final class ClaimsThroughTwoBrokers {
                 .flatMap(broker -> broker.get("/actuator/prometheus").text().lines())
                 .filter(line -> line.startsWith(metric + "{") && line.contains('"' + name + '"'))
                 .mapToDouble(line -> Double.parseDouble(line.substring(line.lastIndexOf(' ') + 1)));
+    }
+
+    private static void reportAndRefill(WorkGroup group) {
+        String work = group.path() + "/work?partition_id=0&slots=2";
+        String id = group.user()
+                .post(work, "{}")
+                .has("/claims/0/events/1/text", "b")
+                .text("/claims/0/claim_id");
+        group.user()
+                .post(
+                        work,
+                        "{'outcomes': [{'claim_id': '%s', 'offset': 0, 'outcome': 'done', 'result': 7},"
+                                + " {'claim_id': '%s', 'offsets': [1, 2], 'outcome': 'retry', 'delay': '0s', 'reason': 'busy'}]}",
+                        id,
+                        id)
+                .has("/refused/0/code", "invalid_offset")
+                .has("/claims/0/last_reasons/1", "busy")
+                .has("/claims/0/events/1/text", "c");
+        group.user().get(group.path() + "/jobs/0/0").has("/result", 7);
     }
 }
