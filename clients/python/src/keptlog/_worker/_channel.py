@@ -5,7 +5,8 @@ Each handler thread has a channel of its own, and their process has one more for
 after the other, and reports each outcome before it checks whether it may still start the next. A consumer that finds
 the channel empty after that deadline therefore knows which jobs will never start, even if the thread cannot answer.
 
-The messages are pickles. Only the processes of one worker exchange them, and they hold no class of the user.
+Each write is a length and a pickle. Only the processes of one worker exchange them, and they hold no class of the user.
+The most frequent message, the outcome of a job that is done, has only the JSON of its result in place of the pickle.
 """
 
 import contextlib
@@ -23,7 +24,7 @@ OUTCOME = "outcome"
 PROGRESS = "progress"
 """From a thread: the current job's progress."""
 IDLE = "idle"
-"""From a thread: it starts no more of its jobs."""
+"""From a thread: it starts no more of its jobs, which have taken so many seconds."""
 
 STOP = "stop"
 """To the process: the number of a thread whose handler should stop, with the claim and offset of its job, or None for
@@ -69,7 +70,10 @@ class Channel:
 
     def write(self, *messages: Message) -> bool:
         """Returns False if the other end has gone. The next read reports that too."""
-        packed = pickle.dumps(messages, pickle.HIGHEST_PROTOCOL)
+        return self.write_bytes(pickle.dumps(messages, pickle.HIGHEST_PROTOCOL))
+
+    def write_bytes(self, packed: bytes) -> bool:
+        """Writes a pickle or a result. No JSON begins like a pickle."""
         try:
             with self._writing:
                 self._socket.sendall(len(packed).to_bytes(_LENGTH_BYTES) + packed)
@@ -85,14 +89,18 @@ class Channel:
             raise EOFError from error
         if not received:
             raise EOFError
-        unread = self._unread
-        unread += received
         messages: list[Message] = []
-        start = 0
-        while (end := (body := start + _LENGTH_BYTES) + int.from_bytes(unread[start:body])) <= len(unread):
-            messages += pickle.loads(unread[body:end])
-            start = end
-        del unread[:start]
+        self._unread += received
+        if len(self._unread) < _LENGTH_BYTES + int.from_bytes(self._unread[:_LENGTH_BYTES]):
+            return messages
+        unread, start, size = bytes(self._unread), 0, len(self._unread)
+        while (end := (body := start + _LENGTH_BYTES) + int.from_bytes(unread[start:body])) <= size:
+            packed, start = unread[body:end], end
+            if packed[:1] == pickle.PROTO:
+                messages += pickle.loads(packed)
+            else:
+                messages.append((OUTCOME, packed))
+        del self._unread[:start]
         return messages
 
     def fileno(self) -> int:

@@ -44,9 +44,13 @@ _TICK_SECONDS = 0.025
 _CALLS_MAX = 2
 # A claim waits this long for a job. A shutdown waits for it, because abandoning it could delay a job by a whole lease.
 _CLAIM_WAIT_SECONDS = 0.2
-_CLAIM_JOBS_MAX = 1_000
+# One process needs about 20 ms for so many jobs, even if they return at once. More threads would only take turns with
+# the interpreter's lock, and make each other's claims smaller.
+_PREFETCH_JOBS_MAX = 1_000
 # A thread gets this much work at a time, in steps that grow by this factor and shrink at once.
 _PREFETCH_SECONDS, _PREFETCH_GROWTH = 0.02, 8
+# Jobs that take less than a millisecond get more, because a request costs as much as dozens of them.
+_SHORT_JOB_SECONDS, _SHORT_JOBS_PREFETCH_SECONDS = 0.001, 0.05
 _NO_PREFETCH_SECONDS = 60
 # This is the longest time for which a slow job keeps prefetched jobs away from idle workers.
 _PREFETCH_HOLD_SECONDS = 0.1
@@ -189,7 +193,11 @@ class Consumer:
 
     def _start_work(self, queue: QueueState, reports: list[Report], slots: int, waits: bool) -> None:
         each = queue.jobs_per_thread if time.monotonic() >= queue.no_prefetch_until else 1
-        slots = min(slots, _CLAIM_JOBS_MAX // each)
+        if each > 1:
+            room = _PREFETCH_JOBS_MAX - queue.prefetched
+            slots = max(0, min(slots, math.ceil(room / (each - 1)), _PREFETCH_JOBS_MAX // each))
+            if not (slots or reports or self._stopping.is_set()):
+                return
         queue.taken += slots
         queue.calls += not waits
         queue.is_waiting |= waits
@@ -320,7 +328,8 @@ class Consumer:
     def _start(self, claim: Claim, events: list[Any], risk: Risk) -> None:
         thread, now = self._idle.pop(), time.monotonic()
         claim.queue.taken += 1
-        self._runs[thread] = Run(thread, claim, collections.deque(events), now, now)
+        claim.queue.prefetched += len(events) - 1
+        self._runs[thread] = Run(thread, claim, collections.deque(events), now, now, len(events) - 1)
         self._isolation.started(thread, risk, events[0]["id"], now)
         until = now + _PREFETCH_HOLD_SECONDS
         jobs = Jobs(events, claim.queue.number, claim.id, claim.queue_limit, claim.last_reasons, claim.in_order, until)
@@ -348,8 +357,7 @@ class Consumer:
         limit = queue.declared.limits_of(event).time_limit
         if run.deadline is None:
             run.deadline, queue.jobs_per_thread = run.job_started + limit, 1
-            run.claim.release(list(run.events)[1:], _outcomes.returned())
-            run.events = collections.deque([event])
+            run.return_all_but(1)
         if now >= run.deadline and run.forced is None:
             run.deadline, run.forced = now, _outcomes.failed(f"The job has passed its time limit of {limit:g} s.")
             log.error("%s %s", run.forced["reason"], describe(event))
@@ -403,7 +411,7 @@ class Consumer:
         run, now = self._runs[thread], time.monotonic()
         for kind, value in messages:
             if kind == IDLE:
-                self._finish(run, now)
+                self._finish(run, value)
             elif kind != OUTCOME:
                 run.progress = value
             elif run.events:
@@ -412,14 +420,14 @@ class Consumer:
                 run.ended_count += 1
         return len(run.events) > 2
 
-    def _finish(self, run: Run, now: float) -> None:
-        """Frees the thread, and learns how many jobs the next one should get."""
+    def _finish(self, run: Run, elapsed: float) -> None:
+        """Frees the thread, and learns from its time how many jobs the next one should get."""
         queue, count = run.claim.queue, run.ended_count
         proven = count if run.events else 2 if count == 1 else _PREFETCH_GROWTH * count
-        in_time = int(count * _PREFETCH_SECONDS / max(now - run.started, 1e-6))
-        queue.jobs_per_thread = max(1, min(proven, in_time, _CLAIM_JOBS_MAX))
-        run.claim.release(list(run.events), _outcomes.returned())
-        run.events.clear()
+        each = max(elapsed / max(count, 1), 1e-6)
+        in_time = int((_SHORT_JOBS_PREFETCH_SECONDS if each < _SHORT_JOB_SECONDS else _PREFETCH_SECONDS) / each)
+        queue.jobs_per_thread = max(1, min(proven, in_time, _PREFETCH_JOBS_MAX))
+        run.return_all_but(0)
         queue.taken -= 1
         if self._until_empty:
             # The handler may have sent a job to any queue.
@@ -449,7 +457,7 @@ class Consumer:
             for run in runs:
                 if run.events and (release := run.forced or (crash and self._blame(run, crash, len(runs) == 1))):
                     run.claim.settle(run.events.popleft(), release)
-                self._finish(run, time.monotonic())
+                self._finish(run, math.inf)
             for queue in self._queues:
                 if queue.requests.unanswered and self._failure is None:
                     self._start_work(queue, [], 0, waits=False)

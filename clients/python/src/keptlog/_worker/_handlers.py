@@ -112,7 +112,7 @@ class HandlerThread:
                 self._write_progress()
 
     def _run_jobs(self, jobs: Jobs) -> None:
-        queue, is_traced = self._queues[jobs.queue_number], _tracing.is_configured()
+        queue, is_traced, began = self._queues[jobs.queue_number], _tracing.is_configured(), time.monotonic()
         for event in jobs.events:
             is_last = event["delivery_count"] >= jobs.queue_limit
             job = RunningJob(event, is_last, self._report, self._addresses)
@@ -128,11 +128,14 @@ class HandlerThread:
                 if job._cancelled:
                     outcome = _outcomes.returned()
                 if event is jobs.events[-1] or job._cancelled or (jobs.in_order and not isinstance(outcome, bytes)):
-                    self._channel.write((OUTCOME, outcome), (IDLE, None))
+                    self._channel.write((OUTCOME, outcome), (IDLE, time.monotonic() - began))
                     return
-                self._channel.write((OUTCOME, outcome))
+                if isinstance(outcome, bytes):
+                    self._channel.write_bytes(outcome)
+                else:
+                    self._channel.write((OUTCOME, outcome))
                 if time.monotonic() >= jobs.start_until:
-                    self._channel.write((IDLE, None))
+                    self._channel.write((IDLE, time.monotonic() - began))
                     return
 
     def _run_job(self, job: RunningJob, jobs: Jobs, is_traced: bool) -> Outcome:
@@ -220,7 +223,7 @@ class HandlerThread:
         self, job: RunningJob, queue: WorkerQueue, function: Callable[..., Any], arguments: dict[str, Any]
     ) -> Any:
         result = (queue.wrap(function) if queue.wrap else function)(**arguments)
-        return self._wait_for(result, job) if result is not None and inspect.isawaitable(result) else result
+        return self._wait_for(result, job) if hasattr(type(result), "__await__") else result
 
     def _wait_for(self, awaitable: Awaitable[Any], job: RunningJob) -> Any:
         async def run() -> tuple[Any, BaseException | None]:

@@ -3,6 +3,7 @@
 
 import itertools
 import json
+import operator
 import os
 import threading
 import time
@@ -28,6 +29,9 @@ _REPEAT_SECONDS = 300
 _REFUSAL_SECONDS = 60
 # A request can name 16 unanswered calls. The first ones of an outage are the likeliest to have claimed jobs.
 _UNANSWERED_AT_EACH_END = 8
+# Results and progress are JSON already.
+_DONE = b'{"claim_id":"%s","offset":%d,"outcome":"done","result":%s}'
+_PROGRESS = b'{"claim_id":"%s","offset":%d,"progress":%s}'
 
 
 class Requests:
@@ -123,9 +127,7 @@ class Requests:
         """Extends leases in one attempt. An outage raises, and does not end a claim, because a restart renews it."""
         members = [b'"extend":%s' % json.dumps(claim_ids).encode()]
         if progress:
-            entries = [
-                b'{%s,"progress":%s}' % (_place(claim_id, offset), value) for claim_id, offset, value in progress
-            ]
+            entries = [_PROGRESS % (claim_id.encode(), offset, value) for claim_id, offset, value in progress]
             members.append(b'"progress":[%s]' % b",".join(entries))
         try:
             return self._work("", members, timeout)
@@ -176,15 +178,11 @@ def _is_final(error: RequestFailed) -> bool:
 
 def _encode(reports: Sequence[Report]) -> bytes:
     entries: list[bytes] = []
-    for (claim_id, outcome), alike in itertools.groupby(reports, lambda report: (report[0], report[2])):
-        offsets = [offset for _, offset, _ in alike]
+    for (claim_id, outcome), alike in itertools.groupby(reports, operator.itemgetter(0, 2)):
         if outcome and isinstance(outcome, bytes):
-            entries += [b'{%s,"outcome":"done","result":%s}' % (_place(claim_id, one), outcome) for one in offsets]
+            id = claim_id.encode()
+            entries += [_DONE % (id, offset, outcome) for _, offset, _ in alike]
         else:
-            members = outcome if isinstance(outcome, dict) else {"outcome": "done"}
-            entries.append(json.dumps({"claim_id": claim_id, "offsets": offsets} | members).encode())
+            place = {"claim_id": claim_id, "offsets": [offset for _, offset, _ in alike]}
+            entries.append(json.dumps(place | (outcome if isinstance(outcome, dict) else {"outcome": "done"})).encode())
     return b",".join(entries)
-
-
-def _place(claim_id: str, offset: int) -> bytes:
-    return b'"claim_id":"%s","offset":%d' % (claim_id.encode(), offset)

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from ._isolation import Risk
-from ._outcomes import Outcome, Release, under_limits
+from ._outcomes import Outcome, Release, returned, under_limits
 from ._queues import WorkerQueue
 from ._requests import Report, Requests
 
@@ -25,6 +25,8 @@ class QueueState:
     concurrency: int
     taken: int = 0
     """The threads that run this queue's jobs, or for which a request is claiming."""
+    prefetched: int = 0
+    """The further jobs that the running threads have been given."""
     claims: dict[str, "Claim"] = dataclasses.field(default_factory=dict)
     to_report: dict["Claim", None] = dataclasses.field(default_factory=dict)
     """The claims whose outcomes should go with the next request, oldest first."""
@@ -117,6 +119,7 @@ class Run:
     """The jobs without an outcome. The first one may be running."""
     started: float
     job_started: float
+    prefetched: int
     ended_count: int = 0
     progress: bytes | None = None
     deadline: float | None = None
@@ -124,6 +127,13 @@ class Run:
     forced: Release | None = None
     """Replaces the outcome of a handler that has passed its time limit or lost its lease."""
     is_stuck: bool = False
+
+    def return_all_but(self, count: int) -> None:
+        events = list(self.events)
+        self.events = collections.deque(events[:count])
+        self.claim.release(events[count:], returned())
+        self.claim.queue.prefetched -= self.prefetched
+        self.prefetched = 0
 
 
 class Postponed(NamedTuple):

@@ -5,6 +5,7 @@ import argparse
 import collections
 import contextlib
 import functools
+import gc
 import itertools
 import json
 import logging
@@ -114,6 +115,8 @@ class _Supervisor:
         """The retiring children that must end before the next start."""
 
     def run(self) -> None:
+        # Each claim makes thousands of objects without a cycle, and by default every 700 of them start a collection.
+        gc.set_threshold(20_000)
         log.addHandler(_ChildLog(lambda: list(self._children)))
         log.setLevel(self._options.log_level)
         log.propagate = False
