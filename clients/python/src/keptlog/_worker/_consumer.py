@@ -194,8 +194,9 @@ class Consumer:
     def _start_work(self, queue: QueueState, reports: list[Report], slots: int, waits: bool) -> None:
         each = queue.jobs_per_thread if time.monotonic() >= queue.no_prefetch_until else 1
         if each > 1:
-            room = _PREFETCH_JOBS_MAX - queue.prefetched
-            slots = max(0, min(slots, math.ceil(room / (each - 1)), _PREFETCH_JOBS_MAX // each))
+            # A request that is made anyway always fills one thread.
+            room = max(math.ceil((_PREFETCH_JOBS_MAX - queue.prefetched) / (each - 1)), bool(reports))
+            slots = min(slots, room, _PREFETCH_JOBS_MAX // each)
             if not (slots or reports or self._stopping.is_set()):
                 return
         queue.taken += slots
