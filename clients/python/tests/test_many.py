@@ -181,6 +181,40 @@ def test_waiting_threads_and_coroutines_share_a_few_connections(proxy, proxied):
     assert most_threads < threads_before + 60
 
 
+def test_a_wait_goes_on_through_an_outage_and_names_it_at_its_timeout(proxy, proxied, keptlog_server):
+    sent = proxied.send_many([proxied.prepare("t")] * 2)
+    proxy.rule = lambda request: 503
+    with pytest.raises(TimeoutError, match="503"):
+        sent.results(0.05)
+    partition_is_away = b'{"jobs":[{"index":1,"error":{"status":503,"code":"unavailable","reason":"away"}}]}'
+    replies = iter(["refuse", b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + partition_is_away])
+    proxy.rule = lambda request: next(replies, None)
+    direct = keptlog.Queue("jobs", client=keptlog.Client(keptlog_server.url))
+    direct.task(name="t")(lambda: "kept")
+    keptlog_server.drain(direct)
+
+    assert sent.results(PATIENCE) == ["kept"] * 2
+
+
+def test_a_send_that_its_caller_has_left_is_not_made_later(proxy, proxied, monkeypatch):
+    monkeypatch.setattr("keptlog._batcher._OVERLAP_AFTER_SECONDS", PATIENCE)
+    has_left = threading.Event()
+    proxy.rule = lambda request: None if has_left.wait(PATIENCE) else 400
+
+    async def main():
+        first = asyncio.ensure_future(proxied.send_async("first"))
+        await asyncio.to_thread(eventually, lambda: proxy.requests)
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(proxied.send_async("left"), 0.01)
+        has_left.set()
+        await first
+        await proxied.send_async("third")
+
+    asyncio.run(main())
+
+    assert [job.task for job in proxied.jobs()] == ["first", "third"]
+
+
 def test_a_last_job_reads_its_batch_in_order(keptlog_server, queue):
     @queue.task
     def day(n: int) -> date:

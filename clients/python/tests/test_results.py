@@ -61,10 +61,10 @@ def test_a_job_that_is_not_done_is_never_pending(keptlog_server, api, queue):
 def test_an_unknown_id_takes_one_request(proxy):
     queue, other = (keptlog.Queue(name, client=keptlog.Client(proxy.url)) for name in ("jobs", "other"))
 
-    for id in (uuid.uuid4(), "../no id", other.send("t").id):
+    for id in (uuid.uuid4(), uuid.UUID(int=0), "../no id", other.send("t").id):
         with pytest.raises(keptlog.JobNotFound):
             queue.job(id).result()
-    assert len(proxy.paths("/jobs/lookup")) == 2
+    assert len(proxy.paths("/jobs/lookup")) == 3
 
 
 def test_a_job_that_ended_before_the_time_of_a_reset_keeps_its_result(keptlog_server, api, queue):

@@ -56,6 +56,16 @@ def test_spans_follow_the_conventions_for_messaging(keptlog_server, queue, spans
         )
 
 
+def test_many_jobs_have_one_span_which_their_handlers_continue(keptlog_server, queue, spans):
+    task = queue.task(name="t")(lambda: None)
+    asyncio.run(queue.send_many_async([task.prepare(), task.prepare()], last=task.prepare()))
+    keptlog_server.drain(queue)
+
+    send, *tries = spans()
+    assert (send.name, send.attributes["messaging.batch.message_count"]) == ("send jobs", 3)
+    assert [span.parent.span_id for span in tries] == [send.context.span_id] * 3
+
+
 class OwnPropagator(TextMapPropagator):
     fields = frozenset({"X-Own-Trace"})
 
