@@ -196,23 +196,24 @@ def test_a_wait_goes_on_through_an_outage_and_names_it_at_its_timeout(proxy, pro
     assert sent.results(PATIENCE) == ["kept"] * 2
 
 
-def test_a_send_that_its_caller_has_left_is_not_made_later(proxy, proxied, monkeypatch):
-    monkeypatch.setattr("keptlog._batcher._OVERLAP_AFTER_SECONDS", PATIENCE)
+def test_a_send_that_its_caller_has_left_is_not_made_later(proxy, proxied):
     has_left = threading.Event()
     proxy.rule = lambda request: None if has_left.wait(PATIENCE) else 400
 
     async def main():
-        first = asyncio.ensure_future(proxied.send_async("first"))
-        await asyncio.to_thread(eventually, lambda: proxy.requests)
+        held = []
+        for _ in range(2):
+            held.append(asyncio.ensure_future(proxied.send_async("held")))
+            await asyncio.to_thread(eventually, lambda: len(proxy.requests) == len(held))
         with pytest.raises(TimeoutError):
             await asyncio.wait_for(proxied.send_async("left"), 0.01)
         has_left.set()
-        await first
+        await asyncio.gather(*held)
         await proxied.send_async("third")
 
     asyncio.run(main())
 
-    assert [job.task for job in proxied.jobs()] == ["first", "third"]
+    assert [job.task for job in proxied.jobs()] == ["held", "held", "third"]
 
 
 def test_a_last_job_reads_its_batch_in_order(keptlog_server, queue):

@@ -106,8 +106,7 @@ def test_a_callers_idempotency_key_holds_for_its_task(queue):
 
 
 @pytest.mark.parametrize("status_of_calls", [None, 404])
-def test_concurrent_sends_share_requests_if_the_proxy_lets_them(api, proxy, status_of_calls, monkeypatch):
-    monkeypatch.setattr("keptlog._batcher._OVERLAP_AFTER_SECONDS", PATIENCE)
+def test_concurrent_sends_share_requests_if_the_proxy_lets_them(api, proxy, status_of_calls):
     queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
     queue.send("t", idempotency_key="used")
     assert proxy.paths("/calls") == []
@@ -117,8 +116,8 @@ def test_concurrent_sends_share_requests_if_the_proxy_lets_them(api, proxy, stat
     def rule(request):
         if request.path == "/calls":
             return status_of_calls
-        # The first send stays in flight until the others have queued behind it.
-        eventually(lambda: all_wait.is_set() or len(batcher._waiting) == 15)
+        # The first two sends stay in flight until the others have queued behind them.
+        eventually(lambda: all_wait.is_set() or len(batcher._waiting) == 14)
         all_wait.set()
 
     proxy.rule = rule
@@ -132,27 +131,50 @@ def test_concurrent_sends_share_requests_if_the_proxy_lets_them(api, proxy, stat
     assert api.group("jobs")["balance"]["given"] == 16
 
 
-def test_threads_that_send_again_and_again_fill_their_requests(monkeypatch):
-    monkeypatch.setattr("keptlog._batcher._OVERLAP_AFTER_SECONDS", PATIENCE)
-    monkeypatch.setattr("keptlog._batcher._GATHER_SECONDS", 0.5)
-    sizes = []
+def test_a_request_beside_an_open_one_waits_for_its_share_but_not_for_ever(monkeypatch):
+    monkeypatch.setattr("keptlog._batcher._GATHER_SECONDS", 1)
+    requests = []
+    may_answer = {subject: threading.Event() for subject in "aegi"}
 
     def exchange(questions, seconds):
-        eventually(lambda: len(sizes) > 1 or len(questions) + len(batcher._waiting) == 16)
-        sizes.append(len(questions))
+        requests.append([question.subject for question in questions])
+        assert may_answer[questions[0].subject].wait(PATIENCE)
         for question in questions:
             question.answer = question.subject
 
     batcher = Batcher(exchange, 2, 64, gathers=True)
-    with ThreadPoolExecutor(16) as threads:
-        answers = list(threads.map(lambda n: [batcher.ask([n], PATIENCE) for _ in range(5)], range(16)))
 
-    assert answers == [[[n]] * 5 for n in range(16)]
-    assert sizes[2:5] == [16] * 3
+    async def ask(*subjects):
+        return [asyncio.ensure_future(batcher.ask_async([subject], PATIENCE)) for subject in subjects]
+
+    async def opened(count):
+        await asyncio.to_thread(eventually, lambda: len(requests) == count)
+
+    async def main():
+        # Four callers make a share of two.
+        may_answer["a"].set()
+        await asyncio.gather(*await ask(*"abcd"))
+        calls = await ask("e", "f")
+        await opened(2)
+        calls += await ask("g")
+        await asyncio.sleep(0.01)
+        calls += await ask("h")
+        await opened(3)
+        may_answer["g"].set()
+        await asyncio.gather(*calls[2:])
+        calls += await ask("i")
+        await opened(4)
+        may_answer["e"].set()
+        may_answer["i"].set()
+        return await asyncio.gather(*calls)
+
+    assert asyncio.run(main()) == [[subject] for subject in "efghi"]
+    assert ["".join(subjects) for subjects in requests] == ["abcd", "ef", "gh", "i"]
 
 
 def test_a_send_passes_a_request_that_hangs(proxy):
     queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
+    queue._remote().sends._shared._share = 8
     second_is_stored = threading.Event()
     proxy.rule = lambda request: None if "task=first" not in request.path or second_is_stored.wait(PATIENCE) else 400
 

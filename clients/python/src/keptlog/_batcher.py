@@ -15,7 +15,6 @@ S = TypeVar("S")
 UNSHARED_REQUESTS_MAX = 64
 _BYTES_MAX = 512 << 10
 _GATHER_SECONDS = 0.002
-_OVERLAP_AFTER_SECONDS = 0.005
 
 
 class Call:
@@ -56,8 +55,8 @@ class Batcher(Generic[S]):
     background threads, which end when no question waits. So a coroutine needs no thread of its own, and each caller can
     leave at its own deadline.
 
-    A request costs ten times the processor time of a question in it. So a batcher that `gathers` prefers full requests:
-    it opens another only beside a slow one, and gives the callers of a shared request a moment to ask again.
+    A request costs ten times the processor time of a question in it. So a batcher that `gathers` spreads its callers
+    evenly over its requests: beside an open one, the next waits for a moment until it has its share of questions.
     """
 
     def __init__(
@@ -79,8 +78,9 @@ class Batcher(Generic[S]):
         self._lock = threading.Lock()
         self._waiting: collections.deque[Question[S]] = collections.deque()
         self._requests = 0
-        self._last_activity = -math.inf
-        self._expected = 0
+        self._in_flight = 0
+        self._share = 1
+        """The number of questions in each request if the present callers are spread evenly over the requests."""
         self._gathered = threading.Condition(self._lock)
 
     def ask(self, subjects: Sequence[S], timeout: float) -> list[Any]:
@@ -93,15 +93,15 @@ class Batcher(Generic[S]):
         try:
             with self._lock:
                 if is_first := self._add(questions):
-                    batch = self._open_request()
-            self._dispatch()
+                    batch = self._open_request(needs_share=self._gathers)
+            self._dispatch(needs_share=self._gathers)
             if batch:
                 self._send(batch)
                 call.is_over = time.monotonic() >= call.deadline
                 batch = []
                 self._close_request()
-            elif is_first and self._gathers and not answered.acquire(timeout=min(timeout, _OVERLAP_AFTER_SECONDS)):
-                # The open request is slow by now, so the next one may pass it.
+            elif is_first and self._gathers and not answered.acquire(timeout=min(timeout, _GATHER_SECONDS)):
+                # The share has not come together in time, and the open request may hang.
                 self._dispatch()
             if call.unanswered:
                 answered.acquire(timeout=min(max(0, call.deadline - time.monotonic()), threading.TIMEOUT_MAX))
@@ -126,9 +126,9 @@ class Batcher(Generic[S]):
                 is_first = self._add(questions)
             # The other coroutines that are ready to run get their questions into the same request.
             await asyncio.sleep(0)
-            self._dispatch()
+            self._dispatch(needs_share=self._gathers)
             if is_first and self._gathers and self._waiting:
-                loop.call_later(_OVERLAP_AFTER_SECONDS, self._dispatch)
+                loop.call_later(_GATHER_SECONDS, self._dispatch)
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(None if timeout == math.inf else timeout):
                     if call.unanswered:
@@ -145,15 +145,15 @@ class Batcher(Generic[S]):
         """Returns whether no other question was waiting. The caller holds the lock."""
         is_first = not self._waiting
         self._waiting.extend(questions)
-        if 0 < self._expected <= len(self._waiting):
-            self._gathered.notify_all()
+        if len(self._waiting) >= self._share:
+            self._gathered.notify()
         return is_first
 
-    def _dispatch(self) -> None:
+    def _dispatch(self, needs_share: bool = False) -> None:
         """Starts a thread for each request that may open now."""
         while self._waiting:
             with self._lock:
-                batch = self._open_request()
+                batch = self._open_request(needs_share)
             if not batch:
                 return
             try:
@@ -166,31 +166,27 @@ class Batcher(Generic[S]):
 
     def _serve(self, batch: list[Question[S]]) -> None:
         while batch:
-            pause, expected = self._send(batch)
-            if pause:
+            if pause := self._send(batch):
                 time.sleep(pause)
             with self._lock:
-                if self._gathers and len(self._waiting) < expected > 1:
-                    self._expected = expected
-                    self._gathered.wait(_GATHER_SECONDS)
-                    self._expected = 0
+                if self._gathers and self._share > 1:
+                    self._gathered.wait_for(lambda: len(self._waiting) >= self._share, _GATHER_SECONDS)
                 self._requests -= 1
                 batch = self._open_request()
             self._dispatch()
 
-    def _send(self, batch: list[Question[S]]) -> tuple[float | None, int]:
-        """Returns the pause before the next request, and the number of questions that it can expect."""
+    def _send(self, batch: list[Question[S]]) -> float | None:
+        failure = None
         try:
-            pause = self._exchange(batch, max(question.call.deadline for question in batch) - time.monotonic())
+            return self._exchange(batch, max(question.call.deadline for question in batch) - time.monotonic())
         except Exception as error:  # noqa: BLE001 - Each caller gets it as its answer.
-            return None, self._settle(batch, error)
-        return pause, self._settle(batch, None)
+            failure = error
+            return None
+        finally:
+            self._settle(batch, failure)
 
-    def _settle(self, batch: list[Question[S]], error: Exception | None) -> int:
-        """Wakes the callers who have all their answers, and lets the unanswered questions wait again.
-
-        Returns the number of questions that will wait if each of those callers asks another.
-        """
+    def _settle(self, batch: list[Question[S]], error: Exception | None) -> None:
+        """Wakes the callers who have all their answers, and lets the unanswered questions wait again."""
         complete = []
         with self._lock:
             for question in batch:
@@ -202,20 +198,18 @@ class Batcher(Generic[S]):
                 question.call.unanswered -= 1
                 if not question.call.unanswered:
                     complete.append(question.call)
-            self._last_activity = time.monotonic()
-            expected = min(len(self._waiting) + len(complete), self._questions_max)
+            self._in_flight -= len(batch)
+            present = len(self._waiting) + self._in_flight + len(complete)
+            self._share = min(math.ceil(present / self._requests_max), self._questions_max)
         for call in complete:
             call.wake()
-        return expected
 
-    def _open_request(self) -> list[Question[S]]:
+    def _open_request(self, needs_share: bool = False) -> list[Question[S]]:
         """Takes the questions for a new request, or returns none if it must not open. The caller holds the lock."""
-        now = time.monotonic()
-        is_unshared = now < self._unshared_until
+        is_unshared = time.monotonic() < self._unshared_until
         if self._requests >= (UNSHARED_REQUESTS_MAX if is_unshared else self._requests_max):
             return []
-        is_early = self._requests and now < self._last_activity + _OVERLAP_AFTER_SECONDS
-        if self._gathers and is_early and not is_unshared and len(self._waiting) < self._questions_max:
+        if needs_share and self._requests and not is_unshared and len(self._waiting) < self._share:
             return []
         batch: list[Question[S]] = []
         size = 0
@@ -229,7 +223,7 @@ class Batcher(Generic[S]):
             batch.append(self._waiting.popleft())
         if batch:
             self._requests += 1
-            self._last_activity = now
+            self._in_flight += len(batch)
         return batch
 
     def _close_request(self) -> None:

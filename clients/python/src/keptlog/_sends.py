@@ -64,8 +64,9 @@ class _Post:
         self.query = query
         self.body = body
         self.has_own_key = own_key is not None
-        key = os.urandom(16).hex() if own_key is None else quote(own_key, safe=_SAFE_IN_HEADERS)
-        self.headers = {"Content-Type": content_type, "Idempotency-Key": key}
+        self.headers = {"Content-Type": content_type}
+        if own_key is not None:
+            self.headers["Idempotency-Key"] = quote(own_key, safe=_SAFE_IN_HEADERS)
         for name, value in _tracing.trace_headers().items():
             self.headers[f"Keptlog-Header-{name}"] = value
         self.doubts = 0
@@ -147,8 +148,11 @@ class Sends:
         transport, timeout = self._remote.transport, max(1, seconds)
         layout = self._remote.layout(timeout)
         requests = []
-        for question in questions:
+        # One system call makes all keys, because each would hand the interpreter's lock to another thread.
+        keys = os.urandom(16 * len(questions)).hex(" ", 16).split()
+        for question, key in zip(questions, keys, strict=True):
             post = question.subject
+            post.headers.setdefault("Idempotency-Key", key)
             # With the group, the receipt of a repeat says whether its job is cancelled.
             group = f"&group={layout.group_path.rpartition('/')[2]}" if post.has_own_key else ""
             requests.append(Request("POST", f"{layout.topic_path}/events?{post.query}{group}", post.body, post.headers))
