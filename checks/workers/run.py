@@ -31,7 +31,7 @@ LAUNCHER = shlex.split(os.environ.pop("KEPTLOG_TEST_COMMAND", "")) or [str(TOP /
 PLAYS_AT_ONCE = 9
 
 
-def build_workers(home: Path) -> dict[str, Callable[[int], list[str]]]:
+def build_workers(home: Path, languages: set[str]) -> dict[str, Callable[[int], list[str]]]:
     """Returns the command of each language's worker, for a shutdown timeout."""
     # The script server.sh finds a Java that is new enough for the server's classes.
     java = subprocess.check_output(["bash", "-c", '. checks/server.sh; echo "$java"'], cwd=TOP, text=True).strip()
@@ -39,7 +39,8 @@ def build_workers(home: Path) -> dict[str, Callable[[int], list[str]]]:
     classes = ":".join([str(home), str(TOP / "target/classes"), *libraries])
     quick = ["-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
     subprocess.run([f"{java}c", *(f"-J{option}" for option in quick), "-proc:none", "-cp", classes, "-d", home, HERE / "RulesWorker.java"], check=True)
-    subprocess.run(["node", TOP / "clients/typescript/build.js"], check=True)
+    if "typescript" in languages:
+        subprocess.run(["node", TOP / "clients/typescript/build.js"], check=True)
     python = os.environ.get("TEST_PYTHON") or str(TOP / "target/python/tools/bin/python")
     return {
         "java": lambda _: [java, *quick, "-cp", classes, "RulesWorker"],
@@ -49,7 +50,9 @@ def build_workers(home: Path) -> dict[str, Callable[[int], list[str]]]:
 
 
 def play_all(home: Path, port: int) -> bool:
-    commands = build_workers(home)
+    plays = [(language, scenario) for scenario, languages in SCENARIOS.items() for language in languages
+             if any(word in f"{language}.{scenario.__name__}" for word in sys.argv[1:] or [""])]
+    commands = build_workers(home, {language for language, _ in plays})
     wait("the server", lambda: "Ready" in (home / "server.log").read_text(), 300)
     server = Server(port)
     token = server.new_token("workers")
@@ -66,8 +69,6 @@ def play_all(home: Path, port: int) -> bool:
         print(f"ok {time.monotonic() - began:3.0f} s  {name}", flush=True)
         return True
 
-    plays = [(language, scenario) for scenario, languages in SCENARIOS.items() for language in languages
-             if any(word in f"{language}.{scenario.__name__}" for word in sys.argv[1:] or [""])]
     with ThreadPoolExecutor(PLAYS_AT_ONCE) as threads:
         passed = list(threads.map(lambda number: play(number, *plays[number]), range(len(plays))))
     print(f"{sum(passed)} of {len(plays)} plays have passed.")

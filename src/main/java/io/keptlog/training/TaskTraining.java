@@ -3,6 +3,7 @@ package io.keptlog.training;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -12,10 +13,11 @@ import java.util.stream.IntStream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The part of the {@link TrainingRun} that sends jobs and asks for them as the libraries for Python and TypeScript do. */
+/** The part of the {@link TrainingRun} that sends jobs, asks for them and runs them as the libraries for Python and TypeScript do. */
 final class TaskTraining {
     private static final String EVENTS = "/streams/tasks/topics/jobs/events";
     private static final String JOBS = "/streams/tasks/topics/jobs/consumer-groups/jobs/jobs";
+    private static final String WORK = "/streams/tasks/topics/jobs/consumer-groups/jobs/work";
     private static final int ROUNDS_PER_BULK = 20;
     private static final int BULK_JOBS = 500;
     private static final String ARGUMENTS = "{\"doc\":7,\"text\":\"a page\"}";
@@ -51,7 +53,34 @@ final class TaskTraining {
                             UUID.randomUUID().toString()),
                     bulk ? BULK : ARGUMENTS);
             askFor(JsonMapper.shared().readTree(receipt).at("/confirmations/0"), url + JOBS, login, round);
+            work(url + WORK, login);
         });
+    }
+
+    /** Fills a worker's slots, reports these jobs while it fills them again, and then reports the rest. */
+    private static void work(String url, String login) throws IOException, InterruptedException {
+        List<Map<String, ?>> outcomes = List.of();
+        for (int slots : new int[] {1, 10, 0}) {
+            String query = "?slots=" + slots + "&call_id=" + UUID.randomUUID();
+            JsonNode reply = TrainingClient.post(url + query, login, Map.of("outcomes", outcomes));
+            outcomes = reply.path("claims")
+                    .valueStream()
+                    .flatMap(
+                            claim -> claim.path("events").valueStream().<Map<String, ?>>map(job -> outcome(claim, job)))
+                    .toList();
+        }
+    }
+
+    private static Map<String, Object> outcome(JsonNode claim, JsonNode job) {
+        Map<String, Object> outcome =
+                new HashMap<>(Map.of("claim_id", claim.path("claim_id"), "offset", job.path("offset")));
+        boolean fails =
+                job.path("delivery_count").asInt() == 1 && job.path("offset").asLong() % 3 == 0;
+        outcome.putAll(
+                fails
+                        ? Map.of("outcome", "retry", "delay", "0s", "reason", "no page", "detail", "at resize")
+                        : Map.of("outcome", "done", "result", Map.of("pages", 1)));
+        return outcome;
     }
 
     /** Looks up, awaits or cancels the jobs of a send. */
