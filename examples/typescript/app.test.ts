@@ -19,3 +19,9 @@ test("a report can be cancelled", async () => {
   await app.request(`/jobs/${job.id}/cancel`, { method: "POST" });
   assert.match(await (await app.request(`/jobs/${job.id}`)).text(), /skipped/);
 });
+
+test("the pages of a batch are counted", async () => {
+  const reply = await app.request("/batches?customer=acme&customer=globex", { method: "POST" });
+  await drain(reports);
+  assert.match(await (await app.request(reply.headers.get("Location") ?? "")).text(), /done<\/h1>4/);
+});

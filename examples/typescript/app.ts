@@ -2,7 +2,7 @@
 import { Hono } from "hono";
 import { html } from "hono/html";
 import { InvalidInput, JobNotFound } from "keptlog";
-import { render } from "./tasks.js";
+import { countPages, reindex, render, reports } from "./tasks.js";
 
 export const app = new Hono();
 
@@ -16,15 +16,27 @@ app.post("/reports", async (c) => {
   return c.redirect(`/jobs/${job.id}`, 303);
 });
 
+app.post("/batches", async (c) => {
+  const jobs = (c.req.queries("customer") ?? []).map((customer) => render.prepare({ customer, pages: 2 }));
+  const { last } = await reports.sendMany(jobs, { last: countPages.prepare() });
+  return c.redirect(`/jobs/${last.id}`, 303);
+});
+
+app.put("/customers/:customer", async (c) => {
+  const customer = c.req.param("customer");
+  await reindex.send({ customer }, { replace: customer, delay: "5s" }); // Many changes give one run.
+  return c.body(null, 204);
+});
+
 app.get("/jobs/:id", async (c) => {
-  const { id, state, ended, result, progress, reason } = await render.job(c.req.param("id")).status();
+  const { id, state, ended, result, progress, batch, reason } = await reports.job(c.req.param("id")).status();
   if (!ended) c.header("Refresh", "1");
   const cancel = ended ? "" : button("Cancel", `/jobs/${id}/cancel`);
-  return c.html(html`<h1>${state}</h1>${JSON.stringify(result ?? progress ?? reason)}${cancel}`);
+  return c.html(html`<h1>${state}</h1>${JSON.stringify(result ?? progress ?? batch ?? reason)}${cancel}`);
 });
 
 app.post("/jobs/:id/cancel", async (c) => {
-  const { id } = await render.job(c.req.param("id")).cancel();
+  const { id } = await reports.job(c.req.param("id")).cancel();
   return c.redirect(`/jobs/${id}`, 303);
 });
 

@@ -22,4 +22,14 @@ const notify = reports.task("notify", ({ customer }: { customer: string }, job) 
   console.log(`Told ${customer} that the report is ready.`);
 });
 
-render.schedule("nightly", { cron: "0 3 * * *", zone: "Europe/Berlin", input: { customer: "ourselves", pages: 3 } });
+export const countPages = reports.task("countPages", async (_, job) => {
+  const rendered = (await job.batch?.results<{ pages: number }>()) ?? [];
+  return rendered.reduce((sum, { pages }) => sum + pages, 0);
+});
+
+export const reindex = reports.task("reindex", ({ customer }: { customer: string }) => {
+  console.log(`Read the present data of ${customer}, and indexed it.`);
+});
+
+const input = { customer: "ourselves", pages: 3 };
+render.schedule("nightly", { cron: "0 3 * * *", zone: "Europe/Berlin", input, unique: true });

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 import { type Duration, millis } from "./duration.js";
-import type { JobState } from "./job.js";
+import type { SentJob } from "./send.js";
+import type { JobState, SkipReason } from "./status.js";
 
 /** The base of the errors that the library throws. A wrong argument is a `TypeError` or a `RangeError` instead. */
 export class KeptlogError extends Error {
   override name = "KeptlogError";
+  /** After `sendMany` without a last job, this has each job that is confirmed, and undefined for the others. */
+  declare stored?: readonly (SentJob | undefined)[];
 
   /** @internal `InvalidInput` counts as one of these, although it extends `TypeError`. */
   static override [Symbol.hasInstance](value: unknown): boolean {
@@ -55,11 +58,15 @@ export class InvalidInput extends TypeError {
 export class JobFailed extends KeptlogError {
   override name = "JobFailed";
 
-  /** @param reason why the job last failed, if the server knows */
+  /**
+   * @param reason why the job last failed, if the server knows
+   * @param skipReason why the server has skipped the job, unless somebody has cancelled it
+   */
   constructor(
     id: string,
     readonly state: JobState,
     readonly reason: string | undefined,
+    readonly skipReason?: SkipReason,
   ) {
     super(`The job ${id} is ${state}${reason === undefined ? "." : `: ${reason}`}`);
   }

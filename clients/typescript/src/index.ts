@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+export type { Counts, JobSelection, ListOptions, WorkerStatus } from "./admin.js";
+export type { Batch } from "./batch.js";
 export { Client, type ClientOptions } from "./client.js";
 export type { Duration } from "./duration.js";
 export {
@@ -15,10 +17,13 @@ export {
   TimeoutError,
 } from "./errors.js";
 export type { Logger } from "./http/log.js";
-export type { Job, JobState, JobStatus, ResultOptions } from "./job.js";
+export type { Job, ResultOptions } from "./job.js";
 export type { AsJson } from "./json.js";
+export type { PreparedJob, SendOptions } from "./prepared-job.js";
 export { Queue, type QueueOptions } from "./queue.js";
-export type { ScheduleOptions } from "./schedule.js";
-export type { SendOptions, SentJob } from "./send.js";
+export type { ScheduleOptions, ScheduleStatus } from "./schedule.js";
+export type { SendManyOptions, SentJobs } from "./send-many.js";
+export type { SentJob } from "./send.js";
+export type { JobState, JobStatus, SkipReason } from "./status.js";
 export type { AroundHook, Handler, RunningJob, Task, TaskOptions } from "./task.js";
 export { work, type WorkOptions } from "./work.js";

@@ -1,14 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
+import {
+  type Counts,
+  counts,
+  decide,
+  type JobSelection,
+  listJobs,
+  type ListOptions,
+  setPaused,
+  workers,
+  type WorkerStatus,
+} from "./admin.js";
 import { Client, defaultClient, variable } from "./client.js";
 import { Declarations } from "./declarations.js";
 import { Job } from "./job.js";
 import type { AsJson } from "./json.js";
 import { checkName, checkOptions } from "./options.js";
+import { encodeInput, PreparedJob, type SendOptions } from "./prepared-job.js";
 import { SERVER_OPTIONS, type ServerOptions, toWire, type WireOption } from "./queue-options.js";
 import { RemoteQueue } from "./remote-queue.js";
-import type { Schedule } from "./schedule.js";
+import { listSchedules, type Schedule, type ScheduleStatus } from "./schedule.js";
 import type { Schema } from "./schema.js";
-import { send, type SendOptions, type SentJob } from "./send.js";
+import { sendMany, type SendManyOptions, type SentJobs } from "./send-many.js";
+import { send, type SentJob } from "./send.js";
+import type { JobStatus } from "./status.js";
 import {
   type AnyTask,
   type AroundHook,
@@ -35,7 +49,7 @@ export class Queue {
   /** @internal */
   readonly tasks = new Map<string, TaskDefinition>();
   /** @internal */
-  readonly schedules = new Map<string, Schedule>();
+  readonly declaredSchedules = new Map<string, Schedule>();
   /** @internal In the order of their declaration, so the first is the outermost. */
   readonly hooks: AroundHook[] = [];
   /** @internal How many workers of this process have set the queue's schedules and are still running. */
@@ -106,13 +120,76 @@ export class Queue {
     ...rest: SendArguments<Named["~types"]["input"]>
   ): Promise<SentJob<Named["~types"]["result"]>>;
   async send(task: string, input: unknown = {}, options: SendOptions = {}): Promise<SentJob> {
-    checkName(task, "A task's name");
-    return await send(this.remote, this.tasks.get(task) ?? { name: task }, input, options);
+    return await send(this, task, input, options);
+  }
+
+  /** Encodes a job for `sendMany` by its task's name. It takes the arguments of `send`, and makes no request. */
+  prepare<Named extends AnyTask = Task>(
+    task: Named["name"],
+    ...rest: SendArguments<Named["~types"]["input"]>
+  ): PreparedJob<Named["~types"]["result"]>;
+  prepare(task: string, input: unknown = {}, options: SendOptions = {}): PreparedJob {
+    return new PreparedJob(this, task, encodeInput(input, task, options), options);
+  }
+
+  /** Stores a batch: all of these jobs and a last one, or none. The last job runs when the others have ended. */
+  sendMany<Prepared extends PreparedJob, Last>(
+    jobs: Iterable<Prepared>,
+    options: SendManyOptions & { last: PreparedJob<Last> },
+  ): Promise<SentJobs<Prepared["~result"], SentJob<Last>>>;
+  /**
+   * Stores any number of jobs in their order, with a few requests. Input that does not fit fails before anything is
+   * sent. After any other error, its member `stored` says which jobs are confirmed.
+   */
+  sendMany<Prepared extends PreparedJob>(
+    jobs: Iterable<Prepared>,
+    options?: SendManyOptions,
+  ): Promise<SentJobs<Prepared["~result"], SentJob | undefined>>;
+  async sendMany(jobs: Iterable<PreparedJob>, options: SendManyOptions = {}): Promise<SentJobs<unknown, unknown>> {
+    return await sendMany(this.remote, jobs, options);
   }
 
   /** Returns a handle for the job with this id, without a request. `job<typeof resize>(id)` has a typed result. */
   job<Named extends AnyTask = Task>(id: string): Job<Named["~types"]["result"]> {
-    return new Job(this.remote, id);
+    return new Job(this.remote, { id, position: undefined });
+  }
+
+  /** Counts the jobs in each state. */
+  counts(): Promise<Counts> {
+    return counts(this.remote);
+  }
+
+  /** Lists jobs for `for await`, and reads them page by page. */
+  jobs(options: ListOptions = {}): AsyncIterable<JobStatus> {
+    return listJobs(this.remote, options);
+  }
+
+  workers(): Promise<WorkerStatus[]> {
+    return workers(this.remote);
+  }
+
+  /** Stops handing out jobs, to all workers. Running jobs finish, and sends go on. */
+  pause(): Promise<void> {
+    return setPaused(this.remote, true);
+  }
+
+  resume(): Promise<void> {
+    return setPaused(this.remote, false);
+  }
+
+  /** Runs the selected dead, retrying or scheduled jobs now, and returns their number. */
+  retry(selection: JobSelection): Promise<number> {
+    return decide(this.remote, "retry", selection);
+  }
+
+  /** Ends the selected jobs without running them, and returns their number. It leaves running jobs alone. */
+  skip(selection: JobSelection): Promise<number> {
+    return decide(this.remote, "skip", selection);
+  }
+
+  /** Lists the schedules that the server has for this queue, whoever has set them. */
+  schedules(): Promise<ScheduleStatus[]> {
+    return listSchedules(this.remote);
   }
 
   /** Runs this queue's jobs until the process gets SIGTERM or SIGINT, or `signal` is aborted. */
@@ -123,7 +200,7 @@ export class Queue {
   /** @internal */
   addSchedule(schedule: Schedule): void {
     // A module that is loaded again repeats the declarations that the worker has already set.
-    if (this.workerCount > 0 && !this.schedules.has(schedule.name)) {
+    if (this.workerCount > 0 && !this.declaredSchedules.has(schedule.name)) {
       throw new TypeError(
         `A worker of "${this.name}" has already started, so it would never set the schedule "${schedule.name}". ` +
           "Declare the schedule earlier, or use setSchedule.",
@@ -132,7 +209,7 @@ export class Queue {
     if (!this.#scheduleNames.tryAdd(schedule.name)) {
       throw new TypeError(`The queue "${this.name}" already has a schedule "${schedule.name}".`);
     }
-    this.schedules.set(schedule.name, schedule);
+    this.declaredSchedules.set(schedule.name, schedule);
   }
 
   /** @internal */

@@ -2,9 +2,11 @@
 import type { Client } from "./client.js";
 import { RequestFailed } from "./errors.js";
 import { isRefusal } from "./http/replies.js";
-import { abortable } from "./http/retry.js";
+import { abortable, retrying } from "./http/retry.js";
+import type { Request } from "./http/server.js";
 import { SharedRequests } from "./http/shared-requests.js";
 import type { Transport } from "./http/transport.js";
+import { type LookupKind, Lookups } from "./lookups.js";
 import { asMembers, type WireOption } from "./queue-options.js";
 import type { WireQueue } from "./wire.js";
 
@@ -12,8 +14,8 @@ import type { WireQueue } from "./wire.js";
 export interface Place {
   readonly topicPath: string;
   readonly groupPath: string;
-  readonly topicId: number;
-  readonly groupId: number;
+  /** The group's name or id, as a path or a query has it. */
+  readonly group: string;
   /** The queue's options at the time of the lookup, by their names on the wire. */
   readonly options: Readonly<Record<string, string>>;
 }
@@ -28,6 +30,7 @@ export class RemoteQueue {
   readonly transport: Transport;
   readonly streamPath: string;
   readonly sends: SharedRequests;
+  readonly #lookups: Partial<Record<LookupKind, Lookups>> = {};
   #place: Place | undefined;
   #lookup: Promise<Place> | undefined;
 
@@ -63,6 +66,26 @@ export class RemoteQueue {
     this.#place = undefined;
   }
 
+  lookups(kind: LookupKind): Lookups {
+    return (this.#lookups[kind] ??= new Lookups(this, kind));
+  }
+
+  /** Makes a request that is safe to repeat, and keeps trying for the client's `retryTimeout`. */
+  async call<Body>(method: Request["method"], pathOf: (place: Place) => string, members?: object): Promise<Body> {
+    const policy = { deadline: performance.now() + this.client.retryTimeout };
+    const body = members && JSON.stringify(members);
+    const attempt = async (): Promise<Body> =>
+      (await this.transport.call({ method, path: pathOf(await this.place()), body })) as Body;
+    try {
+      return await retrying(this.transport.log, policy, attempt);
+    } catch (error) {
+      if (!isRefusal(error, 404)) throw error;
+      // Somebody may have deleted the queue, so this call is a first use again.
+      this.forget();
+      return retrying(this.transport.log, policy, attempt);
+    }
+  }
+
   async #findOrCreate(): Promise<Place> {
     let queue: WireQueue;
     try {
@@ -75,11 +98,11 @@ export class RemoteQueue {
     }
     const topicPath = `${this.streamPath}/topics/${identifier(queue.topic_name, queue.topic_id)}`;
     const options = Object.entries(queue.group.options).map(([name, { value }]) => [name, value] as const);
+    const group = identifier(queue.group.name, queue.group.id);
     return (this.#place = {
       topicPath,
-      groupPath: `${topicPath}/consumer-groups/${identifier(queue.group.name, queue.group.id)}`,
-      topicId: queue.topic_id,
-      groupId: queue.group.id,
+      groupPath: `${topicPath}/consumer-groups/${group}`,
+      group,
       options: { ...Object.fromEntries(options), dead_letter_queue: queue.dead_letter_queue ?? "" },
     });
   }

@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-import { type Duration, millis } from "./duration.js";
+import { type Duration, millis, parseDuration } from "./duration.js";
+import { isRefusal } from "./http/replies.js";
+import { tryParse, withDigits } from "./json.js";
 import { checkName, checkOptions } from "./options.js";
-import { encodeInput } from "./send.js";
+import { encodeInput, membersOf, type SendOptions } from "./prepared-job.js";
+import type { RemoteQueue } from "./remote-queue.js";
+import type { WireSchedule } from "./wire.js";
 
 type Times =
   | {
@@ -18,10 +22,36 @@ type Times =
       zone?: undefined;
     };
 
-/** When a schedule makes its jobs, and the input and key that each of them has. */
-export type ScheduleOptions<Input = object> = Times & { key?: string | undefined } & (object extends Input
-    ? { input?: Input }
-    : { input: Input });
+interface OptionsOfJobs extends Pick<SendOptions, "key" | "headers" | "expires" | "queue"> {
+  /** Gives each job the schedule's name as `unique`, so that its runs never pile up. */
+  unique?: boolean | undefined;
+}
+
+/** When a schedule makes its jobs, and the input and options that each of them has. */
+export type ScheduleOptions<Input = object> = Times &
+  OptionsOfJobs &
+  (object extends Input ? { input?: Input } : { input: Input });
+
+/** A schedule as the server has it. */
+export interface ScheduleStatus {
+  name: string;
+  task: string | undefined;
+  cron: string | undefined;
+  zone: string;
+  every: string | undefined;
+  input: unknown;
+  key: string | undefined;
+  headers: Record<string, string>;
+  expires: string | undefined;
+  unique: boolean;
+  paused: boolean;
+  /** It is `runtime` after `setSchedule`, and `code` after `schedule`. */
+  declaredBy: "runtime" | "code" | "file" | undefined;
+  /** The next five times, or none during a pause. */
+  next: Date[];
+  /** Why the schedule cannot send. */
+  problem: string | undefined;
+}
 
 /** A schedule with its members as they are on the wire. */
 export interface Schedule {
@@ -32,13 +62,82 @@ export interface Schedule {
   readonly zone: string | undefined;
   readonly every: string | undefined;
   readonly key: string | undefined;
+  readonly headers: Readonly<Record<string, string>> | undefined;
+  readonly expires: string | undefined;
+  readonly unique: true | undefined;
 }
 
+const OPTIONS = ["cron", "zone", "every", "input", "key", "headers", "expires", "unique", "queue"];
+
+/** @internal */
 export function scheduleOf(name: string, task: string, options: ScheduleOptions): Schedule {
   checkName(name, "A schedule's name");
-  checkOptions(options, ["cron", "zone", "every", "input", "key"], "A schedule");
-  const { cron, zone, every, input = {}, key } = options;
-  if ((cron === undefined) === (every === undefined)) throw new TypeError("Give a schedule either cron or every.");
+  checkOptions(options, OPTIONS, "A schedule");
+  const { cron, zone, input = {}, unique = false } = options;
+  if ((cron === undefined) === (options.every === undefined))
+    throw new TypeError("Give a schedule either cron or every.");
+  if (typeof unique !== "boolean") {
+    throw new TypeError("A schedule gives its own name to its jobs, so unique must be true or false.");
+  }
+  const every = options.every === undefined ? undefined : `${millis(options.every, "every")}ms`;
+  const own = { key: options.key, headers: options.headers, expires: options.expires };
+  const { key, headers, expires } = membersOf(task, own);
   const payload = encodeInput(input, task);
-  return { name, task, payload, cron, zone, key, every: every === undefined ? every : `${millis(every, "every")}ms` };
+  return { name, task, payload, cron, zone, every, key, headers, expires, unique: unique || undefined };
+}
+
+/** @internal */
+export function isSameSchedule(wanted: Omit<Schedule, "name">, present: WireSchedule): boolean {
+  const sorted = (headers: object | null | undefined): string => JSON.stringify(Object.entries(headers ?? {}).sort());
+  return (
+    (["task", "payload", "cron", "key"] as const).every((name) => wanted[name] === (present[name] ?? undefined)) &&
+    (["every", "expires"] as const).every((name) =>
+      Object.is(parseDuration(wanted[name] ?? ""), parseDuration(present[name] ?? "")),
+    ) &&
+    (wanted.zone ?? "UTC") === (present.zone ?? "UTC") &&
+    Boolean(wanted.unique) === Boolean(present.unique) &&
+    sorted(wanted.headers) === sorted(present.headers)
+  );
+}
+
+/** @internal */
+export async function setSchedule(queue: RemoteQueue, { name, ...members }: Schedule): Promise<void> {
+  await queue.call("PUT", ({ topicPath }) => pathOf(topicPath, name), { ...members, declared_by: "runtime" });
+}
+
+/** @internal Returns whether there was such a schedule. */
+export async function deleteSchedule(queue: RemoteQueue, task: string, name: string): Promise<boolean> {
+  const query = `?declared_by=runtime&task=${encodeURIComponent(task)}`;
+  try {
+    await queue.call("DELETE", ({ topicPath }) => pathOf(topicPath, name) + query);
+    return true;
+  } catch (error) {
+    if (isRefusal(error, 404)) return false;
+    throw error;
+  }
+}
+
+/** @internal */
+export async function listSchedules(queue: RemoteQueue): Promise<ScheduleStatus[]> {
+  const schedules = await queue.call<WireSchedule[]>("GET", ({ topicPath }) => `${topicPath}/schedules`);
+  return schedules.map((schedule) => ({
+    name: schedule.name,
+    task: schedule.task ?? undefined,
+    cron: schedule.cron ?? undefined,
+    zone: schedule.zone ?? "UTC",
+    every: schedule.every ?? undefined,
+    input: withDigits(tryParse(schedule.payload)),
+    key: schedule.key ?? undefined,
+    headers: schedule.headers ?? {},
+    expires: schedule.expires ?? undefined,
+    unique: schedule.unique ?? false,
+    paused: schedule.paused,
+    declaredBy: schedule.declared_by ?? undefined,
+    next: schedule.next.map((time) => new Date(time)),
+    problem: schedule.problem ?? undefined,
+  }));
+}
+
+function pathOf(topicPath: string, name: string): string {
+  return `${topicPath}/schedules/${encodeURIComponent(name)}`;
 }

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 import { inspect } from "node:util";
+import { cancelWaiting } from "./admin.js";
+import type { Batch } from "./batch.js";
 import { type Duration, millis, TIMER_MAX } from "./duration.js";
+import { RequestFailed } from "./errors.js";
 import type { Job } from "./job.js";
-import { checkOptions } from "./options.js";
+import { checkName, checkOptions } from "./options.js";
+import { type PreparedJob, type SendOptions, targetOf } from "./prepared-job.js";
 import type { Queue } from "./queue.js";
-import { type ScheduleOptions, scheduleOf } from "./schedule.js";
-import type { Schema } from "./schema.js";
-import type { SendOptions, SentJob } from "./send.js";
+import { deleteSchedule, type ScheduleOptions, scheduleOf, setSchedule } from "./schedule.js";
+import { type Schema, validate } from "./schema.js";
+import type { SentJob } from "./send.js";
 import type { TaskRules } from "./worker/delivery.js";
 
 /** The job that a handler is running. */
@@ -17,6 +21,8 @@ export interface RunningJob {
   readonly key: string | undefined;
   /** The headers that the job was sent with, without those that begin with `keptlog-`. */
   readonly headers: Readonly<Record<string, string>>;
+  /** The other jobs of the batch, if this job was sent as `last`. */
+  readonly batch: Batch | undefined;
   /** The number of this try, from 1. */
   readonly deliveryCount: number;
   /** Whether the job becomes a dead letter if this try fails. */
@@ -125,6 +131,22 @@ export class Task<Input = object, Result = unknown, Name extends string = string
     return this.#queue.send(this.name, input as object, options) as Promise<SentJob<Result>>;
   }
 
+  /**
+   * Encodes a job for `queue.sendMany`, and makes no request.
+   *
+   * @throws InvalidInput
+   */
+  prepare(...[input, options]: SendArguments<Input>): PreparedJob<Result> {
+    return this.#queue.prepare(this.name, input as object, options) as PreparedJob<Result>;
+  }
+
+  /** Skips this task's waiting jobs that have this name from `unique` or `replace`, and returns their number. */
+  async cancelWaiting(name: string, options: Pick<SendOptions, "queue"> = {}): Promise<number> {
+    checkName(name, "A job's name");
+    checkOptions(options, ["queue"], "cancelWaiting");
+    return await cancelWaiting(targetOf(this.#queue, options).remote, this.name, name);
+  }
+
   /** The same as `queue.job`, with the type of this task's result. */
   job(id: string): Job<Result> {
     return this.#queue.job(id) as Job<Result>;
@@ -136,8 +158,32 @@ export class Task<Input = object, Result = unknown, Name extends string = string
    * @param name unique in the queue
    */
   schedule(name: string, options: ScheduleOptions<Input>): this {
-    this.#queue.addSchedule(scheduleOf(name, this.name, options as ScheduleOptions));
+    targetOf(this.#queue, options).addSchedule(scheduleOf(name, this.name, options as ScheduleOptions));
     return this;
+  }
+
+  /**
+   * Creates or replaces a schedule at once, such as one for a customer. No worker's start changes it.
+   *
+   * @throws RequestFailed with the code `schedule_name_taken` if another task or the code has a schedule of this name
+   */
+  async setSchedule(name: string, options: ScheduleOptions<Input>): Promise<void> {
+    const [queue, schedule] = [targetOf(this.#queue, options), scheduleOf(name, this.name, options as ScheduleOptions)];
+    // The server learns of a declared schedule only when a worker starts.
+    if (queue.declaredSchedules.has(name)) {
+      const message = `The code declares a schedule "${name}" for the queue "${queue.name}". Choose another name.`;
+      throw new RequestFailed(message, { status: 409, code: "schedule_name_taken" });
+    }
+    const schema = this.#queue.tasks.get(this.name)?.schema;
+    if (schema !== undefined) await validate(schema, JSON.parse(schedule.payload), this.name);
+    await setSchedule(queue.remote, schedule);
+  }
+
+  /** Deletes a schedule that `setSchedule` has made for this task, and returns whether there was one. */
+  async deleteSchedule(name: string, options: Pick<SendOptions, "queue"> = {}): Promise<boolean> {
+    checkName(name, "A schedule's name");
+    checkOptions(options, ["queue"], "deleteSchedule");
+    return await deleteSchedule(targetOf(this.#queue, options).remote, this.name, name);
   }
 }
 

@@ -49,39 +49,36 @@ const HEADER_NAME = /^(?!(authorization|proxy-authorization|cookie)$)[-\w!#$%&'+
 /** The server limits the head of a request to 8 KiB, and large baggage must not fail a send. */
 const HEADERS_MAX_CHARACTERS = 3 << 10;
 
-/** What a span says about its job. */
+/** A span names the task and the id of one job, or else counts its jobs. */
 interface Subject {
-  readonly task: string;
   readonly queue: string;
+  readonly task?: string;
   readonly id?: string;
+  readonly count?: number;
 }
 
 function openTelemetry(): OpenTelemetry {
   return (globalThis as { [REGISTRY]?: OpenTelemetry })[REGISTRY] ?? {};
 }
 
-/** Runs a send in a span, and first adds the request headers that store this span's context with the job. */
-export function tracedSend<Sent extends { id: string }>(
+/** Runs a send in a span, and gives it the request headers that store this span's context with its jobs. */
+export function tracedSend<Sent extends { id: string } | undefined>(
   job: Subject,
-  headers: Record<string, string>,
-  store: () => Promise<Sent>,
+  store: (headers: Record<string, string>) => Promise<Sent>,
 ): Promise<Sent> {
   const { context, trace } = openTelemetry();
-  if (trace === undefined) {
-    inject(headers);
-    return store();
-  }
+  if (trace === undefined) return store(traceHeaders());
   return inSpan(trace, "send", job, { kind: KIND_PRODUCER }, context?.active(), async (span) => {
-    inject(headers);
-    const sent = await store();
-    span.setAttribute("messaging.message.id", sent.id);
+    const sent = await store(traceHeaders());
+    if (sent !== undefined) span.setAttribute("messaging.message.id", sent.id);
     return sent;
   });
 }
 
-function inject(headers: Record<string, string>): void {
+function traceHeaders(): Record<string, string> {
+  const headers: Record<string, string> = {};
   const { context, propagation } = openTelemetry();
-  if (context === undefined) return;
+  if (context === undefined) return headers;
   let room = HEADERS_MAX_CHARACTERS;
   propagation?.inject(context.active(), headers, {
     set(carrier, name, value) {
@@ -94,10 +91,11 @@ function inject(headers: Record<string, string>): void {
       carrier[header] = value;
     },
   });
+  return headers;
 }
 
 /** Runs a handler in a span whose parent is the span that has sent its job. */
-export function traced(event: WireEvent, job: Required<Subject>, run: () => unknown): unknown {
+export function traced(event: WireEvent, job: Subject, run: () => unknown): unknown {
   const { context, propagation, trace } = openTelemetry();
   if (context === undefined || trace === undefined) return run();
   const headers: Record<string, WireText | undefined> = event.headers ?? {};
@@ -127,7 +125,9 @@ function inSpan<Value>(
     "messaging.operation.name": operation,
     "messaging.operation.type": operation,
     "messaging.destination.name": job.queue,
-    "messaging.keptlog.task": job.task,
+    ...(job.task === undefined
+      ? { "messaging.batch.message_count": job.count }
+      : { "messaging.keptlog.task": job.task }),
     ...(job.id === undefined ? {} : { "messaging.message.id": job.id }),
   };
   return trace

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The parts of the server's JSON that the library reads. openapi.yaml in Keptlog's repository describes them in full.
-import type { JobState } from "./job.js";
 import { tryParse } from "./json.js";
+import type { JobState, SkipReason } from "./status.js";
 
 export const TASK_HEADER = "keptlog-task";
+/** Stands for the id of a job whose message retention has deleted. Nothing finds a job by it. */
+export const NO_ID = "00000000-0000-0000-0000-000000000000";
 
 /** The server shows a key or a header that is not UTF-8 in base64. */
 export type WireText = string | { base64: string };
@@ -30,8 +32,17 @@ export interface WireClaim {
   gaps: { partition_id: number; from_offset: number; to_offset: number; reason: string }[];
   prefetched?: boolean;
   lease_expired?: boolean;
+  /** One entry for each last job of a batch. */
+  batches?: (WireBatch & { offset: number })[];
   /** By offset, the reason with which a job last came back. */
   last_reasons?: Record<number, string | undefined>;
+}
+
+/** The other jobs of a batch have the offsets from `from_offset` up to that of the last job. */
+export interface WireBatch {
+  from_offset: number;
+  total: number;
+  failed: number;
 }
 
 export interface WireWork {
@@ -45,9 +56,11 @@ export interface WireWork {
 
 export interface WireJob extends WireEvent {
   state: JobState;
+  message_id?: string;
   task?: string;
-  topic_id?: number;
-  group_id?: number;
+  skip_reason?: SkipReason;
+  gave_way_to?: number;
+  batch?: WireBatch & { done: number; open: number };
   reason?: string;
   failures?: { time: string; reason?: string | null; detail?: string }[];
   due?: string;
@@ -59,9 +72,29 @@ export interface WireJob extends WireEvent {
   result_gone?: boolean;
 }
 
-export interface WireSearch {
-  jobs: WireJob[];
-  unsearched?: { reason: string }[];
+/** The answer about the job that has this index in its request. */
+export type WireAnswer = { index: number } & (WireJob | { error: { status: number; code: string; reason: string } });
+
+export interface WireGroup extends Record<"scheduled" | "ready" | "held" | "claimed" | "retrying" | "dead", number> {
+  balance: { done: number; skipped: number };
+  paused: boolean;
+  complete: boolean;
+}
+
+export interface WireWorker extends Partial<Record<"user_agent" | "user" | "address" | "last_seen", string | null>> {
+  running: number;
+}
+
+export interface WireSchedule extends Record<"task" | "cron" | "zone" | "every" | "key" | "problem", string | null> {
+  name: string;
+  payload: string;
+  headers?: Record<string, string> | null;
+  expires?: string | null;
+  unique?: boolean;
+  paused: boolean;
+  dropped: boolean;
+  declared_by: "runtime" | "code" | "file" | null;
+  next: string[];
 }
 
 export interface WireQueue {
@@ -73,6 +106,12 @@ export interface WireQueue {
 
 export interface WireReceipt {
   confirmations: [{ partition_id: number; base_offset: number; message_id?: string }];
+  /** These three lists have an entry for each event, if the request has asked for them. */
+  message_ids: (string | null)[];
+  partition_ids: number[];
+  offsets: number[];
+  /** The indexes of the events that only repeat a cancelled job. */
+  cancelled?: number[];
 }
 
 /** A key or a header as text. Bytes that are not UTF-8 stay in base64. */

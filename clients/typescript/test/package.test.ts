@@ -55,6 +55,10 @@ test("the installed package", async (t) => {
     assert.match(await run(process.execPath, "out/contract.js"), /^[\da-f-]{36} { url: 'cat.png\?w=200' } done\n$/);
   });
 
+  await t.test("runs a program with hooks, a batch, names, schedules and the calls of an admin page", async () => {
+    assert.match(await run(process.execPath, "out/documents.js"), /^page 0, page 1, page 2 \[ 'page 0', /m);
+  });
+
   await t.test("works through require, also where that cannot load an ES module", async () => {
     const flag = "--no-experimental-require-module";
     const flags = process.allowedNodeEnvironmentFlags.has(flag) ? [flag] : [];
@@ -62,7 +66,7 @@ test("the installed package", async (t) => {
   });
 
   await t.test("passes the example's test", async () => {
-    assert.match(await run("npm", "test"), /pass 2/);
+    assert.match(await run("npm", "test"), /pass 3/);
   });
 
   await t.test("finishes a busy job at SIGTERM, if the worker is started as the guide says", async () => {

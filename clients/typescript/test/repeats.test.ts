@@ -22,5 +22,5 @@ test("a send with the idempotency key of a cancelled job fails, and names the ca
   assert.equal((await api<{ events: object[] }>("GET", `${f.topicPath()}/events`)).events.length, 3);
   const sender = f.queue({ client: f.client(await f.user("send_messages")) });
   assert.equal((await send("other", sender)).id, other.id);
-  assert.equal(f.warningsWith("cannot see whether that is cancelled").length, 1);
+  await assert.rejects(send("waiting", sender), refusal);
 });

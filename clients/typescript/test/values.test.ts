@@ -188,9 +188,9 @@ test("each generated value arrives and returns as it was sent, or is refused", a
   const shown = (value: unknown) => inspect(value, { depth: null, showHidden: true });
   for (const { input, job } of sent) {
     assert.equal(shown(arrived.get(job.id)), shown(input));
-    const { result, reason = "" } = await job.status();
+    const { state, result, reason = "" } = await job.status();
     // The server may refuse a result with half a surrogate pair.
     const isRefused = reason.includes("refused the result") && JSON.stringify(input).includes("\\ud800");
-    if (!isRefused) assert.equal(shown(result), shown(input), reason);
+    if (!isRefused) assert.equal(shown(result), shown(input), `${state} ${reason}`);
   }
 });

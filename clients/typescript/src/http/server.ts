@@ -9,14 +9,14 @@ import { exchange } from "./exchange.js";
 import type { Reply } from "./replies.js";
 
 export interface Request {
-  readonly method: "GET" | "POST" | "PUT";
+  readonly method: "GET" | "POST" | "PUT" | "DELETE";
   /** Percent-encoded, with its query. */
   readonly path: string;
   /** The values must be printable ASCII. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /** JSON, unless `type` names another content type. */
   readonly body?: string | undefined;
-  readonly type?: string;
+  readonly type?: string | undefined;
   /** How many milliseconds to wait for the reply. */
   readonly timeout?: number | undefined;
   readonly signal?: AbortSignal | undefined;

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 import { RequestFailed } from "../errors.js";
+import { Batcher } from "./batcher.js";
 import { failureOf, isTransient, type Reply, replyHeaders } from "./replies.js";
 import { NotSent, REQUEST_TIMEOUT } from "./server.js";
 import type { Transport } from "./transport.js";
 
-/** A POST with a JSON body. */
+/** A POST that may share its request with others. */
 export interface Call {
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
+  /** JSON, unless `type` names another content type. */
   readonly body: string;
+  readonly type: string | undefined;
   /** The call fails if it has no reply by this time, by `performance.now()`. */
   readonly deadline: number;
 }
@@ -17,7 +20,6 @@ interface Waiting {
   readonly call: Call;
   resolve(reply: Reply): void;
   reject(error: unknown): void;
-  next?: Waiting;
 }
 
 const CALLS_TYPE = "application/vnd.keptlog.calls";
@@ -26,7 +28,7 @@ const CALLS_PER_REQUEST = 64;
 const CHARACTERS_PER_REQUEST = 512 << 10;
 /** The server limits the head of a call to 8 KiB. A call with a longer path than this gets a request of its own. */
 const PATH_MAX = 4 << 10;
-/** Further calls wait, and then fill their requests better. The server allows each user 1,024 sends at a time. */
+/** The server allows each user 1,024 sends at a time. */
 const REQUESTS_MAX = 8;
 /** After a proxy has refused a shared request, calls go alone for this long. */
 const REFUSED_TIME = 60_000;
@@ -34,11 +36,9 @@ const REFUSED_TIME = 60_000;
 /** Sends the calls that are made at about the same time in one `POST /calls`. A lone call waits for nothing. */
 export class SharedRequests {
   readonly #transport: Transport;
-  /** The waiting calls form a linked list, because taking the first of a long array costs as much as its length. */
-  #first: Waiting | undefined;
-  #last: Waiting | undefined;
-  #requests = 0;
-  #isScheduled = false;
+  readonly #batcher = new Batcher<Waiting>({ requests: REQUESTS_MAX, items: CALLS_PER_REQUEST, shareOf }, (batch) =>
+    this.#send(batch),
+  );
   #refusedUntil = 0;
 
   constructor(transport: Transport) {
@@ -47,65 +47,31 @@ export class SharedRequests {
 
   /** Tries a call once, and returns its reply whatever the status. */
   post(call: Call): Promise<Reply> {
-    return new Promise((resolve, reject) => {
-      const waiting = { call, resolve, reject };
-      if (this.#last === undefined) this.#first = waiting;
-      else this.#last.next = waiting;
-      this.#last = waiting;
-      this.#schedule();
-    });
+    return new Promise((resolve, reject) => this.#batcher.add({ call, resolve, reject }));
   }
 
-  #schedule(): void {
-    if (this.#isScheduled || this.#first === undefined) return;
-    this.#isScheduled = true;
-    // An idle client only collects the calls of the present callback. A busy one collects those of a whole turn of the
-    // event loop, such as the sends of several requests to a web server. Fake timers would stop `process.nextTick`.
-    if (this.#requests === 0) void Promise.resolve().then(this.#flush);
-    else setImmediate(this.#flush);
-  }
-
-  readonly #flush = (): void => {
-    this.#isScheduled = false;
-    while (this.#first !== undefined && this.#requests < REQUESTS_MAX) void this.#send(this.#takeBatch());
-  };
-
-  #takeBatch(): Waiting[] {
-    const batch: Waiting[] = [];
+  async #send(taken: Waiting[]): Promise<void> {
     const now = performance.now();
-    let characters = 0;
-    for (let waiting = this.#first; waiting !== undefined; waiting = this.#first) {
-      const { path, body, deadline } = waiting.call;
-      characters += path.length > PATH_MAX ? Infinity : path.length + body.length;
-      if (batch.length === CALLS_PER_REQUEST || (batch.length > 0 && characters > CHARACTERS_PER_REQUEST)) break;
-      this.#first = waiting.next;
-      if (deadline > now) batch.push(waiting);
+    const batch: Waiting[] = [];
+    for (const waiting of taken) {
+      if (waiting.call.deadline > now) batch.push(waiting);
       else waiting.reject(new NotSent("The server is too slow for so many sends.", { status: 0, code: "no_reply" }));
     }
-    if (this.#first === undefined) this.#last = undefined;
-    return batch;
-  }
-
-  async #send(batch: Waiting[]): Promise<void> {
-    this.#requests++;
     try {
       const calls = batch.map((waiting) => waiting.call);
-      const shared = calls.length > 1 && performance.now() >= this.#refusedUntil && (await this.#sendShared(calls));
+      const shared = calls.length > 1 && now >= this.#refusedUntil && (await this.#sendShared(calls));
       if (shared) batch.forEach((waiting, index) => waiting.resolve(shared[index] as Reply));
       else await Promise.all(batch.map((waiting) => this.#sendAlone(waiting)));
     } catch (error) {
       for (const waiting of batch) waiting.reject(error);
     }
-    // The last request takes the waiting calls along at once, so that they never depend on a timer alone.
-    if (--this.#requests === 0) this.#isScheduled = false;
-    this.#schedule();
   }
 
   async #sendAlone(waiting: Waiting): Promise<void> {
-    const { path, headers, body, deadline } = waiting.call;
+    const { path, headers, body, type, deadline } = waiting.call;
     try {
       waiting.resolve(
-        await this.#transport.exchange({ method: "POST", path, headers, body, timeout: until(deadline) }),
+        await this.#transport.exchange({ method: "POST", path, headers, body, type, timeout: until(deadline) }),
       );
     } catch (error) {
       waiting.reject(error);
@@ -130,13 +96,17 @@ export class SharedRequests {
   }
 }
 
+function shareOf({ call: { path, body } }: Waiting): number {
+  return path.length > PATH_MAX ? Infinity : (path.length + body.length) / CHARACTERS_PER_REQUEST;
+}
+
 /** The timeout of a request that must end by this time. */
 function until(deadline: number): number {
   return Math.ceil(Math.min(REQUEST_TIMEOUT, deadline - performance.now()));
 }
 
-function encodeCall({ path, headers, body }: Call): string {
-  let head = `${path} ${Buffer.byteLength(body)}\r\nContent-Type: application/json\r\n`;
+function encodeCall({ path, headers, body, type = "application/json" }: Call): string {
+  let head = `${path} ${Buffer.byteLength(body)}\r\nContent-Type: ${type}\r\n`;
   for (const [name, value] of Object.entries(headers)) head += `${name}: ${value}\r\n`;
   return `${head}\r\n${body}`;
 }

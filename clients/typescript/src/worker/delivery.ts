@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import type { WireClaim, WireEvent, WireWork } from "../wire.js";
+import type { WireBatch, WireClaim, WireEvent, WireWork } from "../wire.js";
 import { delayed, type Release } from "./outcome.js";
 
 /** The part of a task's definition that both threads need. Its times are in milliseconds. */
@@ -35,6 +35,8 @@ export class Delivery {
   readonly queueLimit: number;
   /** The reason with which the job last came back. */
   readonly lastReason: string | undefined;
+  /** Only the last job of a batch has this. */
+  readonly batch: WireBatch | undefined;
   readonly #queue: QueueRules;
 
   constructor(
@@ -48,6 +50,7 @@ export class Delivery {
     this.queueLimit = reply.max_deliveries || Infinity;
     this.limit = Math.max(1, Math.min(task.maxDeliveries ?? Infinity, this.queueLimit - Number(task.hasOnDead)));
     this.lastReason = claim.last_reasons?.[event.offset];
+    this.batch = claim.batches?.find(({ offset }) => offset === event.offset);
     this.#queue = queue;
   }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import { Batch } from "../batch.js";
 import { InvalidInput, messageOf, Reject, Retry, Snooze } from "../errors.js";
 import { isObject, roundingIn, toJson } from "../json.js";
 import { validate } from "../schema.js";
@@ -90,6 +91,7 @@ export class Execution {
       task: taskOf(event),
       key: textOf(event.key),
       headers: headersOf(event),
+      batch: delivery.batch && new Batch(queue.remote, event.partition_id, delivery.batch),
       reason: undefined,
       deliveryCount: delivery.count,
       lastDelivery: delivery.isLast,

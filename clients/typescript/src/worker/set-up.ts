@@ -1,19 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-import { parseDuration } from "../duration.js";
 import { RequestFailed } from "../errors.js";
 import { isRefusal } from "../http/replies.js";
 import type { Request } from "../http/server.js";
 import type { Queue } from "../queue.js";
 import { asMembers, differs } from "../queue-options.js";
 import { NEW_QUEUE, type Place, type RemoteQueue } from "../remote-queue.js";
-import type { Schedule } from "../schedule.js";
+import { isSameSchedule } from "../schedule.js";
 import { validate } from "../schema.js";
-
-type WireSchedule = Record<keyof Schedule | "problem" | "declared_by", string | null> & {
-  name: string;
-  paused: boolean;
-  dropped: boolean;
-};
+import type { WireSchedule } from "../wire.js";
 
 const LIMITS = ["max_deliveries", "rate_limit", "max_in_flight", "rate_limit_per_key", "max_in_flight_per_key"];
 const NO_LIMIT = /^\s*(|0|none|off|unlimited)\s*$/i;
@@ -65,7 +59,7 @@ async function setOptions(remote: RemoteQueue, signal: AbortSignal): Promise<Pla
 }
 
 async function setSchedules(queue: Queue, place: Place, signal: AbortSignal): Promise<void> {
-  const { remote, schedules, tasks } = queue;
+  const { remote, declaredSchedules: schedules, tasks } = queue;
   const path = `${place.topicPath}/schedules`;
   let listed: WireSchedule[];
   try {
@@ -83,7 +77,7 @@ async function setSchedules(queue: Queue, place: Place, signal: AbortSignal): Pr
     if (schema !== undefined) await validate(schema, JSON.parse(schedule.payload), schedule.task);
     const old = present.get(name);
     // A schedule whose user may no longer send has a problem, and setting it again takes it over.
-    const runsAsDeclared = old !== undefined && !old.problem && !old.dropped && isSame(schedule, old);
+    const runsAsDeclared = old !== undefined && !old.problem && !old.dropped && isSameSchedule(schedule, old);
     if (runsAsDeclared && old.declared_by === "code") continue;
     const body = JSON.stringify({ ...schedule, declared_by: "code" });
     const own = `${path}/${encodeURIComponent(name)}`;
@@ -102,7 +96,7 @@ async function setSchedules(queue: Queue, place: Place, signal: AbortSignal): Pr
 
 /** Pauses the schedules that the code has replaced, until it declares them again, and warns of its other leftovers. */
 async function dropLeftovers(
-  { remote, schedules }: Queue,
+  { remote, declaredSchedules: schedules }: Queue,
   path: string,
   present: WireSchedule[],
   signal: AbortSignal,
@@ -129,17 +123,6 @@ async function dropLeftovers(
       `has schedules that the code does not declare: ${running.join(", ")}. They run until you delete them.`,
     );
   }
-}
-
-function isSame(wanted: Omit<Schedule, "name">, present: WireSchedule): boolean {
-  const zone = wanted.zone ?? "UTC";
-  return (
-    (["task", "payload", "cron", "key"] as const).every(
-      (member) => wanted[member] === (present[member] ?? undefined),
-    ) &&
-    zone === (present.zone ?? "UTC") &&
-    Object.is(parseDuration(wanted.every ?? ""), parseDuration(present.every ?? ""))
-  );
 }
 
 /** Sends a request. Returns its error if the user lacks the permission, or if the reply has one of these statuses. */

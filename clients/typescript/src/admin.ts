@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+// The calls for an application's admin page. Each needs only the permission manage_jobs.
+import { lookUp } from "./job.js";
+import { checkOptions } from "./options.js";
+import type { RemoteQueue } from "./remote-queue.js";
+import { dateOf, type JobState, type JobStatus, statusOf } from "./status.js";
+import type { WireGroup, WireJob, WireWorker } from "./wire.js";
+
+/** The number of a queue's jobs in each state. `done` and `skipped` count since the queue's last reset or purge. */
+export interface Counts {
+  scheduled: number;
+  ready: number;
+  held: number;
+  running: number;
+  retrying: number;
+  dead: number;
+  done: number;
+  skipped: number;
+  paused: boolean;
+  /** It is false if a partition could not be counted. */
+  complete: boolean;
+}
+
+/** A worker that has asked for jobs in the last 90 s. */
+export interface WorkerStatus {
+  /** For this library's workers, it has the host and the process id. */
+  name: string | undefined;
+  user: string | undefined;
+  /** Only the worker's own user, and users with `read_servers`, see it. */
+  address: string | undefined;
+  running: number;
+  lastSeen: Date | undefined;
+}
+
+interface JobFilter {
+  /** The whole name of a task. */
+  task?: string | undefined;
+  key?: string | undefined;
+}
+
+export interface ListOptions extends JobFilter {
+  /** Without a state, the list has all jobs that are not finished, including dead letters. */
+  state?: JobState | undefined;
+  limit?: number | undefined;
+}
+
+/** Chooses the jobs to retry or skip. */
+export interface JobSelection extends JobFilter {
+  state: JobState;
+  /** Limits the call to these jobs, such as those that a page has shown. */
+  ids?: readonly string[] | undefined;
+}
+
+const PAGE_JOBS = 100;
+const NAMED_JOBS_MAX = 1_000;
+
+/** @internal */
+export async function counts(queue: RemoteQueue): Promise<Counts> {
+  const group = await queue.call<WireGroup>("GET", ({ groupPath }) => groupPath);
+  const { scheduled, ready, held, claimed: running, retrying, dead, paused, complete } = group;
+  const { done, skipped } = group.balance;
+  return { scheduled, ready, held, running, retrying, dead, done, skipped, paused, complete };
+}
+
+/** @internal */
+export async function workers(queue: RemoteQueue): Promise<WorkerStatus[]> {
+  const reply = await queue.call<{ workers: WireWorker[] }>("GET", ({ groupPath }) => `${groupPath}/workers`);
+  return reply.workers.map((worker) => ({
+    name: worker.user_agent ?? undefined,
+    user: worker.user ?? undefined,
+    address: worker.address ?? undefined,
+    running: worker.running,
+    lastSeen: dateOf(worker.last_seen),
+  }));
+}
+
+/** @internal */
+export async function setPaused(queue: RemoteQueue, paused: boolean): Promise<void> {
+  await queue.call("PUT", ({ groupPath }) => groupPath, { options: { paused } });
+}
+
+/** @internal */
+export async function* listJobs(queue: RemoteQueue, options: ListOptions): AsyncGenerator<JobStatus, void> {
+  checkOptions(options, ["state", "task", "key", "limit"], "jobs");
+  let { limit: left = Infinity } = options;
+  if (!(left >= 0)) throw new RangeError("limit must be a number from 0 up.");
+  // Without a state, the server may leave out the ready jobs, so those come in a second list.
+  for (const state of options.state === undefined ? [undefined, "ready"] : [options.state]) {
+    let cursor: string | null | undefined;
+    do {
+      if (left < 1) return;
+      const limit = Math.floor(Math.min(left, PAGE_JOBS));
+      const query = Object.entries({ state, exact_task: options.task, key: options.key, limit, cursor })
+        .flatMap(([name, value]) => (value === undefined ? [] : `${name}=${encodeURIComponent(String(value))}`))
+        .join("&");
+      const page = await queue.call<{ jobs: WireJob[]; cursor?: string | null }>(
+        "GET",
+        ({ groupPath }) => `${groupPath}/jobs?${query}`,
+      );
+      const jobs = page.jobs.filter((job) => state !== undefined || job.state !== "ready");
+      for (const job of jobs) yield statusOf(job);
+      left -= jobs.length;
+      ({ cursor } = page);
+    } while (cursor);
+  }
+}
+
+/** @internal Retries or skips the selected jobs, and returns their number. */
+export async function decide(queue: RemoteQueue, action: "retry" | "skip", selection: JobSelection): Promise<number> {
+  checkOptions(selection, ["state", "task", "key", "ids"], action);
+  const { ids, ...filter } = selection;
+  if (typeof filter.state !== "string")
+    throw new TypeError(`${action} needs a state, so that it cannot touch all jobs by mistake.`);
+  const post = (body: object): Promise<{ count: number; more?: boolean; bound?: string }> =>
+    queue.call("POST", ({ groupPath }) => `${groupPath}/jobs/${action}`, body);
+  let total = 0;
+  if (ids !== undefined) {
+    const jobs = await matching(queue, ids, filter);
+    while (jobs.length > 0) total += (await post({ jobs: jobs.splice(0, NAMED_JOBS_MAX) })).count;
+    return total;
+  }
+  // The bound keeps the next request from the jobs that have failed again, or were sent meanwhile.
+  for (let bound: string | undefined; ;) {
+    const reply = await post({ ...filter, bound });
+    total += reply.count;
+    if (!reply.more) return total;
+    bound = reply.bound ?? bound;
+  }
+}
+
+async function matching(queue: RemoteQueue, ids: readonly string[], filter: JobSelection): Promise<object[]> {
+  if (!Array.isArray(ids)) throw new TypeError("ids must be an array of ids.");
+  const addresses = [...new Set<string>(ids)].map((id) => ({ id, position: undefined }));
+  return (await lookUp(queue, "status", addresses))
+    .filter((job) => {
+      const { state, task, key } = statusOf(job);
+      return state === filter.state && (filter.task ?? task) === task && (filter.key ?? key) === key;
+    })
+    .map(({ partition_id, offset, message_id: id }) => ({ partition_id, offset, id }));
+}
+
+/** @internal */
+export async function cancelWaiting(queue: RemoteQueue, task: string, name: string): Promise<number> {
+  const path = ({ groupPath }: { groupPath: string }): string => `${groupPath}/jobs/cancel-waiting`;
+  return (await queue.call<{ count: number }>("POST", path, { task, name })).count;
+}

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+import { type Duration, millis } from "./duration.js";
+import { InvalidInput, messageOf } from "./errors.js";
+import { toJson } from "./json.js";
+import { checkName, checkOptions } from "./options.js";
+import type { Queue } from "./queue.js";
+import type { Schema } from "./schema.js";
+
+export interface SendOptions {
+  /**
+   * Whom or what the job is for, such as a customer. Keys take turns, so that one backlog does not delay the others.
+   * In a queue whose name ends in `.fifo`, the jobs of a key also run one at a time, in their order.
+   */
+  key?: string | undefined;
+  /** The job runs no sooner than this long after the send. */
+  delay?: Duration | undefined;
+  /** The job runs no sooner than this time. */
+  at?: Date | undefined;
+  /** The job is skipped if it has not begun this long after it was due. */
+  expires?: Duration | undefined;
+  /** The job is skipped if an older job of this task with this name is still waiting for its first try. */
+  unique?: string | undefined;
+  /** The job replaces the older jobs of this task with this name that are still waiting. With a delay, it debounces. */
+  replace?: string | undefined;
+  /** Hooks and the handler find these texts in `job.headers`. */
+  headers?: Readonly<Record<string, string>> | undefined;
+  /** Another queue than the task's own. Its workers must import the task. */
+  queue?: Queue | undefined;
+  /** Within the queue's `idempotency_window`, another send of this task with this key returns the first job. */
+  idempotencyKey?: string | undefined;
+}
+
+/** A job's task and options, under the names that the server has for them. */
+export interface JobMembers {
+  readonly task: string;
+  readonly key: string | undefined;
+  readonly deliver_after: string | undefined;
+  readonly deliver_at: string | undefined;
+  readonly expires: string | undefined;
+  readonly unique: string | undefined;
+  readonly replace: string | undefined;
+  readonly headers: Readonly<Record<string, string>> | undefined;
+}
+
+const NAMES = ["key", "unique", "replace", "idempotencyKey"] as const;
+const OPTIONS: (keyof SendOptions)[] = [...NAMES, "delay", "at", "expires", "headers", "queue"];
+const INPUT_MAX_BYTES = 1 << 20;
+
+/** A job that is encoded but not sent. `prepare` returns it, and `sendMany` takes it. */
+// eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- sendMany infers the results' type from it.
+export class PreparedJob<Result = unknown> {
+  /** Only the compiler sees this member. */
+  declare readonly "~result": Result;
+  /** @internal */
+  readonly queue: Queue;
+  /** @internal */
+  readonly schema: Schema | undefined;
+  /** @internal */
+  readonly members: JobMembers;
+  /** @internal The input as JSON. */
+  readonly data: string;
+  /** @internal */
+  readonly idempotencyKey: string | undefined;
+
+  /** @internal */
+  constructor(home: Queue, task: string, data: string, options: SendOptions) {
+    this.members = membersOf(task, options);
+    this.queue = targetOf(home, options);
+    this.schema = home.tasks.get(task)?.schema;
+    this.idempotencyKey = options.idempotencyKey;
+    this.data = data;
+  }
+}
+
+/** @internal The queue that these options name, or else the task's own. */
+export function targetOf(home: Queue, { queue = home }: Pick<SendOptions, "queue">): Queue {
+  if (typeof queue !== "object" || !("remote" in queue))
+    throw new TypeError("queue must be a Queue, and not its name.");
+  return queue;
+}
+
+/**
+ * @internal The payload of a job with this input.
+ *
+ * @param options with an idempotency key, the order of the input's members does not change the payload
+ * @throws InvalidInput
+ */
+export function encodeInput(input: unknown, task: string, options: SendOptions = {}): string {
+  checkName(task, "A task's name");
+  let json: string;
+  try {
+    json = toJson(input, INPUT_MAX_BYTES, options.idempotencyKey !== undefined);
+  } catch (cause) {
+    throw new InvalidInput(`The input of ${task} ${messageOf(cause)}`, { cause });
+  }
+  if (!json.startsWith("{")) throw new InvalidInput(`The input of ${task} must be an object, such as { id: 7 }.`);
+  return json;
+}
+
+/** @internal */
+export function membersOf(task: string, options: SendOptions): JobMembers {
+  checkOptions(options, OPTIONS, "send");
+  const { key, delay, at, expires, unique, replace, headers } = options;
+  for (const name of NAMES) if (options[name] !== undefined) checkName(options[name], name);
+  if (delay !== undefined && at !== undefined) throw new TypeError("Give a job either delay or at, but not both.");
+  if (unique !== undefined && replace !== undefined) {
+    throw new TypeError("Give a job either unique or replace, but not both.");
+  }
+  if (at !== undefined && (typeof at !== "object" || Number.isNaN(Number(at)))) {
+    throw new TypeError("at must be a valid Date.");
+  }
+  return {
+    task,
+    key,
+    deliver_after: delay === undefined ? undefined : `${millis(delay, "delay")}ms`,
+    deliver_at: at?.toISOString(),
+    expires: expires === undefined ? undefined : `${millis(expires, "expires")}ms`,
+    unique,
+    replace,
+    headers: headers === undefined ? undefined : checkedHeaders(headers),
+  };
+}
+
+/** Sorts the headers, so that their order does not matter for a repeat. */
+function checkedHeaders(headers: Readonly<Record<string, unknown>>): Record<string, string> | undefined {
+  if (Object.prototype.toString.call(headers) !== "[object Object]") {
+    throw new TypeError('headers must be a plain object, such as { tenant: "acme" }.');
+  }
+  const entries = Object.entries(headers).filter(([, value]) => value !== undefined);
+  for (const [name, value] of entries) {
+    if (typeof value !== "string") throw new TypeError(`The header "${name}" must be a text.`);
+    if (/^keptlog-/i.test(name)) throw new TypeError(`The header "${name}" has a name that is reserved for Keptlog.`);
+  }
+  entries.sort(([one], [other]) => (one < other ? -1 : 1));
+  return entries.length === 0 ? undefined : (Object.fromEntries(entries) as Record<string, string>);
+}

@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+import { KeptlogError, RequestFailed, SendUnconfirmed, TimeoutError } from "./errors.js";
+import { awaitEnds, Job, lookUp, type ResultOptions } from "./job.js";
+import type { JobAddress } from "./lookups.js";
+import { checkName, checkOptions } from "./options.js";
+import { PreparedJob } from "./prepared-job.js";
+import type { RemoteQueue } from "./remote-queue.js";
+import { validate } from "./schema.js";
+import { cancelledRepeat, EVENTS_TYPE, type Post, type SentJob, store, storeOne } from "./send.js";
+import { type JobStatus, resultOf, statusOf } from "./status.js";
+import { tracedSend } from "./tracing.js";
+import { NO_ID } from "./wire.js";
+import { isSameQueue } from "./worker/context.js";
+
+export interface SendManyOptions {
+  /** A job that runs when all others have ended, also if some have failed. With it, all jobs are stored or none. */
+  last?: PreparedJob | undefined;
+  /** Within the queue's `idempotency_window`, another call with this key and the same jobs returns the first jobs. */
+  idempotencyKey?: string | undefined;
+}
+
+const REQUEST_MAX_JOBS = 5_000;
+/** A proxy often allows 1 MiB. */
+const REQUEST_MAX_BYTES = 1_000_000;
+
+/** The jobs that `sendMany` has stored. */
+export class SentJobs<Result = unknown, Last = undefined> {
+  /** The jobs in their order, without the last job of a batch. */
+  readonly jobs: readonly SentJob<Result>[];
+  /** The job that runs after the others. */
+  readonly last: Last;
+  readonly #queue: RemoteQueue;
+
+  /** @internal */
+  constructor(queue: RemoteQueue, jobs: readonly SentJob<Result>[], last: Last) {
+    this.#queue = queue;
+    this.jobs = jobs;
+    this.last = last;
+  }
+
+  /** Waits until all of `jobs` have ended, and returns their results in order. It throws as `Job.result` does. */
+  async results(options: ResultOptions = {}): Promise<Result[]> {
+    const ended = await awaitEnds(this.#queue, this.#addresses(), options);
+    return ended.map((job, index) => resultOf(job, this.jobs[index]?.id) as Result);
+  }
+
+  /** Returns the present statuses of `jobs`. With a timeout, it first waits up to that long for their ends. */
+  async statuses(options: ResultOptions = {}): Promise<JobStatus<Result>[]> {
+    checkOptions(options, ["timeout", "signal"], "statuses");
+    const addresses = this.#addresses();
+    try {
+      if (options.timeout) await awaitEnds(this.#queue, addresses, options);
+    } catch (error) {
+      // The statuses say which jobs are late.
+      if (!(error instanceof TimeoutError)) throw error;
+    }
+    const found = await lookUp(this.#queue, "status", addresses);
+    return found.map((job, index) => statusOf(job, this.jobs[index]?.id));
+  }
+
+  #addresses(): JobAddress[] {
+    return this.jobs.map(({ id, partition, offset }) => ({ id, position: { partition, offset } }));
+  }
+}
+
+/** @internal */
+export async function sendMany(
+  queue: RemoteQueue,
+  given: Iterable<PreparedJob>,
+  options: SendManyOptions,
+): Promise<SentJobs<unknown, SentJob | undefined>> {
+  checkOptions(options, ["last", "idempotencyKey"], "sendMany");
+  const { last, idempotencyKey: key } = options;
+  if (key !== undefined) checkName(key, "idempotencyKey");
+  const jobs = last === undefined ? [...given] : [...given, last];
+  for (const job of jobs) {
+    check(queue, job, last === undefined && key === undefined);
+    if (job.schema !== undefined) await validate(job.schema, JSON.parse(job.data), job.members.task);
+  }
+  const sending = new Sending(queue, jobs);
+  await tracedSend({ queue: queue.name, count: jobs.length }, async (traceHeaders): Promise<undefined> => {
+    try {
+      if (last !== undefined) await sending.asBatch(key, traceHeaders);
+      else if (jobs.some((job) => job.idempotencyKey !== undefined)) await sending.eachAlone(traceHeaders);
+      else await sending.inParts(key, traceHeaders);
+    } catch (error) {
+      throw last === undefined && error instanceof KeptlogError ? withStored(error, sending.stored) : error;
+    }
+  });
+  const stored = sending.stored as SentJob[];
+  return last === undefined
+    ? new SentJobs(queue, stored, last)
+    : new SentJobs(queue, stored.slice(0, -1), stored.at(-1));
+}
+
+function check(queue: RemoteQueue, job: PreparedJob, takesOwnKeys: boolean): void {
+  if (!(job instanceof PreparedJob)) throw new TypeError("sendMany takes the jobs that prepare returns.");
+  if (job.idempotencyKey !== undefined && !takesOwnKeys) {
+    throw new TypeError("With last or idempotencyKey, all jobs have one key. Give none of them its own.");
+  }
+  const { remote } = job.queue;
+  if (remote !== queue && !isSameQueue(remote, queue)) {
+    throw new TypeError(
+      `A job is for the queue "${remote.name}", and not for "${queue.name}". Prepare it with the option queue.`,
+    );
+  }
+}
+
+/** Stores the jobs of one call, and notes which of them are confirmed. */
+class Sending {
+  readonly stored: (SentJob | undefined)[];
+  readonly #queue: RemoteQueue;
+  readonly #jobs: readonly PreparedJob[];
+
+  constructor(queue: RemoteQueue, jobs: readonly PreparedJob[]) {
+    this.stored = jobs.map(() => undefined);
+    this.#queue = queue;
+    this.#jobs = jobs;
+  }
+
+  async asBatch(key: string | undefined, traceHeaders: Post["traceHeaders"]): Promise<void> {
+    const post = { query: "ids=true&last=true", key: key && `:batch:${key}`, traceHeaders };
+    const cancelled = await this.#store(0, this.#jobs.map(eventOf), post);
+    // The last job runs even if others are cancelled, so only its own cancellation fails a repeat.
+    if (cancelled.includes(this.#jobs.length - 1)) throw cancelledRepeat(this.stored.at(-1)?.id ?? NO_ID);
+  }
+
+  /** Makes one request at a time, so that the jobs keep their order. */
+  async inParts(key: string | undefined, traceHeaders: Post["traceHeaders"]): Promise<void> {
+    for (let first = 0, part = 0; first < this.#jobs.length; part++) {
+      const events = this.#partFrom(first);
+      const post = { query: "ids=true", key: key && `:batch${part === 0 ? "" : `-${part}`}:${key}`, traceHeaders };
+      const cancelled = (await this.#store(first, events, post)).map((index) => first + index);
+      const [id] = cancelled.map((index) => this.stored[index]?.id);
+      for (const index of cancelled) this.stored[index] = undefined;
+      if (id !== undefined) throw cancelledRepeat(id);
+      first += events.length;
+    }
+  }
+
+  /** An idempotency key belongs to a whole send, so these jobs go as concurrent sends, which share requests. */
+  async eachAlone(traceHeaders: Post["traceHeaders"]): Promise<void> {
+    const latest = new Map<string | undefined, Promise<void>>();
+    const sends = this.#jobs.map((job, index) => {
+      const { key, unique, replace } = job.members;
+      // The jobs of a key, and those of a name, keep their order.
+      const lines = [key, unique ?? replace].filter((line) => line !== undefined);
+      const sent = Promise.all(lines.flatMap((line) => latest.get(line) ?? [])).then(async () => {
+        this.stored[index] = await storeOne(this.#queue, job, traceHeaders);
+      });
+      for (const line of lines) latest.set(line, sent);
+      return sent;
+    });
+    const errors = (await Promise.allSettled(sends)).flatMap((sent) =>
+      sent.status === "rejected" ? [sent.reason as Error] : [],
+    );
+    // The caller must learn if any of the jobs that are not confirmed may be stored.
+    for (const error of errors) if (error instanceof SendUnconfirmed) throw error;
+    if (errors[0] !== undefined) throw errors[0];
+  }
+
+  #partFrom(first: number): string[] {
+    const events: string[] = [];
+    let bytes = 0;
+    for (const job of this.#jobs.slice(first, first + REQUEST_MAX_JOBS)) {
+      const event = eventOf(job);
+      bytes += Buffer.byteLength(event) + 1;
+      if (events.length > 0 && bytes > REQUEST_MAX_BYTES) break;
+      events.push(event);
+    }
+    return events;
+  }
+
+  /** Returns the indexes of the events that only repeat a cancelled job. */
+  async #store(first: number, events: string[], post: Omit<Post, "body" | "type">): Promise<number[]> {
+    const receipt = await store(this.#queue, { ...post, type: EVENTS_TYPE, body: `{"events":[${events.join()}]}` });
+    receipt.offsets.forEach((offset, index) => {
+      const position = { partition: receipt.partition_ids[index] as number, offset };
+      this.stored[first + index] = new Job(this.#queue, {
+        id: receipt.message_ids[index] ?? NO_ID,
+        position,
+      }) as SentJob;
+    });
+    return receipt.cancelled ?? [];
+  }
+}
+
+function eventOf({ members, data }: PreparedJob): string {
+  return `${JSON.stringify(members).slice(0, -1)},"data":${data}}`;
+}
+
+function withStored(cause: KeptlogError, stored: readonly (SentJob | undefined)[]): KeptlogError {
+  // Other callers may have the same RequestFailed, from a request that they have shared.
+  const error = cause instanceof RequestFailed ? new RequestFailed(cause.message, cause, { cause }) : cause;
+  const count = stored.filter((job) => job !== undefined).length;
+  error.message += ` ${count} of ${stored.length} jobs are confirmed, which the member "stored" lists.`;
+  error.stored = stored;
+  return error;
+}
