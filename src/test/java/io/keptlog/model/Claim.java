@@ -18,6 +18,7 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
     static @Nullable Delivery take(Group group, String query) {
         Model model = group.topic.model;
         long begun = model.now();
+        group.askedForAClaim = true;
         Reply reply =
                 model.api.http("POST", group.path + "/claims?" + query, "").once();
         if (reply.status() != 200 || model.api.hangsUp) {

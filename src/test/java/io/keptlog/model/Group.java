@@ -31,6 +31,9 @@ final class Group {
 
     boolean claimed;
 
+    /** A claim that finds no job can make it protect its jobs too. */
+    boolean askedForAClaim;
+
     /** Its balance may lack older jobs that it still lists. */
     boolean wasReset;
 

@@ -94,7 +94,9 @@ final class MoveTask {
         var moves = new ArrayList<Move>();
         for (Job letter : letters) {
             Job source = letter.source();
-            boolean certain = letter.isOwed() && !letter.mayBeLost && !letter.mayBeDead && letter.open() == 1;
+            boolean mayExpire = letter.message.expiresMillis > 0 && !letter.hasBegun;
+            boolean certain =
+                    letter.isOwed() && !letter.mayBeLost && !letter.mayBeDead && letter.open() == 1 && !mayExpire;
             List<Job> targets = expectMove(letter);
             if (certain && targets.size() <= 1) {
                 moves.add(new Move(letter, targets.isEmpty() ? null : targets.getFirst(), source, letter.appends()));

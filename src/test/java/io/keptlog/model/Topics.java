@@ -114,7 +114,8 @@ final class Topics {
                     topic.partitions == last + 1
                             && (topic.inherited
                                     || topic.groups.stream()
-                                            .filter(group -> group.protects && !(adds && group.has("order", "none")))
+                                            .filter(group -> group.protects || group.askedForAClaim)
+                                            .filter(group -> !(adds && group.has("order", "none")))
                                             .flatMap(Group::jobs)
                                             .findAny()
                                             .isPresent()),
