@@ -157,7 +157,9 @@ def test_a_request_beside_an_open_one_waits_for_its_share_but_not_for_ever(monke
         calls = await ask("e", "f")
         await opened(2)
         calls += await ask("g")
-        await asyncio.sleep(0.01)
+        # These turns of the loop would let the lone question open a request.
+        for _ in range(3):
+            await asyncio.sleep(0)
         calls += await ask("h")
         await opened(3)
         may_answer["g"].set()
