@@ -64,6 +64,10 @@ final class Group {
         if (isQueue()) {
             this.options.put("order", isFifo() ? "key" : "none");
         }
+        // Jobs also give way in a group that is not owed them.
+        topic.messages()
+                .filter(message -> message.jobName != null)
+                .forEach(message -> job(message).names.review());
     }
 
     Job job(Message message) {

@@ -7,7 +7,7 @@ import io.keptlog.model.server.Server;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Jobs of one name meet across a power cut and across retention, which random histories seldom arrange. */
+/** Jobs of one name meet across a power cut, across retention and in a later group, which random histories seldom arrange. */
 class NameHistoriesTest extends WrittenHistory {
     private Message send(Topic topic, String name, boolean replaces, int delaySeconds, boolean persisted) {
         step("send");
@@ -33,6 +33,17 @@ class NameHistoriesTest extends WrittenHistory {
             model.node().end(Server.Ending.POWER_CUT);
             model.node().start();
         }
+    }
+
+    @Test
+    void aLaterGroupDecidesBetweenTheJobsThatItFinds() {
+        Topic topic = topic("t0");
+        send(topic, "a", true, 0, true);
+        Message last = send(topic, "a", true, 0, true);
+        Group group = group(topic, "g0");
+        States.check(group, new Dice(1));
+
+        assertThat(work(group)).containsExactly(last);
     }
 
     @Test
