@@ -167,7 +167,8 @@ class Values {
 test("each generated value arrives and returns as it was sent, or is refused", async (t) => {
   const seed = Number(process.env.TEST_SEED ?? 1);
   const values = new Values(seed);
-  const queue = new Fixture(t).queue();
+  const f = new Fixture(t);
+  const queue = f.queue();
   const arrived = new Map<string, unknown>();
   const echo = queue.task("echo", (input: object, job) => (arrived.set(job.id, input), input));
   const sends = Array.from({ length: 200 }, async () => {
@@ -190,7 +191,7 @@ test("each generated value arrives and returns as it was sent, or is refused", a
     assert.equal(shown(arrived.get(job.id)), shown(input));
     const { state, result, reason = "" } = await job.status();
     // The server may refuse a result with half a surrogate pair.
-    const isRefused = reason.includes("refused the result") && JSON.stringify(input).includes("\\ud800");
-    if (!isRefused) assert.equal(shown(result), shown(input), `${state} ${reason}`);
+    const isRefused = reason.includes("half a surrogate pair") && JSON.stringify(input).includes("\\ud800");
+    if (!isRefused) assert.equal(shown(result), shown(input), `${state} ${reason} ${f.warnings.join()}`);
   }
 });

@@ -262,6 +262,25 @@ class WorkCallTest {
     }
 
     @Test
+    void halfASurrogatePairInTheNameOfAResultsMemberHarmsOnlyItsOwnJob() {
+        WorkGroup group = group("'order': 'none'", "a", "b", "c");
+        Reply claimed = work(group, "slots=3");
+        String whole = "{'\\ud83d\\ude00 \\\\ud800': '\\ud800'}";
+
+        Reply verdict = work(
+                group,
+                "",
+                outcome(claimed, 0, "'done', 'result': {'a\\uD800': 1}"),
+                outcome(claimed, 1, "'done', 'result': " + whole),
+                outcome(claimed, 2, "'done'"));
+
+        assertThat(refusals(verdict)).containsExactly("0 invalid_result");
+        assertThat(job(group, 0).has("/state", "dead").text("/reason")).contains("half a surrogate pair");
+        assertThat(job(group, 1).text()).contains(whole.replace('\'', '"'));
+        job(group, 2).has("/state", "done");
+    }
+
+    @Test
     void aMalformedBodyNamesItsMistakeAndChangesNothing() {
         WorkGroup group = group("'order': 'none'", "a");
         Reply claimed = work(group, "slots=1");

@@ -45,6 +45,10 @@ final class WorkBody {
     private static final int PARSED_DEPTH_MAX = JobValue.RESULT_MAX_BYTES / 2 + 8;
 
     private static final Pattern CALL_ID = Pattern.compile("[!-~]{1,64}");
+    /** Matches each escape of JSON. Its group has the digits of half a surrogate pair. */
+    private static final Pattern ESCAPE = Pattern.compile(
+            "\\\\(?:ud[89ab]\\p{XDigit}{2}\\\\ud[c-f]\\p{XDigit}{2}|u(d[89a-f]\\p{XDigit}{2})|.)",
+            Pattern.CASE_INSENSITIVE);
 
     private static final String OUTCOMES = "outcomes";
     private static final String EXTEND = "extend";
@@ -97,7 +101,7 @@ final class WorkBody {
     /** @param response gets the warnings about what was cut or dropped */
     static WorkBody parse(String text, HttpServletResponse response) {
         // Only a parser that has the whole text in one array reports exact positions.
-        try (JsonParser parser = JSON.createParser(ObjectReadContext.empty(), text.toCharArray())) {
+        try (JsonParser parser = JSON.createParser(ObjectReadContext.empty(), withWholeCharacters(text))) {
             var body = new WorkBody(text, parser, response);
             JsonToken first = parser.nextToken();
             if (first != null && first != JsonToken.VALUE_NULL) {
@@ -115,6 +119,18 @@ final class WorkBody {
                     : " at character " + (e.getLocation().getCharOffset() + 1) + ".";
             throw invalid(null, "The body is not valid JSON" + place);
         }
+    }
+
+    /** The parser refuses half a surrogate pair in a member's name, which would let one result fail the whole call. */
+    private static char[] withWholeCharacters(String text) {
+        char[] characters = text.toCharArray();
+        if (text.contains("\\ud") || text.contains("\\uD")) {
+            ESCAPE.matcher(text)
+                    .results()
+                    .filter(escape -> escape.start(1) >= 0)
+                    .forEach(half -> "fffd".getChars(0, 4, characters, half.start(1)));
+        }
+        return characters;
     }
 
     static String requireCallId(String id, String field) {
@@ -178,12 +194,15 @@ final class WorkBody {
         }
     }
 
-    private record Value(byte[] json, int depth) {
-        /** Returns null, or the end of a sentence that says which limit the value exceeds. */
+    private record Value(byte[] json, int depth, boolean hasBrokenName) {
+        /** Returns null, or the end of a sentence that says why the value cannot be stored. */
         @Nullable
         String excess(int maxBytes) {
             if (json.length > maxBytes) {
                 return "has " + json.length + " bytes, but can have at most " + maxBytes + ".";
+            }
+            if (hasBrokenName) {
+                return "has half a surrogate pair in the name of a member, which many parsers refuse.";
             }
             return depth > JobValues.DEPTH_MAX
                     ? "has " + depth + " levels, but can have at most " + JobValues.DEPTH_MAX + "."
@@ -314,16 +333,18 @@ final class WorkBody {
         int from = (int) parser.currentTokenLocation().getCharOffset();
         int depth = parser.currentToken().isStructStart() ? 1 : 0;
         int deepest = depth;
+        boolean hasReplacement = false;
         while (depth > 0) {
             JsonToken token = parser.nextToken();
+            hasReplacement |=
+                    token == JsonToken.PROPERTY_NAME && parser.currentName().contains("\ufffd");
             depth += token.isStructStart() ? 1 : token.isStructEnd() ? -1 : 0;
             deepest = Math.max(deepest, depth);
         }
         parser.finishToken();
-        return new Value(
-                text.substring(from, (int) parser.currentLocation().getCharOffset())
-                        .getBytes(UTF_8),
-                deepest);
+        String json = text.substring(from, (int) parser.currentLocation().getCharOffset());
+        boolean hasBrokenName = hasReplacement && !json.equals(new String(withWholeCharacters(json)));
+        return new Value(json.getBytes(UTF_8), deepest, hasBrokenName);
     }
 
     private static KeptlogException invalid(@Nullable String field, String reason) {
