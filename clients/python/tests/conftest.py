@@ -15,6 +15,15 @@ if importlib.util.find_spec("django") is None:
     collect_ignore = ["test_django.py"]
 
 
+@pytest.fixture(scope="session", autouse=True)
+def _shared_bytecode(tmp_path_factory):
+    """Lets the tests' programs share their bytecode. Without it, each would spend a second on compiling."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.delenv("PYTHONDONTWRITEBYTECODE", raising=False)
+        patch.setenv("PYTHONPYCACHEPREFIX", str(tmp_path_factory.mktemp("bytecode")))
+        yield
+
+
 @pytest.fixture(autouse=True)
 def _only_own_tasks(monkeypatch):
     """Keeps a worker from finding the tasks of other tests."""
