@@ -86,6 +86,10 @@ final class SampleData {
         if (client.get("/schedules").status() != 404) {
             new SampleResults(this, first + "-jobs").write();
         }
+        String cancelWaiting = first + "/topics/defaults/consumer-groups/accounts/jobs/cancel-waiting";
+        if (client.get(cancelWaiting).status() != 404) {
+            new SampleJobOptions(this, name + "-jobs").write();
+        }
         if (client.get(first + "/sns-topics").status() != 404) {
             call("POST", "/streams", "{'name':'%s-sns','options':%s}".formatted(name, streamOptions()));
             new SampleSns(this, "http://127.0.0.1:" + server.port(), client, first + "-sns").write();
