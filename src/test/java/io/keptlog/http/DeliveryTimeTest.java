@@ -125,11 +125,12 @@ class DeliveryTimeTest extends EventsFixture {
         assertThat(each(read(""), "offset")).isEmpty();
     }
 
-    @Test
-    void messagesHaveNoTimeAndSaySoInsteadOfComingEarly() {
+    @ParameterizedTest
+    @ValueSource(strings = {"deliver_after=1h", "expires=10m", "unique=doc-7", "replace=doc-7", "last=true"})
+    void messagesHaveNoTimeOrJobOptionsAndSaySoInsteadOfRunningAnyway(String query) {
         assertThat(root.send(
                                 "POST",
-                                topic + "/messages?deliver_after=1h",
+                                topic + "/messages?" + query,
                                 "a".getBytes(UTF_8),
                                 "Content-Type",
                                 Client.BYTES)

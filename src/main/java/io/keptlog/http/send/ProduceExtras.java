@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.send;
 
+import io.keptlog.domain.message.JobOptions;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -40,6 +41,8 @@ record ProduceExtras(
     private static final String MESSAGE_ID = "Keptlog-Message-Id";
     private static final String DURABILITY = "Keptlog-Durability";
     private static final String ON_EVENTS = "It is a query parameter of the topic's /events.";
+    private static final List<String> JOB_OPTIONS = List.of(
+            JobOptions.EXPIRES, JobOptions.Mode.UNIQUE.wireName(), JobOptions.Mode.REPLACE.wireName(), JobOptions.LAST);
     private static final List<String> PLAIN_HEADERS = List.of(
             WriteHeaders.PRODUCER_ID,
             WriteHeaders.PRODUCER_EPOCH,
@@ -115,10 +118,14 @@ record ProduceExtras(
         all.add(Setting.of("id_from", ON_EVENTS, value -> false));
         all.add(Setting.of("keep_headers", ON_EVENTS, value -> false));
         // Only in the query: in a body, programs have members of their own with such names.
-        if (String.valueOf(request.getQueryString()).contains("deliver_")) {
+        String query = request.getQueryString();
+        if (query != null && query.contains("deliver_")) {
             all.add(Setting.of(DeliveryTime.AT, ON_EVENTS, value -> false));
             all.add(Setting.of(DeliveryTime.AFTER, ON_EVENTS, value -> false));
         }
+        JOB_OPTIONS.stream()
+                .filter(name -> query != null && request.getParameter(name) != null)
+                .forEach(name -> all.add(Setting.of(name, ON_EVENTS, value -> false)));
         all.add(Setting.withValue("split", ON_EVENTS, form == Form.LINES ? "lines" : "none"));
         PLAIN_HEADERS.forEach(header -> all.add(Setting.withValue(header, use(header), request.getHeader(header))));
         return all;
