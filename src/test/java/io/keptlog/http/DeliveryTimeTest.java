@@ -128,12 +128,7 @@ class DeliveryTimeTest extends EventsFixture {
     @ParameterizedTest
     @ValueSource(strings = {"deliver_after=1h", "expires=10m", "unique=doc-7", "replace=doc-7", "last=true"})
     void messagesHaveNoTimeOrJobOptionsAndSaySoInsteadOfRunningAnyway(String query) {
-        assertThat(root.send(
-                                "POST",
-                                topic + "/messages?" + query,
-                                "a".getBytes(UTF_8),
-                                "Content-Type",
-                                Client.BYTES)
+        assertThat(root.send("POST", topic + "/messages?" + query, "a".getBytes(UTF_8), "Content-Type", Client.BYTES)
                         .expect(400)
                         .text("/reason"))
                 .contains("/events");

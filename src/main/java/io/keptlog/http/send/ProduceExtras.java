@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.send;
 
-import io.keptlog.domain.message.JobOptions;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.base.Suppliers;
 import io.keptlog.domain.Durability;
+import io.keptlog.domain.message.JobOptions;
 import io.keptlog.http.codec.ExtraMembers;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.Setting;
