@@ -106,9 +106,11 @@ def notes(keptlog_server, tmp_path, monkeypatch):
 
 
 def test_the_limit_and_the_hook_hold_when_the_handlers_process_dies(notes):
-    job = doomed.kill.send("a")
+    neighbour = doomed.neighbour.send()
     with program("-m", "keptlog", "doomed:queue"):
-        reason = in_state(job, "dead").reason
+        in_state(neighbour, "running")
+        reason = in_state(doomed.kill.send("a"), "dead").reason
+        in_state(neighbour, "done")
 
     assert reason == "The worker's process has ended with signal 9."
     assert notes() == ["ran a", f"dead a: {reason}"]

@@ -3,6 +3,7 @@
 
 import os
 import signal
+import time
 from pathlib import Path
 
 import keptlog
@@ -24,6 +25,13 @@ def quick() -> None:
 def kill(name: str) -> None:
     note(f"ran {name}")
     os.kill(os.getpid(), signal.SIGKILL)
+
+
+@queue.task(max_deliveries=2)
+def neighbour() -> None:
+    """Runs until its process dies, and succeeds in its second try."""
+    if keptlog.current_job().delivery_count == 1:
+        time.sleep(60)
 
 
 if __name__ == "__main__":

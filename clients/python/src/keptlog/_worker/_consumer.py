@@ -78,7 +78,7 @@ class Process(Protocol):
 class Consumer:
     """Serves the handler threads of one process.
 
-    `suspects` has the ids of jobs that must run alone, because they were running when an earlier process died.
+    `suspects` has the ids of the jobs that were running when an earlier process died.
     """
 
     def __init__(
@@ -294,9 +294,7 @@ class Consumer:
         if limits.is_spent(event["delivery_count"], claim.queue_limit) and not limits.has_on_dead:
             # No code of the user runs for this job.
             return Risk.NONE
-        if self._has_suspect([event]):
-            return Risk.ISOLATED
-        return risk_of(event, limits.last_try(claim.queue_limit), claim.lease_expired)
+        return risk_of(event, limits.last_try(claim.queue_limit), claim.lease_expired or self._has_suspect([event]))
 
     def _offer(self, claim: Claim, events: list[Any], risk: Risk) -> None:
         if self._is_stopping() or self._postponed or not self._isolation.admits(Risk.NONE) or not self._idle:
@@ -473,11 +471,14 @@ class Consumer:
     def _blame(self, run: Run, crash: str, ran_alone: bool) -> Release:
         event = run.events[0]
         log.error("%s It was running this job: %s", crash, describe(event))
-        if not cannot_afford_crash(event, run.claim.last_try(event)):
+        self._suspects.append(event["id"])
+        limits, queue_limit = run.claim.queue.declared.limits_of(event), run.claim.queue_limit
+        # A task's own limit promises that its handler begins at most so often, whoever has caused the crash.
+        has_own_limit = limits.max_deliveries and not limits.is_spent(event["delivery_count"], queue_limit)
+        if ran_alone or has_own_limit or not cannot_afford_crash(event, limits.last_try(queue_limit)):
             return _outcomes.failed(crash)
         # Another job may be the cause. This one will run alone, and only then does a crash count against it.
-        self._suspects.append(event["id"])
-        return _outcomes.failed(crash) if ran_alone else _outcomes.returned()
+        return _outcomes.returned()
 
     # --- The consumer's own life ---
 

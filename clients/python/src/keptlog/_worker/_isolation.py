@@ -14,7 +14,7 @@ class Risk(enum.IntEnum):
     LAST_DELIVERY = enum.auto()
     """A crash would make the job a dead letter."""
     SUSPECT = enum.auto()
-    """A lease on the job has run out, so it may have killed a worker."""
+    """A lease on the job has run out, or its process has died, so it may have killed a worker."""
     ISOLATED = enum.auto()
     """A suspect that is about to become a dead letter, or keeps coming back."""
 
@@ -31,8 +31,8 @@ def cannot_afford_crash(event: Any, last_try: float) -> bool:
     return bool(event["delivery_count"] >= min(last_try, _SHARED_DELIVERIES_MAX + 1))
 
 
-def risk_of(event: Any, last_try: float, lease_expired: bool) -> Risk:
-    if lease_expired:
+def risk_of(event: Any, last_try: float, is_suspect: bool) -> Risk:
+    if is_suspect:
         return Risk.ISOLATED if cannot_afford_crash(event, last_try) else Risk.SUSPECT
     return Risk.LAST_DELIVERY if event["delivery_count"] >= last_try else Risk.NONE
 

@@ -91,9 +91,6 @@ class Claim:
     def extend_seconds(self) -> float:
         return min(self.lease_seconds / 3, _EXTEND_SECONDS)
 
-    def last_try(self, event: Any) -> float:
-        return self.queue.declared.limits_of(event).last_try(self.queue_limit)
-
     def settle(self, event: Any, outcome: Outcome) -> None:
         if not isinstance(outcome, bytes):
             limits, options = self.queue.declared.limits_of(event), self.queue.requests.options

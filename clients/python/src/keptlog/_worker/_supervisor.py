@@ -105,7 +105,7 @@ class _Supervisor:
         self._options = options
         self._shutdown = Shutdown(None, options.shutdown_timeout)
         self._children: dict[_Child, threading.Thread] = {}
-        self._suspects: collections.deque[str] = collections.deque(maxlen=100)
+        self._suspects: collections.deque[str] = collections.deque(maxlen=100 + threads * options.processes)
         self._setting_up = threading.Lock()
         self._is_set_up = False
         self._failure: BaseException | None = None
