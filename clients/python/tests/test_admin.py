@@ -25,6 +25,17 @@ def app(admin):
     return keptlog.Queue("jobs", client=keptlog.Client())
 
 
+def test_a_filter_takes_the_key_of_a_send_and_refuses_a_task_for_its_name(queue):
+    task = queue.task(name="t")(lambda: None)
+    first, _ = (task.with_options(key=7).send() for _ in range(2))
+
+    assert (queue.skip(state="ready", key=7, ids=[first.id]), queue.skip(state="ready", key=7)) == (1, 1)
+    with pytest.raises(TypeError, match="name of a task"):
+        queue.jobs(task=task)
+    with pytest.raises(TypeError, match="name of a task"):
+        queue.retry(state="dead", task=task, ids=[first.id])
+
+
 def test_counts_lists_retries_and_skips(keptlog_server, admin, app):
     ocr, other = (app.task(name=name)(lambda n=0: 1 / n) for name in ("ocr", "ocr_all"))
     dead, dead_other, _ = ocr.send(), other.send(), ocr.send(1)

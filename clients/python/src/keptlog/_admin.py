@@ -56,6 +56,7 @@ class JobList:
     ) -> None:
         self._remote = remote
         self._limit = limit
+        task, key = _checked_filter(task, key)
         self._filter = _without_none(exact_task=task, key=key, limit=min(limit or _PAGE_JOBS, _PAGE_JOBS))
         # Without a state, the server may leave out the ready jobs, so those come in a second list.
         self._states: tuple[State | None, ...] = (state,) if state else (None, "ready")
@@ -129,6 +130,7 @@ def change(
     """Retries or skips the jobs that match, and returns their number."""
     if not state:
         raise ValueError(f"{action} needs a state, so that it cannot touch all jobs by mistake.")
+    task, key = _checked_filter(task, key)
     if ids is not None:
         return (yield from _change_named(remote, action, state, task, key, ids))
     body = _without_none(state=state, task=task, key=key)
@@ -164,6 +166,13 @@ def _change_named(
         reply = yield from remote.of_group("POST", f"/jobs/{action}", {"jobs": jobs[first : first + _NAMED_JOBS_MAX]})
         count += int(reply["count"])
     return count
+
+
+def _checked_filter(task: object, key: object) -> tuple[str | None, str | None]:
+    """A key becomes a text, as in a send. The text of a Task would match no job."""
+    if not isinstance(task, str | None):
+        raise TypeError(f"task takes the name of a task, as in task=resize.name, but it is {task!r}.")
+    return task, None if key is None else str(key)
 
 
 def _without_none(**members: object) -> dict[str, Any]:
