@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
+from pathlib import Path, PurePosixPath
 from typing import Any, Generic, Literal, NamedTuple, NewType, TypeVar
 from zoneinfo import ZoneInfo
 
@@ -220,6 +221,9 @@ def exactly(value):
         (dict[tuple[int, str] | None, dict[bool, int]], {(1, "a"): {True: 1}, None: {}}),
         (dict[Literal[1, 2], Literal[Colour.RED]], {1: Colour.RED}),
         (Decimal, Decimal("NaN")),
+        (Path | None, Path("/scans/a b.pdf")),
+        (dict[PurePosixPath, timedelta], {PurePosixPath("a"): timedelta(days=-400, microseconds=1)}),
+        (list[Path | timedelta | str | float], ["a", "P1D", 5, 1.5]),
         (pydantic.AwareDatetime, VIENNA),
         (list[pydantic.NaiveDatetime | pydantic.PastDate], [datetime(2026, 1, 2), date(2026, 1, 2)]),
         (Square, Square(side=3)),
@@ -352,7 +356,7 @@ def test_a_zone_arrives_under_each_name_that_a_model_accepts(key):
     [
         (pydantic.AwareDatetime, datetime(2026, 1, 2), "needs a time zone"),
         (pydantic.NaiveDatetime, VIENNA, "must have no time zone"),
-        (timedelta, timedelta(1), "make it a field of a Pydantic model"),
+        (bytes, b"\xff", "base64"),
         (pydantic.HttpUrl, pydantic.HttpUrl("https://example.com"), "make it a field of a Pydantic model"),
     ],
 )

@@ -14,6 +14,7 @@ import itertools
 import json
 import marshal
 import math
+import pathlib
 import types
 import typing
 import uuid
@@ -32,7 +33,7 @@ Converter: TypeAlias = Callable[[Any], Any]
 
 _JSON_SCALARS = frozenset((str, int, float, bool, types.NoneType))
 _SCALARS: dict[Any, Any] = {
-    **{kind: kind for kind in (str, bool, types.NoneType, uuid.UUID)},
+    **{kind: kind for kind in (str, bool, types.NoneType, uuid.UUID, datetime.timedelta)},
     # As for a type checker, a bool is an int, and an int will do for a float. Each arrives as what it was.
     int: int | bool,
     float: Annotated[float | int | bool, pydantic.Field(union_mode="smart")],
@@ -226,10 +227,15 @@ def _write(value: Any, hints: Hints, omits_defaults: bool = False) -> Any:
         return _times.to_text(value) + _times.zone_suffix(value)
     if isinstance(value, datetime.date | datetime.time):
         return _times.to_text(value)
+    if isinstance(value, pathlib.PurePath):
+        return str(value)
     _models.refuse_secrets(value)
     if isinstance(value, Iterator):
         raise TypeError(f"a value of the type {kind.__name__} cannot be JSON. Make a list of it")
-    return pydantic_core.to_jsonable_python(value, fallback=_no_json)
+    try:
+        return pydantic_core.to_jsonable_python(value, fallback=_no_json)
+    except UnicodeDecodeError:
+        raise TypeError("bytes cannot be JSON. Send them as a text in base64, or store them and send a path") from None
 
 
 def _write_fields(value: Any, hints: Hints, omits_defaults: bool) -> Any:
@@ -307,6 +313,8 @@ def _checked_part(hint: Any) -> Any:
         return _read_by(_dataclass_reader(kind))
     if is_named_tuple(kind):
         return _read_by(functools.partial(_read_named_tuple, kind))
+    if issubclass(kind, pathlib.PurePath):
+        return Annotated[str, pydantic.AfterValidator(lambda text: kind(text))]
     # freezegun replaces the classes of times, so an annotation need not be the very class that this module sees.
     if kind is decimal.Decimal or issubclass(kind, datetime.date | datetime.time):
         return Annotated[str, pydantic.AfterValidator(functools.partial(_parsed, kind, hint))]
@@ -371,6 +379,8 @@ def _union(members: tuple[Any, ...]) -> Any:
     members = tuple(
         one for kind in members for one in ((*days, kind) if _is_class(kind, datetime.datetime) else [kind])
     )
+    # Every text would fit a path, and some a timedelta, so those come last.
+    members = tuple(sorted(members, key=lambda kind: (_is_class(kind, pathlib.PurePath), kind is datetime.timedelta)))
     checked: Any = tuple(map(_checked_part, members))
     if all(one in (Any, types.NoneType) for one in checked):
         return Any
