@@ -6,6 +6,7 @@ import contextvars
 import json
 import re
 import threading
+from datetime import date
 
 import pytest
 import sentry_sdk
@@ -85,6 +86,30 @@ def test_a_hook_sees_the_senders_headers_and_can_decide_the_outcome(api, keptlog
     assert (job.status().state, job.status().reason) == ("dead", "never")
     with pytest.raises(TypeError, match="yields once"):
         queue.around(lambda job: None)
+
+
+def test_a_hook_sees_the_arguments_and_the_result(keptlog_server, queue):
+    seen = []
+
+    @queue.around
+    def record(job):
+        seen.append((job.arguments, job.result))
+        yield
+        seen.append(job.result)
+
+    @queue.task
+    def plain(day: date) -> int:
+        return day.year
+
+    @queue.task
+    async def awaiting() -> str:
+        return "done"
+
+    plain.send(date(2026, 1, 2))
+    awaiting.send()
+    keptlog_server.drain(queue)
+
+    assert seen == [({"day": date(2026, 1, 2)}, None), 2026, ({}, None), "done"]
 
 
 def test_a_job_in_another_queue_has_the_hooks_and_the_limit_of_its_task(keptlog_server, queue):

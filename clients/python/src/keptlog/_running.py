@@ -4,7 +4,7 @@
 import base64
 import contextvars
 import uuid
-from collections.abc import Callable, Container
+from collections.abc import Callable, Container, Mapping
 from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
@@ -21,6 +21,11 @@ CURRENT: contextvars.ContextVar["RunningJob"] = contextvars.ContextVar("keptlog.
 
 class RunningJob:
     """The job that a handler is running. `current_job` returns it."""
+
+    arguments: Mapping[str, Any]
+    """The arguments that the job was sent with, by name and in their annotated types."""
+    result: Any = None
+    """After a hook's `yield`, this is the value that the handler has returned."""
 
     def __init__(
         self,

@@ -166,7 +166,7 @@ class HandlerThread:
         try:
             signature = task._signature()
             try:
-                arguments = signature.decode_arguments(members)
+                arguments = job.arguments = signature.decode_arguments(members)
             except TypeError as error:
                 raise Misfit(str(error)) from None
             function = self._with_hooks(job, task.function, task._hooks) if task._hooks else task.function
@@ -195,7 +195,8 @@ class HandlerThread:
         if task._on_dead is not None and not job.cancelled:
             job.reason = release["reason"]
             try:
-                self._call(job, queue, task._on_dead, task._signature().decode_arguments(members))
+                job.arguments = task._signature().decode_arguments(members)
+                self._call(job, queue, task._on_dead, job.arguments)
             except BaseException as error:  # noqa: BLE001 - It is logged, and the job is still dead.
                 _log(logging.ERROR, "The task's on_dead has failed", job, release, error, _traceback_of(error)[1])
         return _outcomes.without_pause(release) | {"outcome": "reject"}
@@ -209,13 +210,15 @@ class HandlerThread:
                     stack.enter_context(hook(job))
                 result = function(**arguments)
                 # A plain decorator may hide an async handler.
-                return self._wait_for(result, job) if inspect.isawaitable(result) else result
+                job.result = self._wait_for(result, job) if inspect.isawaitable(result) else result
+                return job.result
 
         async def call_async(**arguments: Any) -> Any:
             with contextlib.ExitStack() as stack:
                 for hook in hooks:
                     stack.enter_context(hook(job))
-                return await function(**arguments)
+                job.result = await function(**arguments)
+                return job.result
 
         return call_async if inspect.iscoroutinefunction(function) else call
 
