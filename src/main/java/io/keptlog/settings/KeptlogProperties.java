@@ -40,8 +40,8 @@ import org.springframework.util.unit.DataSize;
  * @param flushAge The longest time between writing a message and its fsync, from 10 ms to 1 h. That is what a power failure can take
  *     from {@code replicated} topics.
  * @param retentionInterval How often retention looks for segments to delete, from 10 ms to 1 day.
- * @param maxRequestBody The largest request body with messages; for lines, CSV and arrays, the largest line, record or element. From 1
- *     KiB to 512 MiB.
+ * @param maxRequestBody The largest request body with messages; for lines, CSV and arrays, the largest line, record or element. A batch
+ *     with a last job can have four times as much. From 1 KiB to 512 MiB.
  * @param maxBodyWithoutMessages The largest body of any other request, if {@code max-request-body} allows it. Parsed JSON takes ten
  *     times its length in memory. A request with a definitions file may have 3 MiB.
  * @param maxDecodedLines The largest compressed body of lines, after decoding.

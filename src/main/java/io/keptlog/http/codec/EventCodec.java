@@ -22,13 +22,24 @@ public final class EventCodec {
     static final int DEPTH_MAX = 100;
 
     private final int bodyMaxBytes;
+    private final int eventMaxBytes;
     private final BufferPool pool;
     private final RandomIds randomIds = new RandomIds();
 
     /** @param bodyMaxBytes maximum for a body; if it is split while it arrives, for one line or element */
     public EventCodec(int bodyMaxBytes, BufferPool pool) {
+        this(bodyMaxBytes, bodyMaxBytes, pool);
+    }
+
+    private EventCodec(int bodyMaxBytes, int eventMaxBytes, BufferPool pool) {
         this.bodyMaxBytes = bodyMaxBytes;
+        this.eventMaxBytes = eventMaxBytes;
         this.pool = pool;
+    }
+
+    /** Returns a codec that reads larger bodies, but no larger events. */
+    public EventCodec forBodiesUpTo(int maxBytes) {
+        return new EventCodec(maxBytes, eventMaxBytes, pool);
     }
 
     /**
@@ -51,7 +62,7 @@ public final class EventCodec {
      * @throws KeptlogException names the cause and the event; also what the sink throws
      */
     public Doubts read(InputStream body, long contentLength, EventForm form, EventSink sink, LongConsumer memory) {
-        var splitter = new EventSplitter(form, sink, randomIds);
+        var splitter = new EventSplitter(form, sink, randomIds, eventMaxBytes);
         try {
             if (form.isStreamed()) {
                 pieces(new WholeLength(body, contentLength), form, splitter, memory);
@@ -106,7 +117,7 @@ public final class EventCodec {
             throws IOException {
         InputStream text = Utf8Text.of(body, form.shared().contentType());
         if (form.split() == Split.ARRAY) {
-            try (var elements = new ArrayElements(text, bodyMaxBytes, pool, memory)) {
+            try (var elements = new ArrayElements(text, eventMaxBytes, pool, memory)) {
                 while (elements.next()) {
                     splitter.element(elements.bytes(), elements.length(), elements.consumed() - elements.length());
                 }
@@ -114,8 +125,8 @@ public final class EventCodec {
             return;
         }
         try (TextLines lines = form.split() == Split.CSV
-                ? new CsvRecords(text, form.shared().contentType(), bodyMaxBytes, pool, memory)
-                : new TextLines(text, !splitter.promisesJson(), bodyMaxBytes, pool, memory)) {
+                ? new CsvRecords(text, form.shared().contentType(), eventMaxBytes, pool, memory)
+                : new TextLines(text, !splitter.promisesJson(), eventMaxBytes, pool, memory)) {
             while (lines.next()) {
                 splitter.line(lines);
             }

@@ -29,6 +29,7 @@ final class EventSplitter {
     private final EventForm form;
     private final EventSink sink;
     private final RandomIds randomIds;
+    private final int payloadMaxBytes;
     private final MessageIds id;
     private final Place place = new Place();
     private final String type;
@@ -50,10 +51,11 @@ final class EventSplitter {
     /** The attributes of lines that are JSON, and of those that are not. */
     private record LineTypes(EventAttributes json, EventAttributes other) {}
 
-    EventSplitter(EventForm form, EventSink sink, RandomIds randomIds) {
+    EventSplitter(EventForm form, EventSink sink, RandomIds randomIds, int payloadMaxBytes) {
         this.form = form;
         this.sink = sink;
         this.randomIds = randomIds;
+        this.payloadMaxBytes = payloadMaxBytes;
         this.id = ProduceCodec.messageId(form.messageId());
         this.type = ContentTypes.essence(form.shared().contentType());
     }
@@ -306,6 +308,10 @@ final class EventSplitter {
     }
 
     private void add(EventAttributes attributes, byte[] payload, int from, int length) {
+        if (length > payloadMaxBytes) {
+            String reason = "The event is too large: keptlog.max-request-body allows " + payloadMaxBytes + " bytes.";
+            throw at("events[" + events + "]", new KeptlogException(ErrorCode.PAYLOAD_TOO_LARGE, reason));
+        }
         if (form.tasksTakeObjects() && attributes.headers().stream().anyMatch(TaskName::isHeader)) {
             requireTaskArguments(payload, from, length);
         }

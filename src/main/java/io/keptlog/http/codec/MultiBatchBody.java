@@ -164,7 +164,7 @@ public final class MultiBatchBody implements AutoCloseable {
      * @throws KeptlogException names the cause and the event; also what the sink throws
      */
     public void read(Batch batch, EventForm form, EventSink sink) {
-        new EventSplitter(form, sink, randomIds)
+        new EventSplitter(form, sink, randomIds, body.length())
                 .records(body.bytes(), batch.from, batch.from + batch.recordBytes, batch.count);
     }
 

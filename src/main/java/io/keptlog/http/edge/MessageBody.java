@@ -53,7 +53,7 @@ public final class MessageBody extends HttpServletRequestWrapper implements Clos
         this.caller = caller;
     }
 
-    /** The body of a request that sends events. Call {@link #admitWhole} or {@link #admitLines} before reading it. */
+    /** The body of a request that sends events. Call {@link #admitWhole()} or {@link #admitLines} before reading it. */
     public static MessageBody of(HttpServletRequest request) {
         return Objects.requireNonNull(
                 WebUtils.getNativeRequest(request, MessageBody.class), "the request was not admitted");
@@ -76,7 +76,19 @@ public final class MessageBody extends HttpServletRequestWrapper implements Clos
      * @throws KeptlogException PAYLOAD_TOO_LARGE, SERVER_BUSY, TOO_MANY_IN_FLIGHT_WRITES
      */
     public void admitWhole() throws IOException {
-        Bounds bounds = Bounds.ofBody(settings.requestBodyBytes());
+        admitWhole(Bounds.ofBody(settings.requestBodyBytes()));
+    }
+
+    /** Works like {@link #admitWhole()} for a batch with a last job, which has a higher limit. */
+    public void admitJobBatch(long maxBytes) throws IOException {
+        admitWhole(new Bounds(
+                maxBytes,
+                BoundedRequest.BODY_GRACE_MILLIS,
+                "A batch with a last job can have at most " + maxBytes
+                        + " bytes. Send fewer or smaller jobs, or raise keptlog.max-request-body."));
+    }
+
+    private void admitWhole(Bounds bounds) throws IOException {
         Bounds onTheWire = coding == null ? bounds : compressed(bounds);
         if (request.getContentLengthLong() > onTheWire.maxBytes()) {
             throw bounds.tooLarge();

@@ -96,8 +96,12 @@ public class SendEventsHandler {
     private static final int BATCH_PER_BODY = 2;
     /** The same for a request that must not be divided. */
     private static final int ATOMIC_BATCH_PER_BODY = 8;
+    /** A sender cannot divide a batch with a last job, so its body may be this many times as long as others. */
+    private static final int JOB_BATCH_PER_BODY = 4;
 
     private final EventCodec codec;
+    private final EventCodec jobBatchCodec;
+    private final int jobBatchBytes;
     private final EventSendService events;
     private final CancelledRepeats repeats;
     private final Confirmations confirmations;
@@ -111,6 +115,8 @@ public class SendEventsHandler {
             Confirmations confirmations,
             HttpSettings settings) {
         this.codec = codec;
+        this.jobBatchBytes = (int) Math.min(JOB_BATCH_PER_BODY * settings.requestBodyBytes(), Limits.BATCH_MAX_BYTES);
+        this.jobBatchCodec = codec.forBodiesUpTo(jobBatchBytes);
         this.events = events;
         this.repeats = repeats;
         this.confirmations = confirmations;
@@ -254,7 +260,7 @@ public class SendEventsHandler {
             Doubts doubts = Doubts.NONE;
             KeptlogException failure = null;
             try {
-                doubts = read(body, form, batches);
+                doubts = read(body, form, send.last(), batches);
             } catch (KeptlogException e) {
                 failure = e;
             }
@@ -290,13 +296,16 @@ public class SendEventsHandler {
         }
     }
 
-    private Doubts read(MessageBody body, EventForm form, EventBatches batches) throws IOException {
-        if (form.isStreamed()) {
+    private Doubts read(MessageBody body, EventForm form, boolean hasLast, EventBatches batches) throws IOException {
+        if (hasLast) {
+            body.admitJobBatch(jobBatchBytes);
+        } else if (form.isStreamed()) {
             body.admitLines();
         } else {
             body.admitWhole();
         }
-        Doubts doubts = codec.read(body.getInputStream(), body.getContentLengthLong(), form, batches, body::reserve);
+        EventCodec reader = hasLast ? jobBatchCodec : codec;
+        Doubts doubts = reader.read(body.getInputStream(), body.getContentLengthLong(), form, batches, body::reserve);
         batches.finish();
         return doubts;
     }

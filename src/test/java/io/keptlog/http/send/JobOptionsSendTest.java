@@ -176,6 +176,18 @@ class JobOptionsSendTest {
     }
 
     @Test
+    void aBatchCanHaveALargerBodyButNoLargerEvent() {
+        String jobs = String.join(",", Collections.nCopies(10_001, "{'text': '" + "x".repeat(500) + "'}"));
+        send("?task=ocr", jobs, "plain").refused(413);
+        send("?task=ocr&last=true", jobs, "batch").expect(201).has("/confirmations/0/end_offset", 10_001);
+        assertThat(send("?last=true", jobs + "," + jobs, "double").refused(413).text("/reason"))
+                .contains("batch", "8000000");
+        send("?last=true", "{'data': 0}, {'text': '" + "x".repeat(2_000_001) + "'}", "large")
+                .refused(413)
+                .has("/field", "events[1]");
+    }
+
+    @Test
     void eventsWithManyKeysAreStoredOnceAndListedInTheirOrderWhilePartitionsAreAdded() {
         String events = withKeys(100);
         var receipts = new ArrayList<Reply>();
