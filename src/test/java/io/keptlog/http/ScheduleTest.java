@@ -75,6 +75,17 @@ class ScheduleTest {
     }
 
     @Test
+    void aTopicHasRoomFor400CharactersInEachOf10000Schedules() {
+        String topic = root.newTopic(1);
+        String asLargeAs80 = "{'cron': '@yearly', 'payload': '" + "x".repeat(80 * 400) + "'}";
+        for (int i = 0; i < 131; i++) {
+            root.put(topic + "/schedules/s" + i, asLargeAs80).expect(200);
+        }
+        root.put(topic + "/schedules/more", asLargeAs80).refused(400).has("/field", "payload");
+        root.delete(topic).expect(204);
+    }
+
+    @Test
     void aScheduleShowsItsLocalTimesAndRunsNowWhileItIsPaused() {
         String topic = root.newTopic(1);
         String path = topic + "/schedules/yearly";

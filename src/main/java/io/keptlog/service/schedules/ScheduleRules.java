@@ -45,7 +45,7 @@ public final class ScheduleRules {
     /** The limit for the payload, key, headers and content type of one schedule together. */
     public static final int JOB_MAX_CHARS = 32 << 10;
     /** The limit for those texts in all schedules of a topic together. Every server keeps them in memory. */
-    public static final int JOBS_PER_TOPIC_MAX_CHARS = 1 << 20;
+    public static final int JOBS_PER_TOPIC_MAX_CHARS = 4 << 20;
 
     private static final int HEADERS_MAX = 100;
     private static final Duration EVERY_MIN = Duration.ofSeconds(1);

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.metadata;
 
+import java.util.UUID;
+import io.keptlog.domain.message.ScheduleStamp;
+import io.keptlog.domain.catalog.ScheduleEntry;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.mockito.Mockito.mock;
@@ -358,6 +361,40 @@ class ClusterCatalogTest {
         assertThat(new ClusterMetadata(store).get(HEAD).bytes())
                 .as("head of 100,000 partitions")
                 .hasSizeLessThan(10_000);
+    }
+
+    @Test
+    void aStreamHasRoomForAScheduleForEachOf10000Customers() {
+        var random = new Random(1);
+        var schedules = new TreeMap<String, ScheduleEntry>();
+        for (int slot = 0; slot < 10_000; slot++) {
+            String customer = new UUID(random.nextLong(), random.nextLong()).toString();
+            var settings = new ScheduleEntry.Settings(
+                    random.nextInt(60) + " " + random.nextInt(24) + " * * *",
+                    0,
+                    "Europe/Berlin",
+                    "billing.report",
+                    "{\"customer\":\"" + customer + "\",\"kind\":\"daily\",\"format\":\"pdf\"}",
+                    customer,
+                    new TreeMap<>(),
+                    "application/json",
+                    false,
+                    0,
+                    false);
+            long id = ScheduleStamp.newId(slot, random);
+            var since = new ScheduleEntry.TimeAndCount(random.nextLong(1L << 41), 0);
+            var places = List.of(new ScheduleEntry.Place(0, id));
+            schedules.put(customer, new ScheduleEntry(customer, settings, 0, since, null, id, places));
+        }
+        ClusterCatalog catalog = catalog();
+        catalog.change(s -> stream(s, "orders"));
+        catalog.change(s -> topic(s.streams().get(0), "reports", 1, random));
+        var topics = new TreeMap<>(catalog.refresh().streams().get(0).topics());
+        topics.replaceAll((id, topic) -> topic.withSchedules(schedules));
+
+        var value = new StreamValue("v", new StreamEntry(0, 1, "orders", Map.of(), 1, topics), Set.of());
+
+        assertThat(value.encodeLimited(0)).hasSizeLessThan(ClusterMetadata.METADATA_VALUE_MAX_BYTES * 3 / 4);
     }
 
     @Test
