@@ -55,8 +55,10 @@ export const forLetters = (verb) =>
 async function decide(at, verb, choice, goOn) {
   let count = 0;
   let paused = false;
+  let {bound} = choice;
   for (let more = true; more;) {
-    const {data, headers} = await call('POST', `${at}/jobs/${verb.route}`, {body: choice});
+    const {data, headers} = await call('POST', `${at}/jobs/${verb.route}`, {body: {...choice, bound}});
+    bound = data.bound ?? bound;
     count += data.count;
     paused ||= /group_paused/.test(headers.get('Keptlog-Warning'));
     more = data.more && goOn(count);
@@ -114,6 +116,8 @@ export async function decideAll(at, group, verb, choice, after) {
     notice('There are no such jobs.', 'bad');
     return;
   }
+  // The bound leaves out the jobs that arrive while the dialog is open. That of an incomplete count would leave out more.
+  const bound = counted.more ? undefined : counted.bound;
   const typed = input('confirm', {required: true});
   const progress = h('p', {role: 'status'});
   const filters = [
@@ -134,7 +138,7 @@ export async function decideAll(at, group, verb, choice, after) {
         throw new Error('The name doesn’t match.');
       }
       try {
-        await decide(at, verb, {...choice, before: counted.before}, (sum) => {
+        await decide(at, verb, {...choice, before: counted.before, bound}, (sum) => {
           progress.textContent = `${format.plural(sum, 'job')} so far. Cancel stops here.`;
           // Jobs that fail again as fast as they are retried must not keep this going.
           return progress.isConnected && (counted.more || sum < counted.count);

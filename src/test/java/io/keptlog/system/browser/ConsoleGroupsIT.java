@@ -224,6 +224,25 @@ class ConsoleGroupsIT extends ConsoleFixture {
     }
 
     @Test
+    void aDialogSkipsOnlyTheJobsThatItHasCounted() {
+        String topic = topicWith("counted", 0);
+        WorkGroup group = WorkGroup.create(client, topic, "'queue': 'counted'").fill("early");
+        logIn();
+        browser.page(topic + "/consumers");
+        browser.click("main a.strong", "counted");
+        browser.find(".tabs a[aria-current]", "Ready 1");
+        browser.button("Skip all");
+        browser.find("dialog h2", "Skip 1 ready job");
+
+        group.fill("late", "later");
+        browser.type("confirm", group.get().text("/name"));
+        browser.button("dialog", "Skip");
+
+        browser.awaitText(".notice", "1 job will not run");
+        group.get().has("/ready", 2);
+    }
+
+    @Test
     void aQueueOpensOnItsReadyTasksAndFindsOneByItsMessageId() {
         String topic = topicWith("tasks", 0);
         WorkGroup group = WorkGroup.create(client, topic, "'queue': 'tasks'");
