@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.metadata;
 
-import java.util.UUID;
-import io.keptlog.domain.message.ScheduleStamp;
-import io.keptlog.domain.catalog.ScheduleEntry;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.mockito.Mockito.mock;
@@ -17,10 +14,12 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.domain.message.ScheduleStamp;
 import io.keptlog.storage.CatalogJson;
 import io.keptlog.storage.Format;
 import java.io.ByteArrayOutputStream;
@@ -38,6 +37,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
