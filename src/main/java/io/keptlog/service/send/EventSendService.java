@@ -44,7 +44,7 @@ public final class EventSendService {
      * @param inbox the name of the inbox that has received the events. Its ids are its own, and a repeat may have another body
      * @param task the value of the task's header, if the request gives it to all events. A repeat must have the same
      * @param jobOptions those that the request gives to all events, which a repeat must have too
-     * @param last whether the last event waits for all others. It needs an idempotency key
+     * @param last whether the last event waits for all others, which allows a larger body. It needs an idempotency key
      * @param listsEvents whether the receipt has the id and the position of each event. It needs such a key too
      */
     public record SendRequest(
