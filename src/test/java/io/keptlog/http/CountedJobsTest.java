@@ -85,7 +85,7 @@ class CountedJobsTest {
         send(group, "a");
 
         group.post("/jobs/skip", body).has("/count", 0);
-        for (String bound : List.of("", "x", "b_", "b_1.0", "b_1.-1.2", "b_1.1y2p0ij32e8e7.1")) {
+        for (String bound : List.of("", "x", "b_", "b_1.0", "b_1.-1.2", "b_1.1y2p0ij32e8e7.1", "b_1:0.1", "b_1:0.zzzz.0")) {
             assertThat(group.post("/jobs/skip", "{'state': 'ready', 'bound': '" + bound + "'}")
                             .refused(400)
                             .text("/reason"))
@@ -107,5 +107,24 @@ class CountedJobsTest {
         assertThat(body).hasSizeLessThan(25_000);
         group.post("/jobs/skip", body).has("/count", 12_000).has("/more", false);
         assertThat(listed(group, "state=ready&exact_task=t1")).containsExactly("24000");
+    }
+
+    @Test
+    void aBoundOfManyScatteredJobsLeavesOutAJobThatHasEnteredTheStateBetweenThem() {
+        WorkGroup group = group();
+        String events = IntStream.range(0, 14_000)
+                .mapToObj(i -> i % 2 == 0 ? "{\"text\": \"x\"}" : "{\"text\": \"x\", \"deliver_after\": \"1h\"}")
+                .collect(Collectors.joining(",", "{\"events\": [", "]}"));
+        root.send("POST", group.topic() + "/events", events, "Content-Type", "application/vnd.keptlog.events+json")
+                .expect(201);
+        String body = counted(group, "skip", "'state': 'ready'", 7_000);
+        group.post("/jobs/retry", "{'jobs': [{'partition_id': 0, 'offset': 11001}]}")
+                .has("/count", 1);
+
+        // The call leaves the 1,000 counted jobs around the new one alone.
+        group.post("/jobs/skip", body).has("/count", 6_000).has("/more", false);
+
+        root.get(group.path() + "/jobs/0/11001").has("/state", "ready");
+        root.get(group.path() + "/jobs/0/13998").has("/state", "skipped");
     }
 }

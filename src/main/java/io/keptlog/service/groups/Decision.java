@@ -69,7 +69,38 @@ final class Decision {
                     limit = piece.limit();
                 }
             }
+            for (JobBound.Block block : left.blocks(partition)) {
+                if (!decideBlock(partition, before(block.to(), entry.getValue()), block, enough)) {
+                    return false;
+                }
+            }
         }
+        return true;
+    }
+
+    /**
+     * Decides all jobs of a block, or none if its matches have changed since the count. Returns false if the time was
+     * over first.
+     */
+    private boolean decideBlock(PartitionSpec partition, JobChoice choice, JobBound.Block block, Deadline enough) {
+        long[] offsets = new long[0];
+        String hindrance = null;
+        for (Long next = block.from(); next != null; ) {
+            if (enough.passed()) {
+                return false;
+            }
+            Decided piece = group.apply(partition, new Decide(action, choice, next, true));
+            offsets = Longs.concat(offsets, withTask(partition, Objects.requireNonNull(piece.counted())));
+            hindrance = piece.limit();
+            next = piece.nextOffset();
+        }
+        if (block.isOf(offsets)) {
+            take(partition, choice, offsets);
+        } else if (hindrance != null) {
+            limit = hindrance;
+            return true;
+        }
+        left.remove(partition, block);
         return true;
     }
 
@@ -100,29 +131,36 @@ final class Decision {
         Decided piece = group.apply(partition, new Decide(action, choice, fromOffset, dryRun || narrows));
         long[] offsets = Objects.requireNonNullElse(piece.counted(), new long[0]);
         if (narrows) {
-            offsets = narrowed(partition, offsets);
-        }
-        if (dryRun) {
+            long[] inBound = Arrays.stream(offsets)
+                    .filter(offset -> left.contains(partition, offset))
+                    .toArray();
+            take(partition, choice, withTask(partition, inBound));
+        } else {
             counted.add(partition, offsets);
+            count += piece.count();
         }
-        count += !narrows ? piece.count() : dryRun ? offsets.length : decide(partition, choice, offsets);
         return piece;
     }
 
-    private long[] narrowed(PartitionSpec partition, long[] offsets) {
-        long[] inBound = Arrays.stream(offsets)
-                .filter(offset -> left.contains(partition, offset))
-                .toArray();
+    /** Counts these jobs in a dry run, and otherwise decides them. */
+    private void take(PartitionSpec partition, JobChoice choice, long[] offsets) {
+        if (dryRun) {
+            counted.add(partition, offsets);
+        }
+        count += dryRun ? offsets.length : decide(partition, choice, offsets);
+    }
+
+    private long[] withTask(PartitionSpec partition, long[] offsets) {
         String task = selection.task();
-        if (task == null || inBound.length == 0) {
-            return inBound;
+        if (task == null || offsets.length == 0) {
+            return offsets;
         }
         var ofTask = MessageSearch.forTask(task);
         var matches = LongStream.builder();
-        List<Gap> unused = messages.apply(partition, inBound).forEach((index, message, attributes) -> {
+        List<Gap> unused = messages.apply(partition, offsets).forEach((index, message, attributes) -> {
             LongComputation.awaitTimeSlice();
             if (ofTask.matches(message)) {
-                matches.add(inBound[index]);
+                matches.add(offsets[index]);
             }
         });
         return matches.build().toArray();

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
+import java.util.Arrays;
+import com.google.common.hash.Hashing;
+import com.google.common.collect.ListMultimap;
+import com.google.common.collect.ArrayListMultimap;
 import com.google.common.base.Splitter;
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
@@ -20,18 +24,43 @@ import org.jspecify.annotations.Nullable;
  * none of its offsets is in the bound after a purge. Not thread-safe.
  *
  * <p>The text is a {@code b}, and for each partition an underscore, its incarnation, and the distances between the
- * beginnings and ends of its ranges. The numbers are in base 36, with a dot between them.
+ * beginnings and ends of its ranges. Each {@link Block} follows with a colon, its beginning, its length and its
+ * checksum. The numbers are in base 36, with a dot between them.
  */
 public final class JobBound {
     public static final String MEMBER = "bound";
 
-    /** Further offsets stretch their partition's last range, so that the text fits into a request. */
+    /** Further offsets go into blocks, so that the text fits into a request. */
     private static final int RANGES_MAX = 5_000;
+
+    /** Further offsets are not in the bound. */
+    private static final int BLOCKS_MAX = 1_000;
+
+    private static final int BLOCK_JOBS_MAX = 1_000;
+    private static final int BLOCK_LENGTH_MAX = 100_000;
 
     private static final String PREFIX = "b";
 
     private final Map<Long, RangeSet<Long>> byIncarnation = new TreeMap<>();
+    private final ListMultimap<Long, Block> blocks = ArrayListMultimap.create();
     private int ranges;
+    private int jobsInLastBlock;
+
+    /**
+     * Scattered offsets of which the bound has only a checksum. They are in the bound while the filter matches exactly
+     * the same jobs between them.
+     *
+     * @param to exclusive
+     */
+    record Block(long from, long to, long checksum) {
+        boolean isOf(long[] offsets) {
+            return Arrays.stream(offsets).map(JobBound::hash).sum() == checksum;
+        }
+    }
+
+    private static long hash(long offset) {
+        return Hashing.farmHashFingerprint64().hashLong(offset).asLong();
+    }
 
     /** Returns a bound that has every offset of these partitions. */
     static JobBound all(Collection<PartitionSpec> partitions) {
@@ -43,6 +72,7 @@ public final class JobBound {
     JobBound copy() {
         var copy = new JobBound();
         byIncarnation.forEach((incarnation, offsets) -> copy.of(incarnation).addAll(offsets));
+        copy.blocks.putAll(blocks);
         return copy;
     }
 
@@ -56,14 +86,39 @@ public final class JobBound {
         int from = 0;
         for (int to = 1; to <= offsets.length; to++) {
             if (to == offsets.length || offsets[to] != offsets[to - 1] + 1) {
-                long begin = ranges >= RANGES_MAX && !present.isEmpty()
-                        ? present.span().upperEndpoint()
-                        : offsets[from];
-                ranges += present.contains(begin - 1) ? 0 : 1;
-                present.add(Range.closedOpen(begin, offsets[to - 1] + 1));
+                boolean continues = present.contains(offsets[from] - 1);
+                if (continues || ranges < RANGES_MAX) {
+                    ranges += continues ? 0 : 1;
+                    present.add(Range.closedOpen(offsets[from], offsets[to - 1] + 1));
+                } else {
+                    Arrays.stream(offsets, from, to).forEach(offset -> addToBlock(partition, offset));
+                }
                 from = to;
             }
         }
+    }
+
+    private void addToBlock(PartitionSpec partition, long offset) {
+        List<Block> present = blocks.get(partition.incarnation());
+        if (!present.isEmpty()
+                && jobsInLastBlock < BLOCK_JOBS_MAX
+                && offset - present.getLast().from < BLOCK_LENGTH_MAX) {
+            Block last = present.getLast();
+            present.set(present.size() - 1, new Block(last.from, offset + 1, last.checksum + hash(offset)));
+            jobsInLastBlock++;
+        } else if (blocks.size() < BLOCKS_MAX) {
+            present.add(new Block(offset, offset + 1, hash(offset)));
+            jobsInLastBlock = 1;
+        }
+    }
+
+    /** Returns the partition's blocks, which lie behind its {@link #span}. */
+    List<Block> blocks(PartitionSpec partition) {
+        return List.copyOf(blocks.get(partition.incarnation()));
+    }
+
+    void remove(PartitionSpec partition, Block block) {
+        blocks.remove(partition.incarnation(), block);
     }
 
     void removeBefore(PartitionSpec partition, long offset) {
@@ -74,7 +129,7 @@ public final class JobBound {
         return of(partition.incarnation()).contains(offset);
     }
 
-    /** Returns the closed-open range from the partition's first offset in the bound to its last, or null if it has none. */
+    /** Returns the closed-open range that encloses the partition's ranges, or null if it has none. */
     @Nullable
     Range<Long> span(PartitionSpec partition) {
         RangeSet<Long> offsets = of(partition.incarnation());
@@ -84,7 +139,7 @@ public final class JobBound {
     public String text() {
         var text = new StringBuilder(PREFIX);
         byIncarnation.forEach((incarnation, offsets) -> {
-            if (!offsets.isEmpty()) {
+            if (!offsets.isEmpty() || blocks.containsKey(incarnation)) {
                 text.append('_').append(Long.toUnsignedString(incarnation, Character.MAX_RADIX));
             }
             long at = 0;
@@ -93,6 +148,11 @@ public final class JobBound {
                     text.append('.').append(Long.toString(next - at, Character.MAX_RADIX));
                     at = next;
                 }
+            }
+            for (Block block : blocks.get(incarnation)) {
+                text.append(':').append(Long.toString(block.from, Character.MAX_RADIX));
+                text.append('.').append(Long.toString(block.to - block.from, Character.MAX_RADIX));
+                text.append('.').append(Long.toUnsignedString(block.checksum, Character.MAX_RADIX));
             }
         });
         return text.toString();
@@ -105,7 +165,7 @@ public final class JobBound {
         try {
             parts.stream()
                     .skip(1)
-                    .forEach(part -> bound.parsePartition(Splitter.on('.').splitToList(part)));
+                    .forEach(part -> bound.parsePartition(Splitter.on(':').splitToList(part)));
         } catch (IllegalArgumentException | ArithmeticException e) {
             throw invalid();
         }
@@ -115,14 +175,29 @@ public final class JobBound {
         return bound;
     }
 
-    private void parsePartition(List<String> numbers) {
-        RangeSet<Long> offsets = of(Long.parseUnsignedLong(numbers.getFirst(), Character.MAX_RADIX));
+    private void parsePartition(List<String> parts) {
+        List<String> numbers = Splitter.on('.').splitToList(parts.getFirst());
+        long incarnation = Long.parseUnsignedLong(numbers.getFirst(), Character.MAX_RADIX);
+        RangeSet<Long> offsets = of(incarnation);
         long at = 0;
         for (int i = 1; i + 1 < numbers.size(); i += 2) {
             long from = Math.addExact(at, distance(numbers.get(i)));
             at = Math.addExact(from, distance(numbers.get(i + 1)));
             offsets.add(Range.closedOpen(from, at));
         }
+        parts.stream().skip(1).forEach(part -> blocks.put(incarnation, parseBlock(part)));
+    }
+
+    private static Block parseBlock(String text) {
+        List<String> numbers = Splitter.on('.').splitToList(text);
+        if (numbers.size() != 3 || distance(numbers.get(1)) > BLOCK_LENGTH_MAX) {
+            throw invalid();
+        }
+        long from = distance(numbers.get(0));
+        return new Block(
+                from,
+                Math.addExact(from, distance(numbers.get(1))),
+                Long.parseUnsignedLong(numbers.get(2), Character.MAX_RADIX));
     }
 
     private static long distance(String text) {
