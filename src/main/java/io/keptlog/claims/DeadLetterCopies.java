@@ -163,6 +163,12 @@ final class DeadLetterCopies {
         }
     }
 
+    /** See {@link ClaimCall.FinishRemovals}. */
+    void finishRemovals(Deadline deadline) {
+        remove(deadline);
+        executor.awaitLasting(executor.step(Caller.READ_ONLY, deadline, machine -> true), deadline);
+    }
+
     private void remove(Deadline deadline) {
         while (removeSome(deadline) == Change.Removals.AT_ONCE_MAX && !deadline.passed()) {
             executor.letOthersIn();

@@ -149,6 +149,10 @@ final class PartitionClaims {
                     case ClaimCall.ClearLost c -> operators.clearLost(deadline);
                     case ClaimCall.Unblock c -> operators.unblock(c, deadline);
                     case ClaimCall.OldestNeededCopy c -> copies.oldestNeededCopy(c.place(), deadline);
+                    case ClaimCall.FinishRemovals c -> {
+                        copies.finishRemovals(deadline);
+                        yield true;
+                    }
                     case ClaimCall.ListFinished c -> redrives.listFinished(c, deadline);
                     case ClaimCall.ListMovable c -> redrives.listMovable(c, deadline);
                     case ClaimCall.Remove c -> redrives.remove(c, deadline);

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.model;
 
+import tools.jackson.databind.JsonNode;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -62,6 +64,40 @@ class MoveTaskHistoriesTest extends WrittenHistory {
         Resets.back(source, job.latestMillis + 1);
 
         assertThat(work(source)).containsExactly(job);
+    }
+
+    @Test
+    void theSearchFindsAReturnedFifoJobAfterBothQueuesHaveForgottenItsMove() {
+        Group source = queue("t1.fifo");
+        moveBack(source);
+        Disturbances.loseOffsets(model, new Dice(1));
+
+        JsonNode found = model.api.get(model.stream + "/jobs?id="
+                + source.topic.events().getFirst().path("id").asString());
+
+        assertThat(found.path("jobs"))
+                .map(job -> job.path("topic").asString() + " " + job.path("offset"))
+                .containsExactlyInAnyOrder("t1.fifo 0", "t0.fifo 0", "t1.fifo 1");
+    }
+
+    @Test
+    void aSourceDoesNotTakeAReturnedLetterAgainAfterAResetOfItsQueue() {
+        Group queue = queue("t0");
+        Group source = queue("t1");
+        redrive(source, queue);
+        Message job = send(source.topic);
+        failAll(source);
+        MoveTask task = MoveTask.start(queue, null, false);
+        // The server stops after the move, and before the source has seen that its letter has left the queue.
+        assertThat(Stream.generate(queue::listAll).limit(200).anyMatch(Set::isEmpty)).isTrue();
+        model.server.restart();
+        assertThat(task.finish()).isEqualTo("COMPLETED");
+
+        Resets.back(queue, 0);
+        assertThat(work(source)).containsExactly(job);
+        idle("6s");
+
+        assertThat(work(queue)).map(letter -> letter.name).containsExactly(job.name);
     }
 
     /** Lets a job die in the FIFO queue, and has a move task replace it by a new message. */

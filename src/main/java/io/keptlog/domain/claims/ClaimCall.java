@@ -467,6 +467,17 @@ public sealed interface ClaimCall<R> {
         }
     }
 
+    /**
+     * Makes the group remove the copies that must still leave its dead letter queues, and durably forget them. Always
+     * returns true. It is sent only from the format {@code MANAGE_JOBS} on.
+     */
+    record FinishRemovals() implements ClaimCall<Boolean> {
+        @Override
+        public Class<Boolean> replyType() {
+            return Boolean.class;
+        }
+    }
+
     /** Sets the count of lost messages to 0, and returns what it was. */
     record ClearLost() implements ClaimCall<Long> {
         @Override

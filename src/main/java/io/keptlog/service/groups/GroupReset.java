@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.PartitionSpec;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.claims.GroupStart;
 import io.keptlog.domain.Deadline;
@@ -94,6 +96,7 @@ public final class GroupReset {
             return;
         }
         if (hasJobs) {
+            finishRemovalsFrom(group);
             // Where a group has no records, only its start says which earlier messages are its jobs. So the start moves
             // last.
             var repeat = new ClaimCall.Repeat(start.micros(), includeSkipped, false);
@@ -105,6 +108,32 @@ public final class GroupReset {
         } else {
             groups.startNoLaterThan(name, start);
             logs(group).forEach(log -> moveOffsetBack(group, log, start));
+        }
+    }
+
+    /**
+     * A source can still have to remove letters that have already left their queue, which would end them again after the
+     * reset. A source that cannot answer does not prevent the reset, because it has those jobs itself.
+     */
+    private void finishRemovalsFrom(GroupView queue) {
+        var deadline = Deadline.in(timeout);
+        for (Queue source : Queue.all(catalog.state(), queue.topic().streamId())) {
+            GroupOptions.DeadLetterTopic target = source.group().options().deadLetterTopic();
+            if (target == null || target.topicId() != queue.topic().id()) {
+                continue;
+            }
+            for (PartitionSpec partition : source.topic().specs()) {
+                try {
+                    CallerCheck.without(() ->
+                            router.call(partition, source.group().id(), new ClaimCall.FinishRemovals(), deadline));
+                } catch (KeptlogException e) {
+                    LOG.warn(
+                            "A reset may not repeat the dead letters that have returned to a source: partition={} group={}: {}",
+                            partition.ref(),
+                            source.group().id(),
+                            e.reason());
+                }
+            }
         }
     }
 

@@ -321,9 +321,27 @@ public final class JobIdSearch {
 
         /** Extends the scan beyond the dead letter topics if one of this page's jobs may have a copy elsewhere. */
         private SearchCursor withOtherTopicsIfNeeded(SearchCursor cursor, Set<Integer> deadLetterTopics) {
-            return jobs.stream().anyMatch(job -> mayHaveCopiesElsewhere(job, deadLetterTopics))
+            return jobs.stream()
+                            .anyMatch(job -> mayHaveCopiesElsewhere(job, deadLetterTopics)
+                                    || (deadLetterTopics.contains(job.topic().id()) && !isPresentLetter(job)))
                     ? cursor.withOtherTopics()
                     : cursor;
+        }
+
+        /**
+         * Returns whether an unfinished job of this page has this one's message as its copy. A move task may have taken
+         * any other copy, and after a reset or lost offsets neither of the two jobs shows that.
+         */
+        private boolean isPresentLetter(FoundJob letter) {
+            var copy = new DeadLetterCopy(
+                    new DeadLetterCopy.Partition(
+                            letter.topic().id(),
+                            letter.partitionId(),
+                            letter.partition().incarnation()),
+                    letter.offset());
+            return jobs.stream()
+                    .flatMap(job -> Stream.ofNullable(job.status().open()))
+                    .anyMatch(open -> copy.isSameAs(open.copy()));
         }
 
         /**
