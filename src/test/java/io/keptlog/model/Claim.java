@@ -18,11 +18,13 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
     static @Nullable Delivery take(Group group, String query) {
         Model model = group.topic.model;
         long begun = model.now();
-        group.askedForAClaim = true;
         Reply reply =
                 model.api.http("POST", group.path + "/claims?" + query, "").once();
         if (reply.status() != 200 || model.api.hangsUp) {
             Delivery.missed(group, reply);
+            if (reply.status() == 204 && !model.api.hangsUp) {
+                group.protect();
+            }
             return null;
         }
         return received(group, reply.json(), begun);

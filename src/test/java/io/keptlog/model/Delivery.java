@@ -74,6 +74,7 @@ interface Delivery {
     /** A request that got no answer may have taken any job. */
     static void missed(Group group, Reply reply) {
         Model model = group.topic.model;
+        group.mayProtect |= model.api.hangsUp || Api.isInDoubt(reply);
         if (model.api.hangsUp && !model.isTroubled()) {
             group.jobs().forEach(job -> job.unsent++);
             group.jobs().forEach(job -> job.names.mayBeClaimed());

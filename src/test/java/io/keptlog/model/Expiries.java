@@ -51,7 +51,7 @@ final class Expiries {
         }
     }
 
-    private boolean mayHaveExpired(Message message) {
+    boolean mayHaveExpired(Message message) {
         return message.expiresMillis > 0
                 && model.latest() >= Math.max(message.sentMillis, message.dueMillis) + message.expiresMillis;
     }

@@ -31,8 +31,8 @@ final class Group {
 
     boolean claimed;
 
-    /** A claim that finds no job can make it protect its jobs too. */
-    boolean askedForAClaim;
+    /** A claim whose reply the model has not seen may have made it protect its jobs. */
+    boolean mayProtect;
 
     /** Its balance may lack older jobs that it still lists. */
     boolean wasReset;

@@ -94,9 +94,7 @@ final class MoveTask {
         var moves = new ArrayList<Move>();
         for (Job letter : letters) {
             Job source = letter.source();
-            boolean mayExpire = letter.message.expiresMillis > 0 && !letter.hasBegun;
-            boolean certain =
-                    letter.isOwed() && !letter.mayBeLost && !letter.mayBeDead && letter.open() == 1 && !mayExpire;
+            boolean certain = letter.isOwed() && !letter.mayBeLost && !letter.mayBeDead && letter.open() == 1;
             List<Job> targets = expectMove(letter);
             if (certain && targets.size() <= 1) {
                 moves.add(new Move(letter, targets.isEmpty() ? null : targets.getFirst(), source, letter.appends()));
@@ -212,6 +210,7 @@ final class MoveTask {
         }
         List<Move> undisturbed = doubtsAtStart.keySet().stream()
                 .filter(move -> move.doubts() == doubtsAtStart.get(move) && move.letter.appends() == move.appends)
+                .filter(move -> move.letter.hasBegun || !model.expiries.mayHaveExpired(move.letter.message))
                 .toList();
         for (Move move : undisturbed) {
             if (left.contains(move.letter)) {

@@ -114,7 +114,7 @@ final class Topics {
                     topic.partitions == last + 1
                             && (topic.inherited
                                     || topic.groups.stream()
-                                            .filter(group -> group.protects || group.askedForAClaim)
+                                            .filter(group -> group.protects || group.mayProtect)
                                             .filter(group -> !(adds && group.has("order", "none")))
                                             .flatMap(Group::jobs)
                                             .findAny()

@@ -188,6 +188,9 @@ final class WorkCalls {
         List<Claim> claims =
                 granted.stream().map(json -> Claim.received(group, json, begun)).toList();
         requireAllCanStart(wish, granted, claims);
+        if (wish.slots > 0) {
+            group.protect();
+        }
         return claims;
     }
 
