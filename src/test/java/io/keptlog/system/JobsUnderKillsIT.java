@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.system;
 
+import java.util.stream.IntStream;
 import io.keptlog.Seeds;
 import io.keptlog.cluster.LocalCluster;
 import io.keptlog.cluster.chaos.OutsideJudge;
@@ -106,6 +107,10 @@ class JobsUnderKillsIT {
     private void workAndKill(IntFunction<ServerProcess> start) throws IOException {
         long seed = Seeds.of(getClass());
         System.out.println("JobsUnderKillsIT seed " + seed);
+        // Brokers share the partitions, so one topic alone might not meet a kill.
+        List<WaitingJobs> waiting = IntStream.range(0, 4)
+                .mapToObj(i -> WaitingJobs.leave(clients.get(i % clients.size())))
+                .toList();
         groups.forEach(group -> group.start(seed));
         for (int kill = 0; kill < KILLS; kill++) {
             int done = JOBS / 10 + kill * (JOBS / (KILLS + 1));
@@ -123,5 +128,6 @@ class JobsUnderKillsIT {
             group.finishAndCheck(history);
             OutsideJudge.accepts(history);
         }
+        waiting.forEach(jobs -> jobs.finish(clients.getLast()));
     }
 }
