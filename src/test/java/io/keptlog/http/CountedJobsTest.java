@@ -85,7 +85,8 @@ class CountedJobsTest {
         send(group, "a");
 
         group.post("/jobs/skip", body).has("/count", 0);
-        for (String bound : List.of("", "x", "b_", "b_1.0", "b_1.-1.2", "b_1.1y2p0ij32e8e7.1", "b_1:0.1", "b_1:0.zzzz.0")) {
+        for (String bound :
+                List.of("", "x", "b_", "b_1.0", "b_1.-1.2", "b_1.1y2p0ij32e8e7.1", "b_1:0.1", "b_1:0.zzzz.0")) {
             assertThat(group.post("/jobs/skip", "{'state': 'ready', 'bound': '" + bound + "'}")
                             .refused(400)
                             .text("/reason"))

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.model;
 
-import tools.jackson.databind.JsonNode;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 /** A letter returns to its own group, once, and only the server knows which that is. */
 class MoveTaskHistoriesTest extends WrittenHistory {
@@ -89,7 +89,8 @@ class MoveTaskHistoriesTest extends WrittenHistory {
         failAll(source);
         MoveTask task = MoveTask.start(queue, null, false);
         // The server stops after the move, and before the source has seen that its letter has left the queue.
-        assertThat(Stream.generate(queue::listAll).limit(200).anyMatch(Set::isEmpty)).isTrue();
+        assertThat(Stream.generate(queue::listAll).limit(200).anyMatch(Set::isEmpty))
+                .isTrue();
         model.server.restart();
         assertThat(task.finish()).isEqualTo("COMPLETED");
 

@@ -69,8 +69,9 @@ record Swarm(long seed, boolean simulated, boolean random) {
         if (!simulated) {
             // A cluster gets only a few histories, and each must try a broker that was cut off.
             operations.addAll(List.of(Operation.REVOKE, Operation.CHANGE_UNHEARD, Operation.RENAME_TOPIC));
-            // Each also has a batch and jobs with names, which the later steps take through their failovers.
+            // Each also takes a batch, jobs with names and a request with many jobs through a restart.
             operations.addAll(List.of(Operation.SEND_BATCH, Operation.SEND_NAMED, Operation.SEND_NAMED));
+            operations.addAll(List.of(Operation.SEND_JOBS, Operation.RESTART));
         }
         var random = new SplittableRandom(seed);
         random.ints(10 + random.nextInt(simulated ? 70 : 30), 0, weighted.size())

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.system;
 
-import java.util.stream.IntStream;
 import io.keptlog.Seeds;
 import io.keptlog.cluster.LocalCluster;
 import io.keptlog.cluster.chaos.OutsideJudge;
@@ -17,6 +16,7 @@ import java.util.Random;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
-import io.keptlog.domain.claims.GroupOptions;
-import io.keptlog.domain.PartitionSpec;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.claims.GroupStart;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.Repeatable;
 import io.keptlog.service.FormatGate;
 import io.keptlog.service.OpenLogs;

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
-import java.util.Arrays;
-import com.google.common.hash.Hashing;
-import com.google.common.collect.ListMultimap;
-import com.google.common.collect.ArrayListMultimap;
 import com.google.common.base.Splitter;
+import com.google.common.collect.ArrayListMultimap;
+import com.google.common.collect.ListMultimap;
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
 import com.google.common.collect.TreeRangeSet;
+import com.google.common.hash.Hashing;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
