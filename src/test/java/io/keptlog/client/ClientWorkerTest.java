@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -124,6 +126,47 @@ class ClientWorkerTest extends ClientFixture {
         worker.close();
         assertThat(seen).containsExactly("no_reply", "a/1");
         assertThat(group().lag()).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aWorkerThatStopsOrPausesAfterALostReplyGivesItsJobsBack(boolean pauses) {
+        direct.admin().createGroup(stream, TOPIC, GROUP, Map.of("max_deliveries", "1", "lease", "1h"));
+        store("a");
+        proxy.next("slots=", (exchange, body) -> {
+            var unused = proxy.forward(exchange, body);
+            release.await();
+        });
+        Worker worker = worker().start(event -> seen.add("too early"));
+        until(() -> direct.admin().job(stream, TOPIC, GROUP, 0, 0).state() == Job.State.RUNNING);
+        if (pauses) {
+            worker.pause();
+        } else {
+            worker.stop();
+        }
+        release.countDown();
+
+        worker().start(this::see);
+
+        awaitFinished();
+        assertThat(seen).containsExactly("a/1");
+    }
+
+    @Test
+    void aBatchWorkerClaimsNothingWhileItCouldNotExtendOrReport() {
+        store("a");
+        proxy.next(
+                "/work",
+                FaultyProxy.refuse(503, "upgrade_in_progress", 0),
+                FaultyProxy.refuse(404, "http_error", 0));
+
+        Worker worker = worker().startBatch(events -> events.forEach(this::see));
+
+        assertThat(worker.termination())
+                .failsWithin(PATIENCE)
+                .withThrowableThat()
+                .withMessageContaining("0.9.0 or later");
+        assertThat(proxy.count("/claims")).isZero();
     }
 
     @Test

@@ -30,6 +30,8 @@ import tools.jackson.databind.JsonNode;
 final class WorkCalls {
     /** The server takes no more ids of unanswered calls in one request. */
     private static final int UNANSWERED_MAX = 16;
+    /** A shutdown waits for at most this long to give back the events of lost replies. */
+    private static final Duration GIVING_BACK_MAX = Duration.ofSeconds(2);
 
     final GroupRequests requests;
     final WorkerListener listener;
@@ -237,6 +239,22 @@ final class WorkCalls {
             }
         }
         return claims;
+    }
+
+    /** Tries once to give back the events of unanswered calls, for a worker that makes no further claim for now. */
+    void giveBackUnanswered() throws InterruptedException {
+        List<String> lost = unanswered();
+        if (lost.isEmpty()) {
+            return;
+        }
+        try {
+            Request request =
+                    Request.json("POST", requests.groupPath + "/work", Map.of("unanswered", lost), GIVING_BACK_MAX);
+            var unused = requests.client.send(request);
+            forget(lost);
+        } catch (IOException e) {
+            ClientContext.LOG.log(Level.DEBUG, "The events of a lost reply may wait for the end of their lease.", e);
+        }
     }
 
     private synchronized List<String> unanswered() {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import java.net.HttpURLConnection;
 import io.keptlog.client.internal.Backoff;
 import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.ServerRefused;
@@ -130,7 +131,7 @@ public final class Worker implements AutoCloseable {
     private void run() {
         try {
             var backoff = new Backoff();
-            while (gate.begin()) {
+            while (awaitGate()) {
                 long pauseMillis;
                 try {
                     pauseMillis = claimAndHandle(backoff);
@@ -153,6 +154,14 @@ public final class Worker implements AutoCloseable {
                 terminate();
             }
         }
+    }
+
+    /** Works like {@link WorkerGate#begin}. If the gate is closed, no next claim gives back the events of lost replies. */
+    private boolean awaitGate() throws InterruptedException {
+        if (!gate.mayStart()) {
+            calls.giveBackUnanswered();
+        }
+        return gate.begin();
     }
 
     /** A claim whose events have been handled, and whose lease runs until their outcomes are reported. */
@@ -194,7 +203,7 @@ public final class Worker implements AutoCloseable {
             prefetchSizer.reset();
             gate.endExclusive();
             if (outage.isFinal(e)) {
-                stopFor(KeptlogException.of(e));
+                stopFor(explained(e));
             } else {
                 outage.failed(e);
             }
@@ -204,6 +213,18 @@ public final class Worker implements AutoCloseable {
         } finally {
             sharing.claimed(false, null);
         }
+    }
+
+    /** An older server says only that it lacks the worker's route. */
+    private static KeptlogException explained(IOException failure) {
+        if (failure instanceof ServerRefused refused
+                && refused.isCode("http_error")
+                && (refused.status() == HttpURLConnection.HTTP_NOT_FOUND
+                        || refused.status() == HttpURLConnection.HTTP_BAD_METHOD)) {
+            String message = "This worker needs servers of 0.9.0 or later. " + refused.getMessage();
+            return new KeptlogException(refused.code(), refused.status(), message, refused);
+        }
+        return KeptlogException.of(failure);
     }
 
     /**
