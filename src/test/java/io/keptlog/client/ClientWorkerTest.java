@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -24,6 +22,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import tools.jackson.databind.json.JsonMapper;
 
 @Tag("long")
@@ -156,9 +156,7 @@ class ClientWorkerTest extends ClientFixture {
     void aBatchWorkerClaimsNothingWhileItCouldNotExtendOrReport() {
         store("a");
         proxy.next(
-                "/work",
-                FaultyProxy.refuse(503, "upgrade_in_progress", 0),
-                FaultyProxy.refuse(404, "http_error", 0));
+                "/work", FaultyProxy.refuse(503, "upgrade_in_progress", 0), FaultyProxy.refuse(404, "http_error", 0));
 
         Worker worker = worker().startBatch(events -> events.forEach(this::see));
 

@@ -122,7 +122,7 @@ class WorkHandler {
     }
 
     /** Holds what is left of a request after its report, so that the results do not stay in memory meanwhile. */
-    private record Wish(Slots slots, Worker worker, boolean hasVerdict, boolean isFilled) {}
+    private record Wish(Slots slots, Worker worker, boolean isFilled) {}
 
     private final class Exchange {
         private final GroupName group;
@@ -167,10 +167,10 @@ class WorkHandler {
                     (job, reason) -> refuse(new Refusal(job.claimId(), job.offset(), "invalid_result", reason)));
             warn(Warning.RESULT_NOT_KEPT, verdict.resultsNotKept());
             warn(Warning.PROGRESS_NOT_KEPT, verdict.progressNotKept());
-            return new Wish(slots, worker, report.needsVerdict(), verdict.claimed() != null);
+            return new Wish(slots, worker, verdict.claimed() != null);
         }
 
-        private Slots slots(int userId, boolean answersAtOnce) {
+        private Slots slots(int userId, boolean hasVerdict) {
             Duration waitFor = ClaimHandler.waitFor(request.getParameter("wait"));
             String maxBytes = request.getParameter("max_bytes");
             String callId = request.getParameter(CALL_ID);
@@ -181,11 +181,12 @@ class WorkHandler {
                             jobCount("slots"),
                             jobCount("prefetch"),
                             maxBytes == null ? DEFAULT_MAX_BYTES : ClaimHandler.maxBytes(maxBytes),
-                            answersAtOnce ? Duration.ZERO : waitFor,
+                            hasVerdict ? Duration.ZERO : waitFor,
                             ClaimHandler.leaseMillis(request.getParameter("lease")),
                             ClaimHandler.partition(request, "partition_id"),
                             ClaimHandler.partition(request, ClaimHandler.PREFER)),
-                    callId == null ? null : WorkBody.requireCallId(callId, CALL_ID));
+                    callId == null ? null : WorkBody.requireCallId(callId, CALL_ID),
+                    hasVerdict);
         }
 
         private int jobCount(String parameter) {
@@ -260,7 +261,7 @@ class WorkHandler {
                         sleepWrapper -> work.fill(wish.slots, sleepWrapper));
                 return Objects.requireNonNullElse(found, List.of());
             } catch (KeptlogException e) {
-                if (!wish.hasVerdict) {
+                if (!wish.slots.hasVerdict()) {
                     throw e;
                 }
                 LOG.debug("A worker gets its verdict without jobs, and its next call gets the error: {}", e.reason());

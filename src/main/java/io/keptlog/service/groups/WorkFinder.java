@@ -82,6 +82,9 @@ final class WorkFinder {
         default @Nullable Taker after(List<Taken> found) {
             return this;
         }
+
+        /** Is told of a partition that may have granted jobs, although its reply has not come. */
+        default void gotNoReply(PartitionSpec partition) {}
     }
 
     /** The jobs that one partition has granted. */
@@ -278,6 +281,9 @@ final class WorkFinder {
                 found.add(new Taken(group, partition, log, grant));
                 return ClaimWaiters.Attempt.CLAIMED;
             } catch (KeptlogException e) {
+                if (e.code() == ErrorCode.OFFSET_WRITE_TIMEOUT) {
+                    taker.gotNoReply(partition);
+                }
                 return failed(e);
             }
         }

@@ -29,14 +29,14 @@ import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Serves the call with which a worker reports outcomes, extends leases and fills its free slots. Each partition gets
@@ -44,13 +44,12 @@ import org.slf4j.LoggerFactory;
  * Thread-safe.
  */
 public final class WorkService {
-    private static final Logger LOG = LoggerFactory.getLogger(WorkService.class);
-
     private final Catalog catalog;
     private final OpenLogs openLogs;
     private final ClaimRouter router;
     private final ClaimService claims;
     private final Duration writeTimeout;
+    private final LostClaims lostClaims;
 
     public WorkService(
             Catalog catalog, OpenLogs openLogs, ClaimRouter router, ClaimService claims, Duration writeTimeout) {
@@ -59,13 +58,15 @@ public final class WorkService {
         this.router = router;
         this.claims = claims;
         this.writeTimeout = writeTimeout;
+        this.lostClaims = new LostClaims(router);
     }
 
     /**
      * @param wanted has the number of free slots as its {@code maxMessages}, which can be 0
      * @param callId lets a later call take back the jobs of this one; null if the worker has sent none
+     * @param hasVerdict whether the reply has a verdict, and therefore hides an error of the claiming
      */
-    public record Slots(ClaimRequest wanted, @Nullable String callId) {}
+    public record Slots(ClaimRequest wanted, @Nullable String callId, boolean hasVerdict) {}
 
     public record Outcome(String claimId, JobOutcome outcome) {}
 
@@ -112,10 +113,8 @@ public final class WorkService {
         var sorted = new SortedReport(report, wanted.name(), group);
         List<Part> parts = List.copyOf(sorted.parts.values());
         Part only = parts.size() == 1 && canFillInOneStep(parts.getFirst(), wanted, group) ? parts.getFirst() : null;
-        ClaimCall.Fill fill = only == null
-                ? null
-                : new SlotTaker(slots, wanted.maxBytes(), true)
-                        .call(group.entry().options(), wanted.maxMessages());
+        ClaimCall.Fill fill =
+                only == null ? null : new SlotTaker(slots).call(group.entry().options(), wanted.maxMessages());
         ParallelTasks.start(parts.size(), index -> parts.get(index).send(report, group, fill))
                 .close();
         if (!report.outcomes.isEmpty() || !report.unanswered.isEmpty()) {
@@ -158,9 +157,6 @@ public final class WorkService {
                 part.refuseAll(refused, partitionIsGone());
             } else if (part.needsVerdict()) {
                 failure = part.failure;
-            } else {
-                // A partition that is down must not stop the worker from claiming in the others.
-                LOG.debug("Jobs of a lost reply may wait for their lease: {}", part.partition.ref(), part.failure);
             }
         }
         return new Verdict(refused, effects, resultsNotKept, progressNotKept, failure, claimed);
@@ -177,15 +173,37 @@ public final class WorkService {
      */
     public List<Claimed> fill(Slots slots, Consumer<Runnable> sleepWrapper) {
         ClaimRequest wanted = slots.wanted;
-        return claims
-                .finder()
-                .find(
-                        claims.searchFor(wanted, wanted.partitionId() == null),
-                        sleepWrapper,
-                        new SlotTaker(slots, wanted.maxBytes(), true))
-                .stream()
-                .map(claims::claimed)
-                .toList();
+        WorkFinder.Request search = claims.searchFor(wanted, wanted.partitionId() == null);
+        var taker = new SlotTaker(slots);
+        List<Taken> found;
+        try {
+            found = claims.finder().find(search, sleepWrapper, taker);
+        } catch (KeptlogException e) {
+            // A worker that gets the error names this call itself, or repeats it under the same id.
+            if (slots.hasVerdict) {
+                withdrawUnseen(taker, search.group(), List.of());
+            }
+            throw e;
+        }
+        withdrawUnseen(taker, search.group(), found);
+        return found.stream().map(claims::claimed).toList();
+    }
+
+    /** Takes back what silent partitions may have granted to a call, except the claims that it has got after all. */
+    private void withdrawUnseen(SlotTaker taker, Group group, List<Taken> found) {
+        String callId = taker.slots.callId;
+        if (callId == null || taker.silent.isEmpty()) {
+            return;
+        }
+        int userId = taker.slots.wanted.userId();
+        long token = tokenOf(userId, callId);
+        for (PartitionSpec partition : taker.silent) {
+            if (found.stream()
+                    .noneMatch(taken -> taken.partition().ref().equals(partition.ref())
+                            && taken.grant().token() == token)) {
+                lostClaims.withdrawLater(partition, group.entry().id(), userId, List.of(token));
+            }
+        }
     }
 
     /** Derives the token of a call's claims from its id, so that a restart or a failover cannot forget the link. */
@@ -195,7 +213,18 @@ public final class WorkService {
                 .asLong();
     }
 
-    private record SlotTaker(Slots slots, long maxBytes, boolean isFirst) implements WorkFinder.Taker {
+    /** @param silent collects the partitions that have given no reply */
+    private record SlotTaker(Slots slots, long maxBytes, boolean isFirst, Set<PartitionSpec> silent)
+            implements WorkFinder.Taker {
+        SlotTaker(Slots slots) {
+            this(slots, slots.wanted.maxBytes(), true, new HashSet<>());
+        }
+
+        @Override
+        public void gotNoReply(PartitionSpec partition) {
+            silent.add(partition);
+        }
+
         @Override
         public ClaimCall.Fill call(GroupOptions options, int maxJobs) {
             ClaimRequest wanted = slots.wanted;
@@ -218,7 +247,7 @@ public final class WorkService {
                     .toList();
             long bytesLeft = slots.wanted.maxBytes()
                     - filled.stream().mapToLong(Grant.Filled::payloadBytes).sum();
-            return bytesLeft <= 0 || filled.getFirst().alone() ? null : new SlotTaker(slots, bytesLeft, false);
+            return bytesLeft <= 0 || filled.getFirst().alone() ? null : new SlotTaker(slots, bytesLeft, false, silent);
         }
     }
 
@@ -342,6 +371,10 @@ public final class WorkService {
                 reply = router.call(partition, group.entry().id(), call, deadline);
             } catch (RuntimeException e) {
                 failure = e;
+                // A partition that is down must not stop the worker from claiming in the others.
+                if (!needsVerdict()) {
+                    lostClaims.withdrawLater(partition, group.entry().id(), userId, unanswered);
+                }
             }
             return this;
         }

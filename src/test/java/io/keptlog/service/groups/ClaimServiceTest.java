@@ -22,6 +22,7 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Worker;
 import io.keptlog.service.Refusal;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.WaitingClients;
@@ -58,7 +59,11 @@ class ClaimServiceTest {
     private final AtomicInteger attempts = new AtomicInteger();
     private volatile int brokenPartition = -1;
     private volatile ErrorCode brokenBy = ErrorCode.NOT_PRIMARY;
+    /** If set, the broken partition still carries out one claim before it fails. */
+    private volatile boolean losesReply;
+
     private ClaimService claims;
+    private WorkService work;
 
     @BeforeEach
     void start() {
@@ -78,6 +83,10 @@ class ClaimServiceTest {
             @Override
             public <R> R call(PartitionSpec partition, int groupId, ClaimCall<R> call, Deadline deadline) {
                 if (partition.ref().partitionId() == brokenPartition) {
+                    if (losesReply && call instanceof ClaimCall.Fill) {
+                        losesReply = false;
+                        var unused = local.call(partition, groupId, call, deadline);
+                    }
                     throw new KeptlogException(brokenBy, "nobody owns it");
                 }
                 attempts.addAndGet(call instanceof ClaimCall.Claim ? 1 : 0);
@@ -85,6 +94,7 @@ class ClaimServiceTest {
             }
         };
         claims = new ClaimService(fixture.catalogStore, fixture.openLogs, router, fixture.starts, readers, LONG);
+        work = new WorkService(fixture.catalogStore, fixture.openLogs, router, claims, LONG);
     }
 
     @AfterEach
@@ -115,6 +125,45 @@ class ClaimServiceTest {
         }
         Await.until("the workers wait", LONG, () -> asleep.get() >= workers);
         return all;
+    }
+
+    private static WorkService.Slots slots(int slots, String callId) {
+        return new WorkService.Slots(
+                new ClaimRequest(GROUP, 1, slots, null, 1_000, Duration.ZERO, 600_000L, null, null), callId, false);
+    }
+
+    private void assertThatAJobComesUncountedOncePartitionZeroIsBack() {
+        brokenPartition = -1;
+        Claimed again = claim(Duration.ofSeconds(10), 0L);
+        assertThat(again).isNotNull();
+        assertThat(again.grant().deliveries()).containsExactly(1);
+    }
+
+    @Test
+    void jobsThatAnOwnerHasGrantedWithoutReplyGoBackIfTheWorkerHearsOfNoError() {
+        produce(0, "a");
+        produce(1, "b");
+        brokenPartition = 0;
+        brokenBy = ErrorCode.OFFSET_WRITE_TIMEOUT;
+        losesReply = true;
+
+        assertThat(work.fill(slots(2, "one"), Runnable::run))
+                .map(Claimed::partitionId)
+                .containsExactly(1);
+
+        assertThatAJobComesUncountedOncePartitionZeroIsBack();
+    }
+
+    @Test
+    void theJobsOfAnUnansweredCallGoBackAfterAFailover() {
+        produce(0, "a");
+        assertThat(work.fill(slots(1, "lost"), Runnable::run)).hasSize(1);
+        brokenPartition = 0;
+
+        var report = new WorkService.Report(new Worker(1, "", ""), List.of(), Map.of(), List.of("lost"));
+        assertThat(work.report(report, slots(0, "next")).failure()).isNull();
+
+        assertThatAJobComesUncountedOncePartitionZeroIsBack();
     }
 
     @Test

@@ -31,7 +31,8 @@ final class BatchClaims {
     @Nullable
     Claim next() throws IOException, InterruptedException {
         if (!serverTakesOutcomes) {
-            // A server of 0.8.0, or a cluster during its upgrade, would grant claims but refuse to extend or release them.
+            // A server of 0.8.0, or a cluster during its upgrade, would grant claims but refuse to extend or release
+            // them.
             var unused = fetcher.post("/work", "", Map.of(), false);
             serverTakesOutcomes = true;
         }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
-import java.net.HttpURLConnection;
 import io.keptlog.client.internal.Backoff;
 import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
+import java.net.HttpURLConnection;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
