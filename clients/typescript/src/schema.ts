@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import { droppedMembers, keepsAllMembers } from "./dropped-members.js";
 import { InvalidInput } from "./errors.js";
 
 /** The part of [Standard Schema](https://standardschema.dev) that tasks use. Zod, Valibot and ArkType follow it. */
@@ -22,11 +23,21 @@ const ISSUES_SHOWN = 5;
 /**
  * Returns the schema's output for a task's input.
  *
- * @throws InvalidInput if the input does not fit
+ * @throws InvalidInput if the input does not fit, or has a member that the schema would drop
  */
 export async function validate(schema: Schema, input: unknown, task: string): Promise<unknown> {
-  const validation = await schema["~standard"].validate(input);
-  if (validation.issues === undefined) return validation.value;
+  const standard = schema["~standard"];
+  const validation = await standard.validate(input);
+  if (validation.issues === undefined) {
+    const { value } = validation;
+    if (keepsAllMembers(input, value)) return value;
+    const dropped = await droppedMembers(input, value, (copy) => standard.validate(copy));
+    if (dropped.length === 0) return value;
+    throw new InvalidInput(
+      `The input does not fit the schema of ${task}, which would drop ${dropped.slice(0, ISSUES_SHOWN).join(", ")}. ` +
+        "Leave that out, or let the schema keep it, as z.looseObject does.",
+    );
+  }
   const issues = validation.issues.slice(0, ISSUES_SHOWN).map(({ message, path = [] }) => {
     const keys = path.map((step) => String(typeof step === "object" ? step.key : step));
     return keys.length === 0 ? message : `${keys.join(".")}: ${message}`;
