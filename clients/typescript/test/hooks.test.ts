@@ -49,8 +49,9 @@ test("a hook can skip or mend a try, and one that forgets to await it loses neit
     if (key === "mends") return run().catch(() => "mended");
     if (key === "throws") throw new Error("in the hook");
     void run();
-    return undefined;
+    return key === "outlasts" ? sleep(50) : undefined;
   });
+  const atOnce = queue.task("at once", () => assert.fail("at once"));
   const task = queue.task("slow", async ({ fails }: { fails: boolean }) => {
     await sleep(5);
     if (fails) throw new Error("in the handler");
@@ -59,12 +60,22 @@ test("a hook can skip or mend a try, and one that forgets to await it loses neit
   const jobs = await Promise.all([
     ...["skips", "mends", "throws", "forgets"].map((key) => task.send({ fails: true }, { key })),
     task.send({ fails: false }, { key: "forgets" }),
+    task.send({ fails: true }, { key: "outlasts" }),
+    atOnce.send({}, { key: "forgets" }),
   ]);
   await drain(queue);
   const statuses = await Promise.all(jobs.map((job) => job.status()));
   assert.deepEqual(
     statuses.map(({ result, reason }) => result ?? reason),
-    ["skipped", "mended", "Error: in the hook", "Error: in the handler", "finished"],
+    [
+      "skipped",
+      "mended",
+      "Error: in the hook",
+      "Error: in the handler",
+      "finished",
+      "Error: in the handler",
+      "AssertionError: at once",
+    ],
   );
 });
 

@@ -6,29 +6,44 @@ export function within(hooks: readonly AroundHook[], job: RunningJob, handler: (
   return hooks.reduceRight<() => unknown>((inner, hook) => () => around(hook, job, inner), handler)();
 }
 
-/** A hook that forgets to await or to return `run()` neither ends the job early nor loses its result. */
+/** A promise that knows whether anybody awaits it or has added a callback. */
+class Watched extends Promise<unknown> {
+  isWatched = false;
+
+  override then<Value = unknown, Mended = never>(
+    onValue?: ((value: unknown) => Value | PromiseLike<Value>) | null,
+    onError?: ((error: unknown) => Mended | PromiseLike<Mended>) | null,
+  ): Promise<Value | Mended> {
+    this.isWatched = true;
+    return super.then(onValue, onError);
+  }
+}
+
+/** A hook that forgets to await or to return `run()` neither ends the job early nor loses its result or its error. */
 async function around(hook: AroundHook, job: RunningJob, inner: () => unknown): Promise<unknown> {
-  let running: Promise<unknown> | undefined;
+  let running = undefined as Watched | undefined;
   let hasSettled = false as boolean;
   let result: unknown;
+  const call = async (): Promise<unknown> => {
+    try {
+      return (result = await inner());
+    } finally {
+      hasSettled = true;
+    }
+  };
   const run = (): Promise<unknown> => {
     hasSettled = false;
-    running = (async () => {
-      try {
-        return (result = await inner());
-      } finally {
-        hasSettled = true;
-      }
-    })();
+    running = new Watched((resolve) => resolve(call()));
     // The error goes to the hook, or else out of this function. It must not also end the process as unhandled.
     running.catch(() => undefined);
+    running.isWatched = false;
     return running;
   };
   let returned: unknown;
   try {
     returned = await hook(job, run);
   } finally {
-    if (!hasSettled) await running;
+    if (!hasSettled || running?.isWatched === false) await running;
   }
   return returned === undefined ? result : returned;
 }
