@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The calls for an application's admin page. Each needs only the permission manage_jobs.
 import { lookUp } from "./job.js";
-import { checkOptions } from "./options.js";
+import { checkName, checkOptions } from "./options.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import { dateOf, type JobState, type JobStatus, statusOf } from "./status.js";
 import type { WireGroup, WireJob, WireWorker } from "./wire.js";
@@ -111,6 +111,8 @@ export async function decide(queue: RemoteQueue, action: "retry" | "skip", selec
   const { ids, ...filter } = selection;
   if (typeof filter.state !== "string")
     throw new TypeError(`${action} needs a state, so that it cannot touch all jobs by mistake.`);
+  // The server would read null as no filter at all.
+  for (const name of ["task", "key"] as const) if (filter[name] !== undefined) checkName(filter[name], name);
   const post = (body: object): Promise<{ count: number; more?: boolean; bound?: string }> =>
     queue.call("POST", ({ groupPath }) => `${groupPath}/jobs/${action}`, body);
   let total = 0;

@@ -24,7 +24,7 @@ export interface SendOptions {
   replace?: string | undefined;
   /** Hooks and the handler find these texts in `job.headers`. */
   headers?: Readonly<Record<string, string>> | undefined;
-  /** Another queue than the task's own. Its workers must import the task. */
+  /** Another queue of the task's stream. Its workers must import the task. */
   queue?: Queue | undefined;
   /** Within the queue's `idempotency_window`, another send of this task with this key returns the first job. */
   idempotencyKey?: string | undefined;
@@ -65,17 +65,24 @@ export class PreparedJob<Result = unknown> {
   /** @internal */
   constructor(home: Queue, task: string, data: string, options: SendOptions) {
     this.members = membersOf(task, options);
-    this.queue = targetOf(home, options);
+    this.queue = targetOf(home, task, options);
     this.schema = home.tasks.get(task)?.schema;
     this.idempotencyKey = options.idempotencyKey;
     this.data = data;
   }
 }
 
-/** @internal The queue that these options name, or else the task's own. */
-export function targetOf(home: Queue, { queue = home }: Pick<SendOptions, "queue">): Queue {
+/** @internal Returns the queue that these options name, or else the task's own. It refuses one that cannot run the task. */
+export function targetOf(home: Queue, task: string, { queue = home }: Pick<SendOptions, "queue">): Queue {
+  if (queue === home) return home;
   if (typeof queue !== "object" || !("remote" in queue))
     throw new TypeError("queue must be a Queue, and not its name.");
+  if (queue.stream !== home.stream) {
+    throw new TypeError(`The task "${task}" cannot go to the queue "${queue.name}", which is in another stream.`);
+  }
+  if (queue.name !== home.name && queue.tasks.has(task) && home.tasks.has(task)) {
+    throw new TypeError(`The queue "${queue.name}" has another task "${task}", which would get the job.`);
+  }
   return queue;
 }
 

@@ -101,7 +101,8 @@ function check(queue: RemoteQueue, job: PreparedJob, takesOwnKeys: boolean): voi
   const { remote } = job.queue;
   if (remote !== queue && !isSameQueue(remote, queue)) {
     throw new TypeError(
-      `A job is for the queue "${remote.name}", and not for "${queue.name}". Prepare it with the option queue.`,
+      `A job is for the queue "${remote.name}", and not for "${queue.name}". Call sendMany once for each queue, ` +
+        "or prepare all jobs with the same option queue.",
     );
   }
 }

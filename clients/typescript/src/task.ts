@@ -49,7 +49,10 @@ export type AroundHook = (job: RunningJob, run: () => Promise<unknown>) => unkno
 export interface TaskOptions<Input = never> {
   /** How long one try may take. After that, the handler's signal is aborted and the try has failed. Default: an hour. */
   timeLimit?: Duration | undefined;
-  /** After so many tries, a job is a dead letter. Crashes and time limits count too. Default and most: the queue's. */
+  /**
+   * After so many tries, a job is a dead letter. Crashes and time limits count too. The default is the queue's limit,
+   * which this one must not exceed.
+   */
   maxDeliveries?: number | undefined;
   /** The pause before the first retry, which doubles with each further one. Default: the queue's. */
   backoff?: Duration | undefined;
@@ -144,7 +147,7 @@ export class Task<Input = object, Result = unknown, Name extends string = string
   async cancelWaiting(name: string, options: Pick<SendOptions, "queue"> = {}): Promise<number> {
     checkName(name, "A job's name");
     checkOptions(options, ["queue"], "cancelWaiting");
-    return await cancelWaiting(targetOf(this.#queue, options).remote, this.name, name);
+    return await cancelWaiting(targetOf(this.#queue, this.name, options).remote, this.name, name);
   }
 
   /** The same as `queue.job`, with the type of this task's result. */
@@ -158,7 +161,7 @@ export class Task<Input = object, Result = unknown, Name extends string = string
    * @param name unique in the queue
    */
   schedule(name: string, options: ScheduleOptions<Input>): this {
-    targetOf(this.#queue, options).addSchedule(scheduleOf(name, this.name, options as ScheduleOptions));
+    targetOf(this.#queue, this.name, options).addSchedule(scheduleOf(name, this.name, options as ScheduleOptions));
     return this;
   }
 
@@ -168,7 +171,8 @@ export class Task<Input = object, Result = unknown, Name extends string = string
    * @throws RequestFailed with the code `schedule_name_taken` if another task or the code has a schedule of this name
    */
   async setSchedule(name: string, options: ScheduleOptions<Input>): Promise<void> {
-    const [queue, schedule] = [targetOf(this.#queue, options), scheduleOf(name, this.name, options as ScheduleOptions)];
+    const queue = targetOf(this.#queue, this.name, options);
+    const schedule = scheduleOf(name, this.name, options as ScheduleOptions);
     // The server learns of a declared schedule only when a worker starts.
     if (queue.declaredSchedules.has(name)) {
       const message = `The code declares a schedule "${name}" for the queue "${queue.name}". Choose another name.`;
@@ -183,7 +187,7 @@ export class Task<Input = object, Result = unknown, Name extends string = string
   async deleteSchedule(name: string, options: Pick<SendOptions, "queue"> = {}): Promise<boolean> {
     checkName(name, "A schedule's name");
     checkOptions(options, ["queue"], "deleteSchedule");
-    return await deleteSchedule(targetOf(this.#queue, options).remote, this.name, name);
+    return await deleteSchedule(targetOf(this.#queue, this.name, options).remote, this.name, name);
   }
 }
 

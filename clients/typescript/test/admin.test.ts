@@ -84,6 +84,15 @@ test("a schedule that was set at run time sends jobs, and a worker's start leave
   assert.deepEqual([await sync.deleteSchedule("acme"), await sync.deleteSchedule("acme")], [true, false]);
 });
 
+test("a filter that is null selects no jobs instead of all", async (t) => {
+  const queue = new Fixture(t).queue();
+  await queue.send("bill", {}, { key: "acme" });
+  for (const name of ["key", "task", "ids"]) {
+    await assert.rejects(queue.skip({ state: "ready", [name]: null }), TypeError);
+  }
+  assert.equal((await queue.counts()).ready, 1);
+});
+
 test("a job that is sent to another queue runs there", async (t) => {
   const f = new Fixture(t);
   const [bulk, urgent] = [f.queue({}, "bulk"), f.queue({}, "urgent")];
@@ -91,4 +100,21 @@ test("a job that is sent to another queue runs there", async (t) => {
   await drain(urgent);
   assert.equal(await urgent.job(job.id).result(), "made");
   await assert.rejects(bulk.send("thumbnail", {}, { queue: "urgent" as never }), /must be a Queue/);
+});
+
+test("no job goes to a queue of another stream, or to one whose own task of that name would get it", async (t) => {
+  const f = new Fixture(t);
+  const [photos, files] = [f.queue({}, "photos"), f.queue({}, "files")];
+  const task = photos.task("delete", () => "a photo");
+  files.task("delete", () => "a file");
+  for (const [queue, message] of [
+    [files, /"files" has another task "delete"/],
+    [new Fixture(t).queue(), /in another stream/],
+  ] as const) {
+    await assert.rejects(task.send({}, { queue }), message);
+    await assert.rejects(task.cancelWaiting("name", { queue }), message);
+    await assert.rejects(task.setSchedule("name", { every: "1h", queue }), message);
+    assert.throws(() => task.prepare({}, { queue }), message);
+    assert.throws(() => task.schedule("name", { every: "1h", queue }), message);
+  }
 });
