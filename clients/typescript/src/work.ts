@@ -1,20 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 import { type Duration, millis, TIMER_MAX } from "./duration.js";
-import { isObject } from "./json.js";
 import { checkOptions } from "./options.js";
 import type { Queue } from "./queue.js";
 import type { RunningJob } from "./task.js";
-import type { PoolSettings } from "./worker/messages.js";
+import { Pools } from "./worker/pools.js";
 import { stopOnSignals } from "./worker/signals.js";
 import { checkTasks } from "./worker/worked-queue.js";
 import { Worker, type WorkerSettings } from "./worker/worker.js";
 
+type Concurrency = number | (() => number);
+
 export interface WorkOptions {
   /**
    * How many handlers run at once, from 1 to 1,000. Default: 8. With a number for each queue's name, such as
-   * `{ urgent: 2, bulk: 20 }`, each queue has slots of its own.
+   * `{ urgent: 2, bulk: 20 }`, each queue has slots of its own. A function in place of a number is called every
+   * second, so that the number can change while the worker runs.
    */
-  concurrency?: number | Readonly<Record<string, number>> | undefined;
+  concurrency?: Concurrency | Readonly<Record<string, Concurrency>> | undefined;
   /** Shuts the worker down, as SIGTERM and SIGINT do. */
   signal?: AbortSignal | undefined;
   /**
@@ -27,7 +29,6 @@ export interface WorkOptions {
 }
 
 const OPTIONS: (keyof WorkOptions)[] = ["concurrency", "signal", "shutdownTimeout", "onFailure"];
-const DEFAULT_CONCURRENCY = 8;
 
 /**
  * Runs the jobs of several queues until the process gets SIGTERM or SIGINT, or `signal` is aborted. If the queues share
@@ -55,22 +56,8 @@ export function settingsOf(queues: readonly Queue[], options: WorkOptions): Work
   checkOptions(options, OPTIONS, "A worker");
   if (!(queues.length > 0)) throw new TypeError("A worker needs a list of queues, such as [urgent, bulk].");
   queues.forEach(checkTasks);
-  const { concurrency = DEFAULT_CONCURRENCY, shutdownTimeout = "30s", onFailure } = options;
+  const { concurrency, shutdownTimeout = "30s", onFailure } = options;
   const timeout = Math.min(TIMER_MAX, millis(shutdownTimeout, "shutdownTimeout"));
-  return { pools: poolsOf(queues, concurrency), shutdownTimeout: timeout, onFailure, drains: false };
-}
-
-function poolsOf(queues: readonly Queue[], concurrency: unknown): PoolSettings[] {
-  if (!isObject(concurrency)) return new Array<PoolSettings>(queues.length).fill(poolOf(concurrency));
   const names = queues.map(({ name }) => name);
-  checkOptions(concurrency, names, "concurrency");
-  const given = new Map(Object.entries(concurrency));
-  return names.map((name) => poolOf(given.get(name) ?? DEFAULT_CONCURRENCY));
-}
-
-function poolOf(concurrency: unknown): PoolSettings {
-  if (typeof concurrency !== "number" || !Number.isInteger(concurrency) || concurrency < 1 || concurrency > 1_000) {
-    throw new RangeError(`concurrency must be a whole number from 1 to 1000, but is ${JSON.stringify(concurrency)}.`);
-  }
-  return { concurrency };
+  return { pools: new Pools(names, concurrency), shutdownTimeout: timeout, onFailure, drains: false };
 }

@@ -228,6 +228,31 @@ test("with a concurrency for each queue, a full queue takes no slot of another",
   await assert.rejects(work(queues, { concurrency: { first: 0 } }), RangeError);
 });
 
+test("a worker follows a function for its concurrency up and down, and stops no running job", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue();
+  const ends: (() => void)[] = [];
+  const task = queue.task("wait", () => new Promise<void>((end) => ends.push(end)));
+  await queue.sendMany(Array.from({ length: 6 }, () => task.prepare()));
+  let [wanted, reads] = [1, 0];
+  f.work(queue, { concurrency: { jobs: () => (reads++, wanted) } });
+  await eventually(() => ends.length === 1);
+  wanted = 3;
+  await eventually(() => ends.length === 3);
+
+  [wanted, reads] = [1, 0];
+  await eventually(() => reads > 0);
+  wanted = 0;
+  for (const [index, end] of ends.slice(0, 2).entries()) {
+    end();
+    await eventually(async () => (await queue.counts()).done === index + 1);
+  }
+  await eventually(() => f.warningsWith("concurrency stays at 1").length === 1);
+  assert.deepEqual([ends.length, (await queue.counts()).running], [3, 1]);
+  ends[2]?.();
+  await eventually(() => ends.length === 4);
+});
+
 test("a job that may have killed a worker runs alone in its last delivery, even if the worker is never idle", async (t) => {
   const f = new Fixture(t);
   const queue = f.queue({ maxDeliveries: 2, backoff: 10 });

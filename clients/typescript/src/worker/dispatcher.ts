@@ -17,7 +17,9 @@ import type { Work } from "./work-call.js";
 const CLAIM_WAIT = 1_000;
 
 interface Pool {
-  readonly size: number;
+  concurrency: number;
+  /** The number of slots. After the concurrency was lowered, it is higher until enough running jobs have ended. */
+  size: number;
   readonly queues: HeldQueue[];
   /** The jobs without an outcome. They are more than `size` while prefetched ones wait. */
   busy: number;
@@ -107,7 +109,8 @@ export class Dispatcher {
     this.#outbox = new Outbox(settings.outbox);
     const pools = new Map<PoolSettings, Pool>();
     this.#queues = settings.queues.map((own, index) => {
-      const pool = pools.get(own.pool) ?? { size: own.pool.concurrency, queues: [], busy: 0, asked: 0 };
+      const { concurrency } = own.pool;
+      const pool = pools.get(own.pool) ?? { concurrency, size: concurrency, queues: [], busy: 0, asked: 0 };
       const source = new Source<Job>(own, transports[own.client] as Transport, this.#schedule);
       const queue = { index, pool, source, leases: new Leases(source.call, source.log, this.#interrupt), ended: 0 };
       pools.set(own.pool, pool);
@@ -120,6 +123,12 @@ export class Dispatcher {
   /** The first call of this method starts the work. */
   setTasks(tasks: readonly ReadonlyMap<string, TaskRules>[]): void {
     for (const { source, index } of this.#queues) source.tasks = tasks[index] ?? source.tasks;
+    this.#schedule();
+  }
+
+  /** @param pools has the pool of each queue */
+  setConcurrency(pools: readonly PoolSettings[]): void {
+    for (const { pool, index } of this.#queues) pool.concurrency = (pools[index] as PoolSettings).concurrency;
     this.#schedule();
   }
 
@@ -137,6 +146,7 @@ export class Dispatcher {
     if (this.#jobs.size === 0 && !isClaiming) this.#whenIdle();
     const mayClaim = this.#state === "working" && !this.#isStalled && this.#alone === undefined;
     for (const pool of this.#pools) {
+      pool.size = Math.max(pool.concurrency, Math.min(pool.size, pool.busy));
       // A server that is slow to take the outcomes of a queue is asked for no more of its jobs.
       const first = pool.queues.find(({ source }) => source.mayHaveJobs && source.repeats < 2 * pool.size);
       for (const queue of pool.queues) this.#beginCalls(queue, mayClaim && queue === first);

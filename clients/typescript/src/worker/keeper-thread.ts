@@ -37,6 +37,8 @@ port.on("message", (message: ToKeeper) => {
       return dispatcher.pong();
     case "tasks":
       return dispatcher.setTasks(message.tasks);
+    case "concurrency":
+      return dispatcher.setConcurrency(message.pools);
     case "secret":
       return void secrets.set(message.client, message.secret);
     case "authorities":

@@ -9,7 +9,7 @@ import type { Outcome, Release } from "./outcome.js";
 
 /** Slots that one queue has for itself, or that several share. Queues that share them have the same object. */
 export interface PoolSettings {
-  readonly concurrency: number;
+  concurrency: number;
 }
 
 export interface QueueSettings extends QueueRules {
@@ -38,6 +38,7 @@ export interface KeeperSettings {
 
 export type ToKeeper =
   | { type: "tasks"; tasks: ReadonlyMap<string, TaskRules>[] }
+  | { type: "concurrency"; pools: readonly PoolSettings[] }
   | { type: "progress"; job: number; json: string }
   | { type: "onDead"; job: number; outcome: Release }
   | { type: "ended"; job: number; outcome: Outcome }

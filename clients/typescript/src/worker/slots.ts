@@ -21,7 +21,7 @@ interface Waiting extends ClaimedJob {
 }
 
 interface Pool {
-  free: number;
+  busy: number;
   /** The jobs that only wait for a slot, oldest first. */
   readonly ready: Waiting[];
 }
@@ -40,7 +40,7 @@ export class Slots {
   }
 
   add(queue: WorkedQueue, { text, first, memory }: Jobs): void {
-    const pool = this.#pools.get(queue.pool) ?? { free: queue.pool.concurrency, ready: [] };
+    const pool = this.#pools.get(queue.pool) ?? { busy: 0, ready: [] };
     this.#pools.set(queue.pool, pool);
     const reply = tryParse(text) as WireWork;
     const cells = new Cells(memory);
@@ -103,8 +103,8 @@ export class Slots {
   readonly #startNext = (): void => {
     this.#isScheduled = false;
     if (this.#isStopped) return;
-    for (const pool of this.#pools.values()) {
-      const job = pool.free > 0 ? pool.ready.shift() : undefined;
+    for (const [{ concurrency }, pool] of this.#pools) {
+      const job = pool.busy < concurrency ? pool.ready.shift() : undefined;
       if (job === undefined) continue;
       if (job.cells.start(job.index)) this.#run(job, pool);
       return this.#schedule();
@@ -113,7 +113,7 @@ export class Slots {
 
   #run(job: Waiting, pool: Pool): void {
     const execution = new Execution(job, this.#listener);
-    pool.free--;
+    pool.busy++;
     this.#running.set(job.number, { job, pool, execution });
     void execution.run().then((outcome) => this.#end(job.number, outcome));
   }
@@ -123,7 +123,7 @@ export class Slots {
     if (running === undefined) return;
     const { job, pool } = running;
     this.#running.delete(number);
-    pool.free++;
+    pool.busy--;
     this.#listener.ended(number, outcome);
     if (outcome.outcome === "done") {
       if (job.successor !== undefined) pool.ready.push(job.successor);

@@ -10,13 +10,13 @@ import { refuseDuplicates } from "./duplicates.js";
 import type { ExecutionListener } from "./execution.js";
 import { Keeper } from "./keeper.js";
 import type { FromKeeper, PoolSettings } from "./messages.js";
+import type { Pools } from "./pools.js";
 import { setUp } from "./set-up.js";
 import { Slots } from "./slots.js";
 import { WorkedQueue } from "./worked-queue.js";
 
 export interface WorkerSettings {
-  /** The slots of each queue, in the order of the queues. */
-  readonly pools: readonly PoolSettings[];
+  readonly pools: Pools;
   /** In milliseconds. */
   readonly shutdownTimeout: number;
   readonly onFailure: ExecutionListener["onFailure"];
@@ -26,6 +26,7 @@ export interface WorkerSettings {
 
 /** How long the requests that give jobs back may take after the shutdown timeout. */
 const GRACE = 5_000;
+const CONCURRENCY_INTERVAL = 1_000;
 
 /** The workers of this process. */
 const workers = new Set<Worker>();
@@ -47,6 +48,7 @@ export class Worker {
   #keeper: Keeper | undefined;
   #failure: Error | undefined;
   #shutdownTimer: NodeJS.Timeout | undefined;
+  #concurrencyTimer: NodeJS.Timeout | undefined;
 
   constructor(queues: readonly Queue[], settings: WorkerSettings) {
     this.#queues = queues;
@@ -71,6 +73,7 @@ export class Worker {
         // The keeper begins to claim when it knows the tasks.
         this.#passTasksOn();
         taskListeners.add(this.#passTasksOn);
+        this.#concurrencyTimer = setInterval(this.#passConcurrencyOn, CONCURRENCY_INTERVAL);
         await once(this.#ended.signal, "abort");
       }
     } catch (error) {
@@ -90,6 +93,7 @@ export class Worker {
   readonly stop = (): void => {
     if (this.#isStopping) return;
     this.#stopping.abort();
+    clearInterval(this.#concurrencyTimer);
     this.#slots.stop();
     this.#keeper?.post({ type: "stop" });
     this.#shutdownTimer = setTimeout(() => {
@@ -114,7 +118,7 @@ export class Worker {
     const remotes = this.#queues.map((queue) => queue.remote);
     for (const [index, queue] of this.#queues.entries()) {
       const place = await retrying(queue.remote.transport.log, policy, () => setUp(queue, !drains, signal));
-      this.#worked.push(new WorkedQueue(queue, place, pools[index] as PoolSettings, remotes));
+      this.#worked.push(new WorkedQueue(queue, place, pools.ofQueues[index] as PoolSettings, remotes));
     }
     const transports = (this.#transports = [...new Set(this.#worked.map(({ remote }) => remote.transport))]);
     const queues = this.#worked.map(({ remote, groupPath, pool, minDelay, backoffMax }) => {
@@ -127,6 +131,12 @@ export class Worker {
 
   readonly #passTasksOn = (): void => {
     this.#keeper?.post({ type: "tasks", tasks: this.#worked.map((queue) => queue.findTasks()) });
+  };
+
+  readonly #passConcurrencyOn = (): void => {
+    const { pools } = this.#settings;
+    if (!pools.update((this.#transports[0] as Transport).log)) return;
+    this.#keeper?.post({ type: "concurrency", pools: pools.ofQueues });
   };
 
   readonly #receive = (message: FromKeeper): void => {
