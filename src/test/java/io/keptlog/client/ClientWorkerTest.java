@@ -155,8 +155,7 @@ class ClientWorkerTest extends ClientFixture {
     @Test
     void aBatchWorkerClaimsNothingWhileItCouldNotExtendOrReport() {
         store("a");
-        proxy.next(
-                "/work", FaultyProxy.refuse(503, "upgrade_in_progress", 0), FaultyProxy.refuse(404, "http_error", 0));
+        proxy.next("/work", FaultyProxy.refuse(503, "upgrade_in_progress", 0), FaultyProxy.refuse(404, "not_found", 0));
 
         Worker worker = worker().startBatch(events -> events.forEach(this::see));
 

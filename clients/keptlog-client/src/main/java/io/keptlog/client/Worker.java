@@ -6,7 +6,6 @@ import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
-import java.net.HttpURLConnection;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -215,12 +214,9 @@ public final class Worker implements AutoCloseable {
         }
     }
 
-    /** An older server says only that it lacks the worker's route. */
+    /** An older server says only that it lacks the worker's route. A missing stream, topic or group has a code of its own. */
     private static KeptlogException explained(IOException failure) {
-        if (failure instanceof ServerRefused refused
-                && refused.isCode("http_error")
-                && (refused.status() == HttpURLConnection.HTTP_NOT_FOUND
-                        || refused.status() == HttpURLConnection.HTTP_BAD_METHOD)) {
+        if (failure instanceof ServerRefused refused && refused.isCode("not_found")) {
             String message = "This worker needs servers of 0.9.0 or later. " + refused.getMessage();
             return new KeptlogException(refused.code(), refused.status(), message, refused);
         }
