@@ -19,6 +19,8 @@ export interface RunningJob {
   readonly id: string;
   readonly task: string;
   readonly key: string | undefined;
+  /** The input as it was sent, which a hook can log. The handler gets the output of the task's schema instead. */
+  readonly input: unknown;
   /** The headers that the job was sent with, without those that begin with `keptlog-`. */
   readonly headers: Readonly<Record<string, string>>;
   /** The other jobs of the batch, if this job was sent as `last`. */

@@ -111,3 +111,12 @@ test("a name that two other queues declare is never guessed", async (t) => {
   assert.equal(await own.result(), "mails");
   assert.match((await guest.status()).reason ?? "", ambiguous);
 });
+
+test("a hook sees the input and the result of its job", async (t) => {
+  const queue = new Fixture(t).queue();
+  const seen: unknown[] = [];
+  queue.around(async (job, run) => void seen.push(job.input, await run()));
+  await queue.task("double", ({ n }: { n: number }) => 2 * n).send({ n: 21 });
+  await drain(queue);
+  assert.deepEqual(seen, [{ n: 21 }, 42]);
+});

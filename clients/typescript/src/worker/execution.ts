@@ -90,6 +90,7 @@ export class Execution {
       id: uuidOf(event),
       task: taskOf(event),
       key: textOf(event.key),
+      input: payloadOf(event),
       headers: headersOf(event),
       batch: delivery.batch && new Batch(queue.remote, event.partition_id, delivery.batch),
       reason: undefined,
@@ -111,7 +112,7 @@ export class Execution {
     const { task, event, delivery } = this.#claimed;
     if (task === undefined) return this.#withoutTask();
     if (delivery.isSpent && !task.hasOnDead) return this.#spent();
-    let input = payloadOf(event);
+    let { input } = this.#job;
     if (!isObject(input)) return this.#reject("The job's payload is not a JSON object.");
     const rounding = roundingIn(input);
     if (rounding !== undefined) return this.#reject(`The input ${rounding}`);
