@@ -36,6 +36,19 @@ def test_a_filter_takes_the_key_of_a_send_and_refuses_a_task_for_its_name(queue)
         queue.retry(state="dead", task=task, ids=[first.id])
 
 
+def test_a_filter_that_is_none_or_empty_never_selects_all_jobs(queue):
+    queue.send_many([queue.prepare("bill", key="acme", delay="1h"), queue.prepare("bill", delay="1h")])
+
+    for call in (queue.skip, queue.retry):
+        for name in ("task", "key", "ids"):
+            with pytest.raises(TypeError, match=f"{name} is None"):
+                call(state="scheduled", **{name: None})
+        with pytest.raises(TypeError, match="no option 'id'"):
+            call(state="scheduled", id="a")
+        assert [call(state="scheduled", **empty) for empty in ({"task": ""}, {"key": ""}, {"ids": []})] == [0, 0, 0]
+    assert queue.counts().scheduled == 2
+
+
 def test_counts_lists_retries_and_skips(keptlog_server, admin, app):
     ocr, other = (app.task(name=name)(lambda n=0: 1 / n) for name in ("ocr", "ocr_all"))
     dead, dead_other, _ = ocr.send(), other.send(), ocr.send(1)

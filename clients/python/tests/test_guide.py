@@ -95,7 +95,7 @@ def test_the_recipe_for_an_admin_page(keptlog_server, tasks):
     page = browser.get("/admin/").json()
     assert (page["counts"]["dead"], page["dead"][0]["reason"]) == (5, "A report can have at most 1000 pages.")
     assert browser.post("/admin/retry", json=[first.id]).json() == {"retried": 1}
-    assert browser.post("/admin/retry?task=render").json() == {"retried": 4}
+    assert browser.post("/admin/retry-all?task=render").json() == {"retried": 4}
     browser.post("/admin/paused?paused=true").raise_for_status()
     assert tasks.reports.counts().paused
 

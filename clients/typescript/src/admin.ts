@@ -32,23 +32,23 @@ export interface WorkerStatus {
   lastSeen: Date | undefined;
 }
 
-interface JobFilter {
+export interface ListOptions {
   /** The whole name of a task. */
   task?: string | undefined;
   key?: string | undefined;
-}
-
-export interface ListOptions extends JobFilter {
   /** Without a state, the list has all jobs that are not finished, including dead letters. */
   state?: JobState | undefined;
   limit?: number | undefined;
 }
 
-/** Chooses the jobs to retry or skip. */
-export interface JobSelection extends JobFilter {
+/** Chooses the jobs to retry or skip. A filter without a value is refused, because it would select all jobs. */
+export interface JobSelection {
   state: JobState;
+  /** The whole name of a task. */
+  task?: string;
+  key?: string;
   /** Limits the call to these jobs, such as those that a page has shown. */
-  ids?: readonly string[] | undefined;
+  ids?: readonly string[];
 }
 
 const PAGE_JOBS = 100;
@@ -111,12 +111,12 @@ export async function decide(queue: RemoteQueue, action: "retry" | "skip", selec
   const { ids, ...filter } = selection;
   if (typeof filter.state !== "string")
     throw new TypeError(`${action} needs a state, so that it cannot touch all jobs by mistake.`);
-  // The server would read null as no filter at all.
-  for (const name of ["task", "key"] as const) if (filter[name] !== undefined) checkName(filter[name], name);
+  // The server would read null and undefined as no filter at all.
+  for (const name of ["task", "key"] as const) if (name in filter) checkName(filter[name], name);
   const post = (body: object): Promise<{ count: number; more?: boolean; bound?: string }> =>
     queue.call("POST", ({ groupPath }) => `${groupPath}/jobs/${action}`, body);
   let total = 0;
-  if (ids !== undefined) {
+  if ("ids" in selection) {
     const jobs = await matching(queue, ids, filter);
     while (jobs.length > 0) total += (await post({ jobs: jobs.splice(0, NAMED_JOBS_MAX) })).count;
     return total;
@@ -130,7 +130,7 @@ export async function decide(queue: RemoteQueue, action: "retry" | "skip", selec
   }
 }
 
-async function matching(queue: RemoteQueue, ids: readonly string[], filter: JobSelection): Promise<object[]> {
+async function matching(queue: RemoteQueue, ids: JobSelection["ids"], filter: JobSelection): Promise<object[]> {
   if (!Array.isArray(ids)) throw new TypeError("ids must be an array of ids.");
   const addresses = [...new Set<string>(ids)].map((id) => ({ id, position: undefined }));
   return (await lookUp(queue, "status", addresses))

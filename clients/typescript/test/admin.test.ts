@@ -84,11 +84,12 @@ test("a schedule that was set at run time sends jobs, and a worker's start leave
   assert.deepEqual([await sync.deleteSchedule("acme"), await sync.deleteSchedule("acme")], [true, false]);
 });
 
-test("a filter that is null selects no jobs instead of all", async (t) => {
+test("a filter that is null or undefined selects no jobs instead of all", async (t) => {
   const queue = new Fixture(t).queue();
   await queue.send("bill", {}, { key: "acme" });
   for (const name of ["key", "task", "ids"]) {
     await assert.rejects(queue.skip({ state: "ready", [name]: null }), TypeError);
+    await assert.rejects(queue.skip({ state: "ready", [name]: undefined }), TypeError);
   }
   assert.equal((await queue.counts()).ready, 1);
 });

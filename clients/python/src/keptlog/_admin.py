@@ -6,10 +6,11 @@ import uuid
 from collections.abc import AsyncIterator, Generator, Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any
+from typing import Any, TypedDict
 from urllib.parse import quote, urlencode
 
 from ._job import place_of
+from ._options import check_names
 from ._remote import RemoteQueue
 from ._status import JobStatus, State, status_of
 from ._steps import Steps, run, run_async
@@ -46,6 +47,14 @@ class WorkerStatus:
     """Only the worker's own user, and users with read_servers, see it."""
     running: int
     last_seen: datetime | None
+
+
+class JobFilters(TypedDict, total=False):
+    """The filters of `retry` and `skip`. None is refused, because a missing value must not select all jobs."""
+
+    task: str
+    key: str
+    ids: Iterable[str | uuid.UUID]
 
 
 class JobList:
@@ -119,20 +128,17 @@ def set_paused(remote: RemoteQueue, paused: bool) -> Steps[None]:
     yield from remote.of_group("PUT", "", {"options": {"paused": paused}})
 
 
-def change(
-    remote: RemoteQueue,
-    action: str,
-    state: State,
-    task: str | None,
-    key: str | None,
-    ids: Iterable[str | uuid.UUID] | None,
-) -> Steps[int]:
+def change(remote: RemoteQueue, action: str, state: State, filters: JobFilters) -> Steps[int]:
     """Retries or skips the jobs that match, and returns their number."""
     if not state:
         raise ValueError(f"{action} needs a state, so that it cannot touch all jobs by mistake.")
-    task, key = _checked_filter(task, key)
-    if ids is not None:
-        return (yield from _change_named(remote, action, state, task, key, ids))
+    check_names(filters, JobFilters)
+    for name, value in filters.items():
+        if value is None:
+            raise TypeError(f"{name} is None. Leave it out if {action} should not filter by it.")
+    task, key = _checked_filter(filters.get("task"), filters.get("key"))
+    if "ids" in filters:
+        return (yield from _change_named(remote, action, state, task, key, filters["ids"]))
     body = _without_none(state=state, task=task, key=key)
     count = 0
     while True:

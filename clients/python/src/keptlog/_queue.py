@@ -11,7 +11,7 @@ from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Se
 from typing import Any, ClassVar, ParamSpec, Protocol, TypeVar, Unpack, overload
 
 from . import _admin, _batch, _registry
-from ._admin import Counts, JobList, WorkerStatus
+from ._admin import Counts, JobFilters, JobList, WorkerStatus
 from ._batch import PreparedJob, SentJobs
 from ._client import Client, variable
 from ._durations import Duration
@@ -213,47 +213,19 @@ class Queue:
     async def resume_async(self) -> None:
         await run_async(_admin.set_paused(self._remote(), False))
 
-    def retry(
-        self,
-        *,
-        state: State,
-        task: str | None = None,
-        key: str | None = None,
-        ids: Iterable[str | uuid.UUID] | None = None,
-    ) -> int:
+    def retry(self, *, state: State, **filters: Unpack[JobFilters]) -> int:
         """Runs the dead, retrying or scheduled jobs that match now, and returns their number."""
-        return run(_admin.change(self._remote(), "retry", state, task, key, ids))
+        return run(_admin.change(self._remote(), "retry", state, filters))
 
-    async def retry_async(
-        self,
-        *,
-        state: State,
-        task: str | None = None,
-        key: str | None = None,
-        ids: Iterable[str | uuid.UUID] | None = None,
-    ) -> int:
-        return await run_async(_admin.change(self._remote(), "retry", state, task, key, ids))
+    async def retry_async(self, *, state: State, **filters: Unpack[JobFilters]) -> int:
+        return await run_async(_admin.change(self._remote(), "retry", state, filters))
 
-    def skip(
-        self,
-        *,
-        state: State,
-        task: str | None = None,
-        key: str | None = None,
-        ids: Iterable[str | uuid.UUID] | None = None,
-    ) -> int:
+    def skip(self, *, state: State, **filters: Unpack[JobFilters]) -> int:
         """Ends the waiting or dead jobs that match without running them, and returns their number."""
-        return run(_admin.change(self._remote(), "skip", state, task, key, ids))
+        return run(_admin.change(self._remote(), "skip", state, filters))
 
-    async def skip_async(
-        self,
-        *,
-        state: State,
-        task: str | None = None,
-        key: str | None = None,
-        ids: Iterable[str | uuid.UUID] | None = None,
-    ) -> int:
-        return await run_async(_admin.change(self._remote(), "skip", state, task, key, ids))
+    async def skip_async(self, *, state: State, **filters: Unpack[JobFilters]) -> int:
+        return await run_async(_admin.change(self._remote(), "skip", state, filters))
 
     def work(
         self,
