@@ -8,7 +8,7 @@ import type { Schema } from "./schema.js";
 
 export interface SendOptions {
   /**
-   * Whom or what the job is for, such as a customer. Keys take turns, so that one backlog does not delay the others.
+   * The key groups jobs, such as those of a customer. Keys take turns, so that one backlog does not delay the others.
    * In a queue whose name ends in `.fifo`, the jobs of a key also run one at a time, in their order.
    */
   key?: string | undefined;

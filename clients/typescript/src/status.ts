@@ -42,7 +42,7 @@ export interface JobStatus<Result = unknown> {
   /** The last ten failed tries, newest first. The `detail` of a thrown error is its stack. */
   failures: { time: Date; reason: string | undefined; detail: string | undefined }[];
   sentAt: Date | undefined;
-  /** When a scheduled or retrying job comes. */
+  /** The time at which a scheduled or retrying job becomes due. */
   dueAt: Date | undefined;
   startedAt: Date | undefined;
   endedAt: Date | undefined;

@@ -97,7 +97,7 @@ class Sends:
         return receipts
 
     def many(self, events: Sequence[Event], key: str | None, stored: Callable[[int, Receipt], None]) -> Steps[None]:
-        """Stores the events in their order, and stops at an error. It calls `stored` with the index of each."""
+        """Stores the events in order until an error, and gives `stored` the index and the receipt of each."""
         if any(event.idempotency_key is not None for event in events):
             yield from self._each_alone(events, stored)
             return

@@ -38,7 +38,7 @@ class BatchProgress:
 
 @dataclass(frozen=True)
 class JobStatus:
-    """What the server knows of a job. A member is None where it does not apply, or is no longer known."""
+    """A job's status on the server. A member is None where it does not apply, or is no longer known."""
 
     id: str
     state: State

@@ -85,7 +85,7 @@ def is_transient(answer: object) -> bool:
 
 
 def checked(answer: Any) -> Any:
-    """Raises an answer that is an exception."""
+    """Returns the answer, or raises it if it is an exception."""
     if isinstance(answer, RequestFailed):
         # Many callers may share it, and each would make its traceback longer.
         raise answer.with_traceback(None)

@@ -16,7 +16,7 @@ class TaskOptions(TypedDict, total=False):
     name: str | None
     """The function's name by default."""
     time_limit: Duration
-    """For each try. An hour by default."""
+    """Each try may take this long. The default is an hour."""
     max_deliveries: int | None
     """After so many tries, a job is a dead letter. Crashes and time limits count too. At most the queue's limit."""
     backoff: Duration | None
@@ -37,7 +37,7 @@ class TaskLimits(NamedTuple):
 
     @property
     def counts_tries(self) -> bool:
-        """Whether the worker makes the task's dead letters, because they are due before the server would make them."""
+        """Says whether the worker must reject a job after its last try, instead of leaving that to the server."""
         return self.has_on_dead or self.max_deliveries is not None
 
     def last_try(self, queue_limit: float) -> float:

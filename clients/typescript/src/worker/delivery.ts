@@ -27,7 +27,7 @@ const JITTER = 0.2;
  * counts crashes too. So a task's limit holds if the worker rejects a job that comes once more, instead of running it.
  */
 export class Delivery {
-  /** From 1. */
+  /** The number of this delivery, which is 1 for the first. */
   readonly count: number;
   /** How many tries the handler gets. */
   readonly limit: number;

@@ -44,7 +44,7 @@ interface Arrival {
   readonly jobs: Job[];
   /** By `performance.now()`. */
   readonly time: number;
-  /** How many jobs of the queue had ended before. */
+  /** The queue's count of ended jobs when this reply arrived. */
   readonly endedBefore: number;
   withoutOutcome: number;
   /** Ends after `HOLD_TIME`, or when a job has waited in vain to run alone. */

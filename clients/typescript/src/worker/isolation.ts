@@ -32,7 +32,7 @@ export function crashRiskOf({ lease_expired, prefetched }: WireClaim, delivery: 
  * handlers, at most for as long as it has known the job. Those waits grow, so the job does run in the end.
  */
 export class Isolation {
-  /** How many jobs of each risk may run, or have run without a confirmed outcome. */
+  /** Counts the admitted jobs of each risk. A job counts until the server has confirmed its outcome. */
   readonly #admitted: Record<CrashRisk, number> = { none: 0, lastDelivery: 0, suspect: 0, isolated: 0 };
   /** When each job first came, oldest first. */
   readonly #firstSeen = new Map<string, number>();

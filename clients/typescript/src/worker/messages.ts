@@ -28,7 +28,7 @@ export interface KeeperSettings {
   readonly authorities: readonly string[] | undefined;
   /** The shared memory of the `Outbox`. */
   readonly outbox: SharedArrayBuffer;
-  /** In the order of their priority. */
+  /** The queue with the highest priority comes first. */
   readonly queues: readonly QueueSettings[];
   /** How many milliseconds a handler has to end after its time limit, before its job is given up. */
   readonly stopTimeout: number;

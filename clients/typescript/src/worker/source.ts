@@ -37,7 +37,7 @@ export class Source<Job extends Ended> {
   repeats = 0;
   readonly #backoff: Backoff;
   readonly #changed: () => void;
-  /** The jobs whose outcomes are in no call yet, in the order of their ends. */
+  /** These jobs have ended, in this order, and their outcomes have not been sent yet. */
   #ended: Job[] = [];
   #endedCharacters = 0;
   /** The ids of the ordered claims that have outcomes in a call. */

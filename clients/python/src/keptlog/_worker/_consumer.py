@@ -146,7 +146,7 @@ class Consumer:
                     return
             if has_short_jobs:
                 time.sleep(_GATHER_SECONDS)
-            # The time is taken first, so that a channel that is not readable has had no message until then.
+            # The clock is read before the select, so a silent channel proves that its job was still running at `now`.
             now, readable = time.monotonic(), []
             if self._selector.get_map():
                 readable = [key.data for key, _ in self._selector.select(_TICK_SECONDS)]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How a try ends: the outcome that the server gets, and the traceback for the log."""
+"""Turns the end of a try into an outcome for the server, and a traceback for the log."""
 
 import random
 import re

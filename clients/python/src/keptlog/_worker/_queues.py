@@ -29,7 +29,7 @@ class WorkerQueue:
     other_tasks: Mapping[str, Any]
     """The tasks of the program's other queues, whose jobs may be sent to this one."""
     ambiguities: Mapping[str, str] = dataclasses.field(default_factory=dict)
-    """For each name that several other queues have, this says so in a sentence."""
+    """Maps the name of a task that several other queues declare to the message that reports the conflict."""
     wrap: Wrapper | None = None
     """A framework's decorator for each call of the user's code."""
 

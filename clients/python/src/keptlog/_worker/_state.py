@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a consumer remembers of its queues, its claims and its threads. The consumer's lock guards all of it."""
+"""The state of a consumer's queues, claims and threads. The consumer's lock guards all of it."""
 
 import collections
 import dataclasses
@@ -85,7 +85,7 @@ class Claim:
     reports: list[Report] = dataclasses.field(default_factory=list)
     reports_under_way: int = 0
     extend_at: float = 0
-    """It is infinite once the lease is lost."""
+    """The time of the next extension, which is infinite once the lease is lost."""
 
     @property
     def extend_seconds(self) -> float:
