@@ -12,11 +12,14 @@ class ThresholdsTest extends WrittenHistory {
     void aGroupWithItsLimitOfOpenClaimsHandsOutMoreOnceOneHasEnded() {
         Thresholds.shrinkTo(2);
         Group group = group(topic("t0"), "g", "order", "none");
-        for (int i = 0; i < 3; i++) {
+        int limit = Thresholds.of(10_000);
+        for (int i = 0; i <= limit; i++) {
             send(group.topic);
         }
         Delivery first = Workers.poll(group, 1);
-        assertThat(Workers.poll(group, 1)).isNotNull();
+        for (int i = 1; i < limit; i++) {
+            assertThat(Workers.poll(group, 1)).isNotNull();
+        }
         assertThat(Workers.poll(group, 1)).isNull();
 
         first.acknowledge();

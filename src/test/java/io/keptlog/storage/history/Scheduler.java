@@ -111,9 +111,22 @@ public final class Scheduler {
         @Override
         public void execute(Runnable next) {
             if (!waitsForMonitor) {
-                ready.add(this);
+                ready.add(place(), this);
             }
             continuation = next;
+        }
+
+        /** A pool interrupts its threads in the order of their identity hashes, which no seed decides, so they are sorted. */
+        private int place() {
+            int place = ready.size();
+            while (place > 0 && thread.isInterrupted() && ready.get(place - 1).isInterruptedAndNewerThan(thread)) {
+                place--;
+            }
+            return place;
+        }
+
+        private boolean isInterruptedAndNewerThan(Thread other) {
+            return thread.isInterrupted() && thread.threadId() > other.threadId();
         }
 
         void run() {
