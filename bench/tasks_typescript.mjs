@@ -21,6 +21,7 @@ async function keptlog() {
       return {
         queue,
         open: () => queue.counts(),
+        running: async () => (await queue.counts()).running,
         send: () => task.send(INPUT),
         sendMany: async (options) => (await queue.sendMany(options.map((own) => task.prepare(INPUT, own)))).jobs,
         sendBatch: (count) =>
@@ -56,6 +57,7 @@ async function bullmq() {
         name,
         handler,
         open: () => queue.waitUntilReady(),
+        running: () => queue.getActiveCount(),
         send: () => queue.add("measure", INPUT),
         sendMany: (options) => queue.addBulk(options.map((own) => ({ ...job, opts: optionsOf(own) }))),
         sendBatch: (count) => flows.add({ ...job, children: times(count, () => job) }),
@@ -131,11 +133,16 @@ async function onQueues(count, handler, options, load) {
   return figure;
 }
 
-/** Returns the milliseconds from the first job's start to the last one's end, plus those in which the worker stops. */
+/** Returns the milliseconds from the first job's start until the server has the last one's outcome. */
 async function run(queues, count, concurrency) {
   const ended = tries.next(count);
   const stop = side.work(queues, concurrency);
-  return (await ended) + (await timed(stop));
+  const confirmed = async (queue) => {
+    while ((await queue.running()) > 0) await sleep(1);
+  };
+  const elapsed = (await ended) + (await timed(() => Promise.all(queues.map(confirmed))));
+  await stop();
+  return elapsed;
 }
 
 function backlog(count, concurrency, handler, options = {}, optionsOfJob = () => ({})) {
@@ -147,12 +154,7 @@ function backlog(count, concurrency, handler, options = {}, optionsOfJob = () =>
 
 /** Returns the milliseconds for sending jobs and then running so many of them. */
 function sendAndRun(runs, send) {
-  return onQueues(1, lengthOf, {}, (queue) =>
-    timed(async () => {
-      await send(queue);
-      await run([queue], runs, 100);
-    }),
-  );
+  return onQueues(1, lengthOf, {}, async (queue) => (await timed(() => send(queue))) + (await run([queue], runs, 100)));
 }
 
 function byId(count, action) {
