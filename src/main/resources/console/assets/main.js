@@ -8,6 +8,7 @@ import {ICONS} from './icons.js';
 import {searchBox} from './job-search.js';
 import {button} from './ui.js';
 import {currentUser, may, mayAnywhere} from './permissions.js';
+import {ignoreRepeatedPresses} from './presses.js';
 import {router} from './router.js';
 import {clustered, forget} from './server.js';
 import {forgetHistory} from './history.js';
@@ -71,7 +72,7 @@ let running = null;
 function themeButton() {
   const text = () => `Theme: ${window.keptlogTheme.current()}`;
   const label = h('span', {class: 'label'}, text());
-  const element = h('button', {type: 'button', class: 'quiet-button', 'aria-label': text(), on: {click: () => {
+  const element = h('button', {type: 'button', class: 'quiet-button', 'aria-label': text(), 'data-repeatable': true, on: {click: () => {
     window.keptlogTheme.next();
     label.textContent = text();
     element.setAttribute('aria-label', text());
@@ -202,6 +203,7 @@ document.getElementById('skip').addEventListener('click', (event) => {
   event.preventDefault();
   document.getElementById('main')?.focus();
 });
+ignoreRepeatedPresses();
 session.whenEnded(showLogin);
 if (session.current() !== null && (session.remainingSeconds() > 0 || session.current().refreshToken)) {
   showConsole({keepFocus: true});

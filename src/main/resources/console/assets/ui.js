@@ -2,6 +2,7 @@
 // The parts that pages are made of.
 import {fill, h, icon, uniqueId} from './dom.js';
 import {ICONS} from './icons.js';
+import {isBusy, onPress, whileBusy} from './presses.js';
 
 const NOTICE_MILLIS = 6_000;
 /** Longer lists get a filter. */
@@ -30,8 +31,13 @@ export function pill(text, tone = 'plain') {
   return h('span', {class: `pill ${tone}`}, mark && icon(mark), text);
 }
 
+/** A listener that writes or opens a dialog must return its promise, because the button ignores presses until that is settled. */
 export function button(text, listener, {kind = '', picture, type = 'button', ...rest} = {}) {
-  return h('button', {type, class: kind, on: listener ? {click: listener} : undefined, ...rest}, picture && icon(picture), text);
+  const element = h('button', {type, class: kind, ...rest}, picture && icon(picture), text);
+  if (listener) {
+    onPress(element, listener);
+  }
+  return element;
 }
 
 export function empty(title, text, ...actions) {
@@ -155,7 +161,7 @@ export function form(fields, submitText, submit, {extra = [], kind = 'primary', 
   const element = h('form', {novalidate: true, 'aria-label': label}, fields, problem, h('div', {class: 'actions'}, send, extra));
   element.addEventListener('submit', async (event) => {
     event.preventDefault();
-    if (send.ariaDisabled === 'true') {
+    if (isBusy(send)) {
       return;
     }
     const missing = element.querySelector(':invalid:not(fieldset)');
@@ -165,24 +171,22 @@ export function form(fields, submitText, submit, {extra = [], kind = 'primary', 
       missing.focus();
       return;
     }
-    // A button that is really disabled would lose the focus.
-    send.ariaDisabled = 'true';
     fill(problem);
     try {
-      await submit(Object.fromEntries(new FormData(element)), element);
+      await whileBusy(send, () => submit(Object.fromEntries(new FormData(element)), element));
     } catch (e) {
       const control = element.elements.namedItem(e.field) ?? element.elements.namedItem(`option.${e.field}`);
       fill(problem, errorBox(e, control?.labels?.[0]?.textContent));
       problem.scrollIntoView({block: 'nearest'});
-    } finally {
-      send.ariaDisabled = null;
     }
   });
   return element;
 }
 
-/** A window above the page. Escape closes it; the focus goes back to where it was. */
+/** A window above the page. It replaces an open one of the same title. Escape closes it; the focus goes back to where it was. */
 export function dialog(title, build) {
+  // A page that refreshes itself may have replaced a busy button with one that could be pressed again.
+  [...document.querySelectorAll('dialog[open]')].find((open) => open.firstChild.textContent === title)?.close();
   const id = uniqueId('dialog');
   const before = document.activeElement;
   const element = h('dialog', {'aria-labelledby': id});
