@@ -3,6 +3,7 @@
 import * as issuer from './issuer.js';
 import * as json from './json.js';
 import * as session from './session.js';
+import {reasonOf} from './error-text.js';
 
 const TIMEOUT_MILLIS = 30_000;
 const RENEW_BELOW_SECONDS = 900;
@@ -12,6 +13,8 @@ const DUPLICATE_MILLIS = 2_000;
 /** Requests wait for an issuer only if their token ends within this time. */
 const NEARLY_EXPIRED_SECONDS = 5;
 const ISSUER_RETRY_SECONDS = 5;
+/** The statuses after which a change may have been made or not. 0 stands for no answer. */
+const IN_DOUBT = [0, 500, 502, 504];
 
 /** A renewal revokes the old token, so requests wait for it, and it does not begin while a change is under way. Never rejected. */
 let renewal = null;
@@ -24,11 +27,15 @@ let loggingOut = false;
 /** What the server refused or could not do: the members of its error body, and the status (0 = no answer). */
 export class ApiError extends Error {
   constructor(status, body) {
-    super(body.reason ?? 'The server gave no reason.');
+    super(reasonOf(status, body));
     this.status = status;
     this.code = body.code ?? 'error';
     this.field = body.field ?? null;
     this.details = body;
+    /** Whether the request may have changed something nevertheless. */
+    this.isInDoubt = false;
+    /** Whether the same request would be sent with the same idempotency key. */
+    this.isSafeToRepeat = false;
   }
 }
 
@@ -59,6 +66,11 @@ export async function call(method, at, {body, headers = {}, signal, as = 'json'}
         throw error;
       }
     }
+  } catch (e) {
+    if (e instanceof ApiError) {
+      e.isInDoubt = change > 0 && own !== null && IN_DOUBT.includes(e.status);
+    }
+    throw e;
   } finally {
     changes -= change;
   }
@@ -139,7 +151,7 @@ function refused(response, text) {
   try {
     body = json.parse(text);
   } catch {
-    body = {code: `http_${response.status}`, reason: response.statusText};
+    body = {code: `http_${response.status}`};
   }
   const retry = response.headers.get('Retry-After');
   return new ApiError(response.status, retry === null ? body : {...body, retry_after_seconds: retry});
@@ -190,16 +202,22 @@ function refreshIfDue(own) {
   return session.remainingSeconds() < NEARLY_EXPIRED_SECONDS ? refreshing : null;
 }
 
-/** Revokes the token, then forgets it; it is forgotten in any case. */
+/** Revokes the token, then forgets it. It is forgotten in any case, because the user may already have left the screen. */
 export async function logOut() {
+  const own = session.current();
+  let outcome = 'You are logged out.';
   loggingOut = true;
   try {
     await remove('/users/logout');
-  } finally {
-    loggingOut = false;
-    if (session.current() !== null) {
-      session.end('You are logged out.');
+  } catch (e) {
+    // There is nothing to revoke if the token is no longer valid, or if it comes from an issuer.
+    if (e.status !== 401 && !own.issuer && session.remainingSeconds() > 0) {
+      outcome = `The logout failed. ${e.message} This tab has forgotten your session, but a duplicate of the tab may still have it.`;
     }
+  }
+  loggingOut = false;
+  if (session.current() !== null) {
+    session.end(outcome);
   }
 }
 

@@ -4,6 +4,7 @@ import * as format from './format.js';
 import {path} from './api.js';
 import {toneOf} from './attention.js';
 import {h} from './dom.js';
+import {withVisibleSpaces} from './name-text.js';
 import {pill, table} from './ui.js';
 import {spaced} from './words.js';
 
@@ -95,7 +96,7 @@ export const PLACE = [
 /** @param more columns that follow the name; each group needs a stream_id and a topic_id */
 export function groupColumns(...more) {
   return [
-    ['Name', (g) => h('a', {class: 'strong', href: boardOf(g)}, nameOf(g))],
+    ['Name', (g) => h('a', {class: 'strong', href: boardOf(g)}, withVisibleSpaces(nameOf(g)))],
     ...more,
     ['State', (g) => state(g, g.gets_dead_letters)],
     ...FIGURES,

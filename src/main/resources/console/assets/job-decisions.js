@@ -3,6 +3,7 @@
 import * as format from './format.js';
 import {call, post} from './api.js';
 import {h} from './dom.js';
+import {isTypedName, withVisibleSpaces} from './name-text.js';
 import {attempt, button, dialog, field, form, input, notice} from './ui.js';
 
 const VERBS = {
@@ -126,7 +127,8 @@ export async function decideAll(at, group, verb, choice, after) {
   ].filter(Boolean);
   const fields = [
     filters.length > 0 && h('p', {}, `These are the ${choice.state} jobs with ${filters.join(' and ')}.`),
-    verb.danger && field(['Type ', h('strong', {class: 'verbatim'}, group.name), ' to confirm'], typed),
+    verb.danger &&
+      field(['Type ', h('strong', {class: 'verbatim'}, withVisibleSpaces(group.name)), ' to confirm'], typed),
     progress,
   ];
   confirm(
@@ -134,7 +136,7 @@ export async function decideAll(at, group, verb, choice, after) {
     verb,
     fields,
     async () => {
-      if (verb.danger && typed.value !== group.name) {
+      if (verb.danger && !isTypedName(typed.value, group.name)) {
         throw new Error('The name doesn’t match.');
       }
       try {

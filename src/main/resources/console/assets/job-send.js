@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The dialog that sends a new job to a group's topic, and then opens that job's page.
 import * as bytes from './bytes.js';
-import {call, warningsOf} from './api.js';
+import {warningsOf} from './api.js';
 import {h} from './dom.js';
 import {valueText} from './event.js';
 import {jobAddress} from './job-names.js';
+import {postOnce, wasStoredBefore} from './post-once.js';
 import {go} from './router.js';
 import {button, dialog, field, form, input, notice} from './ui.js';
 
@@ -66,13 +67,14 @@ export function sendJob(at, original) {
     };
     const query = task.value.trim() && `?${new URLSearchParams({task: task.value.trim()})}`;
     const topic = at.split('/consumer-groups/')[0];
-    const reply = await call('POST', `${topic}/events${query}`, {
-      body: {events: [event]},
-      headers: {'Content-Type': 'application/vnd.keptlog.events+json'},
-    });
+    const reply = await postOnce(
+      `${topic}/events${query}`,
+      {events: [event]},
+      {headers: {'Content-Type': 'application/vnd.keptlog.events+json'}},
+    );
     const [receipt] = reply.data.confirmations;
     close();
-    notice('The job was sent.');
+    notice(wasStoredBefore(reply) ? 'Your earlier try had already sent this job.' : 'The job was sent.');
     warningsOf(reply.headers).forEach((text) => notice(text, 'bad'));
     go(jobAddress(at, {...receipt, offset: receipt.base_offset}));
   }

@@ -5,6 +5,8 @@ import {get, path, post} from './api.js';
 import {h} from './dom.js';
 import {jobAddress} from './job-names.js';
 import {STATES} from './job-states.js';
+import {withVisibleSpaces} from './name-text.js';
+import {postOnce} from './post-once.js';
 import {deleteSchedule, editSchedule} from './schedule-dialogs.js';
 import {attempt, button, notice, pill, table} from './ui.js';
 import {spaced} from './words.js';
@@ -69,7 +71,7 @@ function nameCell({name, topic, topicName, problem, declared_by: declarer, dropp
   return h(
     'div',
     {},
-    h('span', {class: 'strong'}, name),
+    h('span', {class: 'strong'}, withVisibleSpaces(name)),
     topicName && h('p', {class: 'hint'}, h('a', {href: `#${topic}/schedules`}, topicName)),
     declarer && h('p', {class: 'hint'}, dropped ? `Paused, because ${source} has dropped it` : origin),
     problem && h('p', {class: 'hint'}, pill('problem', 'bad'), ` ${problem}`),
@@ -112,8 +114,12 @@ function actions({topic, name, paused}, refresh) {
     'div',
     {class: 'actions'},
     action('Run now', async () => {
-      await post(`${own}/run`, {});
-      notice(`Schedule ${name} has made an extra job.`);
+      const {data: job} = await postOnce(`${own}/run`, {});
+      notice(
+        job.duplicate
+          ? `Your earlier try had already run schedule ${name}.`
+          : `Schedule ${name} has made an extra job.`,
+      );
     }),
     action(paused ? 'Resume' : 'Pause', async () => {
       await post(`${own}/${paused ? 'resume' : 'pause'}`, {});

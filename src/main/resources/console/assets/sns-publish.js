@@ -2,7 +2,11 @@
 // The dialog that publishes a message to an SNS topic, or only shows which subscriptions it would match.
 import {post} from './api.js';
 import {fill, h} from './dom.js';
+import {postOnce} from './post-once.js';
 import {button, dialog, field, form, input, pill, table} from './ui.js';
+
+const FIFO_RULE =
+  'For five minutes, a FIFO topic drops messages with the same deduplication ID, or without one, with the same text.';
 
 /** Reads lines such as kind=paid and total:Number=12.5, the form that `keptlog sns publish` takes too. */
 function attributesOf(text) {
@@ -18,8 +22,6 @@ function attributesOf(text) {
   );
 }
 
-const newKey = () => crypto.getRandomValues(new Uint32Array(4)).join('-');
-
 function outcome({matches, queue_exists: exists}) {
   if (!matches) {
     return pill('filtered out');
@@ -27,9 +29,18 @@ function outcome({matches, queue_exists: exists}) {
   return exists ? pill('matches', 'good') : pill('queue is missing', 'bad');
 }
 
-function result({message_id: id, subscriptions}) {
+function result({message_id: id, sequence_number: number, duplicate, subscriptions}) {
   const reached = subscriptions.some((one) => one.matches && one.queue_exists);
   const shownId = id && h(reached ? 'a' : 'span', {class: 'verbatim', href: reached && `#/jobs?id=${id}`}, id);
+  if (duplicate) {
+    return h(
+      'p',
+      {},
+      number === undefined
+        ? ['Your earlier try had already published this message as ', shownId, '.']
+        : ['Dropped as a duplicate of ', shownId, '. ', FIFO_RULE],
+    );
+  }
   return [
     h(
       'p',
@@ -75,20 +86,14 @@ export function publishDialog(at, topic, changed) {
   ];
   let dryRun = false;
   let published = false;
-  // It lasts until a publish succeeds, so a retry stores no second copy. The server takes a changed message as a new one.
-  let key = newKey();
   const submit = async ({attributes, ...typed}) => {
     fill(place);
     const given = Object.fromEntries(Object.entries(typed).filter(([, text]) => text !== ''));
-    const reply = await post(
-      `${at}/publish`,
-      {...given, attributes: attributesOf(attributes), dry_run: dryRun},
-      {headers: {'Idempotency-Key': key}},
-    );
-    if (reply.message_id !== undefined) {
-      published = true;
-      key = newKey();
-    }
+    const message = {...given, attributes: attributesOf(attributes)};
+    const reply = dryRun
+      ? await post(`${at}/publish`, {...message, dry_run: true})
+      : (await postOnce(`${at}/publish`, message)).data;
+    published ||= reply.message_id !== undefined;
     fill(place, result(reply));
     place.scrollIntoView({block: 'nearest'});
   };

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // The parts that pages are made of.
 import {fill, h, icon, uniqueId} from './dom.js';
+import {adviceFor, labelOf, withLabels} from './error-text.js';
 import {ICONS} from './icons.js';
+import {isTypedName, withVisibleSpaces} from './name-text.js';
 import {isBusy, onPress, whileBusy} from './presses.js';
 
 const NOTICE_MILLIS = 6_000;
@@ -19,8 +21,8 @@ export function heading(title, {crumbs = [], actions = [], note} = {}) {
     'header',
     {class: 'page-head'},
     crumbs.length > 0 &&
-      h('nav', {class: 'crumbs', 'aria-label': 'Breadcrumbs'}, h('ol', {}, crumbs.map(([text, href]) => h('li', {}, h('a', {href}, text))))),
-    h('div', {class: 'page-title'}, h('h1', {tabindex: '-1'}, title), h('div', {class: 'actions'}, actions)),
+      h('nav', {class: 'crumbs', 'aria-label': 'Breadcrumbs'}, h('ol', {}, crumbs.map(([text, href]) => h('li', {}, h('a', {href}, withVisibleSpaces(text)))))),
+    h('div', {class: 'page-title'}, h('h1', {tabindex: '-1'}, typeof title === 'string' ? withVisibleSpaces(title) : title), h('div', {class: 'actions'}, actions)),
     note && h('p', {class: 'note'}, note),
   );
 }
@@ -98,8 +100,15 @@ export function field(label, control, hint) {
   return h('div', {class: 'field'}, h('label', {htmlFor: control.id}, label), control, hint && h('p', {class: 'hint', id: hintId}, hint));
 }
 
-export function input(name, properties = {}) {
-  return h('input', {name, type: 'text', autocomplete: 'off', spellcheck: 'false', ...properties});
+/** A field of the type text drops the spaces at its ends when the user has edited it, unless it is `verbatim`. */
+export function input(name, {verbatim = false, ...properties} = {}) {
+  const element = h('input', {name, type: 'text', autocomplete: 'off', spellcheck: 'false', ...properties});
+  if (element.type === 'text' && !verbatim) {
+    element.addEventListener('change', () => {
+      element.value = element.value.trim();
+    });
+  }
+  return element;
 }
 
 /** The server would read a plain number as an ID, and as microseconds. */
@@ -133,20 +142,21 @@ export function choice(legend, name, options, value) {
   );
 }
 
-/** What went wrong, in the server's words. */
-export function errorBox(error, fieldName = error.field) {
-  const hint = {
-    504: 'It is not known whether the request succeeded.',
-    503: 'Nothing was stored. You can try again.',
-    507: 'The server’s disk is full. You can still read and delete.',
-    403: 'Ask an administrator for the permission.',
-  }[error.status];
+/**
+ * What went wrong, and what to do about it.
+ *
+ * @param sentFrom the form whose request has failed. The message then names its fields by their labels
+ */
+export function errorBox(error, sentFrom) {
+  const message = sentFrom && error.status > 0 ? withLabels(error.message, sentFrom) : error.message;
+  const label = sentFrom && error.status !== 404 && labelOf(sentFrom, error.field);
+  const hint = adviceFor(error);
   const code = error.code ? ` (${error.code}${error.status > 0 ? `, ${error.status}` : ''})` : '';
   return h(
     'div',
     {class: 'error', role: 'alert'},
     icon(ICONS.warn),
-    h('div', {}, h('p', {}, error.message, h('span', {class: 'quiet'}, code)), error.field && error.status !== 404 && h('p', {class: 'quiet'}, `Field: ${fieldName}`), hint && h('p', {class: 'quiet'}, hint)),
+    h('div', {}, h('p', {}, message, h('span', {class: 'quiet'}, code)), label && !message.includes(`“${label}”`) && h('p', {class: 'quiet'}, `Field: ${label}`), hint && h('p', {class: 'quiet'}, hint)),
   );
 }
 
@@ -175,8 +185,7 @@ export function form(fields, submitText, submit, {extra = [], kind = 'primary', 
     try {
       await whileBusy(send, () => submit(Object.fromEntries(new FormData(element)), element));
     } catch (e) {
-      const control = element.elements.namedItem(e.field) ?? element.elements.namedItem(`option.${e.field}`);
-      fill(problem, errorBox(e, control?.labels?.[0]?.textContent));
+      fill(problem, errorBox(e, element));
       problem.scrollIntoView({block: 'nearest'});
     }
   });
@@ -210,10 +219,10 @@ export function confirmByName({title, text, name, verb, act}) {
   dialog(title, (close) => {
     const typed = input('confirm', {required: true, 'aria-label': 'Name'});
     const ask = form(
-      [h('p', {}, text), field(['Type ', h('strong', {class: 'verbatim'}, name), ' to confirm'], typed)],
+      [h('p', {}, text), field(['Type ', h('strong', {class: 'verbatim'}, withVisibleSpaces(name)), ' to confirm'], typed)],
       verb,
       async () => {
-        if (typed.value !== name) {
+        if (!isTypedName(typed.value, name)) {
           throw new Error('The name doesn’t match.');
         }
         await act();
@@ -256,7 +265,7 @@ export async function attempt(action, done) {
     }
     return result;
   } catch (e) {
-    notice(`${e.message}${e.code ? ` (${e.code})` : ''}`, 'bad');
+    notice([e.message, adviceFor(e), e.code && `(${e.code})`].filter(Boolean).join(' '), 'bad');
     return undefined;
   }
 }

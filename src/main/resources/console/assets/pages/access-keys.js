@@ -4,6 +4,7 @@ import * as format from '../format.js';
 import {get, path, post, remove} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
+import {withVisibleSpaces} from '../name-text.js';
 import {readOwner} from '../owner.js';
 import {sqsEndpoint} from '../queue.js';
 import {
@@ -28,7 +29,7 @@ export async function accessKeysPage({params, signal, again}) {
   const keys = await get(at, {signal});
   const create = button('Create access key', () => createKey(at, again), {kind: 'primary', picture: ICONS.plus});
   const columns = [
-    ['Name', (key) => h('span', {class: 'strong'}, key.name)],
+    ['Name', (key) => h('span', {class: 'strong'}, withVisibleSpaces(key.name))],
     ['Stream', (key) => key.stream],
     ['Key ID', (key) => h('span', {class: 'verbatim'}, key.access_key_id)],
     ['Created (UTC)', (key) => minutes(key.created_at)],
@@ -77,7 +78,11 @@ function createKey(at, again) {
     form(
       [
         field('Name', input('name', {required: true}), 'For example the name of the application.'),
-        field('Stream', input('stream', {required: true}), 'The name of the stream whose queues the key may use.'),
+        field(
+          'Stream',
+          input('stream', {required: true, verbatim: true}),
+          'The name of the stream whose queues the key may use.',
+        ),
       ],
       'Create',
       async ({name, stream}) => {

@@ -4,6 +4,7 @@ import * as format from '../format.js';
 import {get, path, remove} from '../api.js';
 import {h} from '../dom.js';
 import {groupsTable, nounOf} from '../groups.js';
+import {withVisibleSpaces} from '../name-text.js';
 import {readTopic, topicFrame} from '../topic-frame.js';
 import {button, card, confirmByName, empty, pill, table} from '../ui.js';
 import {OFFSET_POLICIES} from '../words.js';
@@ -44,7 +45,7 @@ function consumer(frame, positions, open, groups, again) {
   return h(
     'details',
     {class: 'card consumer', open: open && !isGroup},
-    h('summary', {}, h('span', {class: 'consumer-name'}, name(positions[0])), h('span', {class: 'quiet'}, KINDS[positions[0].consumer_kind] ?? positions[0].consumer_kind), h('span', {class: 'consumer-lag'}, isGroup ? h('span', {class: 'quiet'}, 'stored offsets') : [lag(behind), part])),
+    h('summary', {}, h('span', {class: 'consumer-name'}, withVisibleSpaces(name(positions[0]))), h('span', {class: 'quiet'}, KINDS[positions[0].consumer_kind] ?? positions[0].consumer_kind), h('span', {class: 'consumer-lag'}, isGroup ? h('span', {class: 'quiet'}, 'stored offsets') : [lag(behind), part])),
     table(
       `Partitions of ${name(positions[0])}`,
       [

@@ -12,6 +12,7 @@ import {skipBefore} from '../job-decisions.js';
 import {jobFigures} from '../job-figures.js';
 import {sendJob} from '../job-send.js';
 import {keyCards} from '../key-cards.js';
+import {isTypedName, withVisibleSpaces} from '../name-text.js';
 import {deadLetterLink, queueCard, readQueue} from '../queue.js';
 import {schedulesCard} from '../schedules.js';
 import {feedersCard} from '../sns.js';
@@ -175,7 +176,7 @@ export async function groupPage({params, query, signal}) {
 
   await show(first);
   repeat(signal, REFRESH_EVERY_MILLIS, refresh);
-  const title = `${nounOf(first) === 'queue' ? 'Queue' : 'Group'} ${nameOf(first)}`;
+  const title = `${nounOf(first) === 'queue' ? 'Queue' : 'Group'} ${withVisibleSpaces(nameOf(first))}`;
   const node = h(
     'div',
     {class: 'group-page'},
@@ -223,7 +224,7 @@ function pauseButton(group, at, again) {
       () => put(at, {options: {paused: !paused}}),
       paused ? `The ${noun} was resumed.` : `The ${noun} was paused. Running jobs can still be finished.`,
     );
-    again();
+    await again();
   });
 }
 
@@ -242,13 +243,13 @@ function reset(group, at, again) {
         time,
         choice('Skipped and cancelled jobs', 'skipped', SKIPPED, 'leave'),
         field(
-          ['Type ', h('strong', {class: 'verbatim'}, group.name), ' to confirm'],
+          ['Type ', h('strong', {class: 'verbatim'}, withVisibleSpaces(group.name)), ' to confirm'],
           input('confirm', {required: true}),
         ),
       ],
       'Reset',
       async (values) => {
-        if (values.confirm !== group.name) {
+        if (!isTypedName(values.confirm, group.name)) {
           throw new Error('The name doesn’t match.');
         }
         const body = {

@@ -4,6 +4,7 @@ import * as format from '../format.js';
 import {get, path, post, remove} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
+import {withVisibleSpaces} from '../name-text.js';
 import {readTopic, topicFrame} from '../topic-frame.js';
 import {
   button,
@@ -36,7 +37,7 @@ export async function inboxesPage({params, signal, again}) {
   const inboxes = await get(at, {signal});
   const create = button('Create inbox', () => createInbox(at, again), {kind: 'primary', picture: ICONS.plus});
   const columns = [
-    ['Name', (inbox) => h('span', {class: 'strong'}, inbox.name)],
+    ['Name', (inbox) => h('span', {class: 'strong'}, withVisibleSpaces(inbox.name))],
     ['Settings', settings],
     ['Sends as', (inbox) => inbox.created_by ?? pill('deleted user', 'bad')],
     ['Last called (UTC)', (inbox) => (inbox.last_called_at === null ? 'never' : seconds(inbox.last_called_at))],

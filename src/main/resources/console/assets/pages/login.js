@@ -26,7 +26,7 @@ function userChoice({grant, users}, done) {
 export function loginPage({reason, done, theme, choice}) {
   const byName = form(
     [
-      field('User name', input('username', {required: true, autocomplete: 'username', autocapitalize: 'none'})),
+      field('User name', input('username', {required: true, verbatim: true, autocomplete: 'username', autocapitalize: 'none'})),
       field('Password', input('password', {required: true, type: 'password', autocomplete: 'current-password'})),
     ],
     'Log in',

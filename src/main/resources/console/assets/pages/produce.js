@@ -2,10 +2,11 @@
 // Sends one message and shows its receipt. The form can begin with a copy of another message.
 import * as bytes from '../bytes.js';
 import * as format from '../format.js';
-import {ApiError, call, get} from '../api.js';
+import {ApiError, get} from '../api.js';
 import {fill, h} from '../dom.js';
 import {eventHeader, headersOf, valueText} from '../event.js';
 import {ICONS} from '../icons.js';
+import {postOnce, wasStoredBefore} from '../post-once.js';
 import {partitionOptions, readTopic, topicFrame} from '../topic-frame.js';
 import {button, card, choice, empty, facts, field, form, input, pill, select} from '../ui.js';
 import {POLICIES, STORED_IN, spaced} from '../words.js';
@@ -68,7 +69,7 @@ function produceForm(frame, receipt, original) {
   const copied = original === null ? [] : headersOf(original);
   const headers = h('div', {class: 'header-rows'}, copied.map(headerRow));
   const copiedKey = original?.event.key;
-  const key = input('key', {value: valueText(copiedKey ?? '')});
+  const key = input('key', {verbatim: true, value: valueText(copiedKey ?? '')});
   // A key that is not text is shown as hex, so an unedited one is sent from the original bytes.
   const uneditedKey = key.value;
   const readKey = () => (copiedKey !== undefined && key.value === uneditedKey ? (original.key ?? '') : bytes.toBase64(bytes.utf8(key.value)));
@@ -103,7 +104,7 @@ function produceForm(frame, receipt, original) {
         h('summary', {}, 'Content type, headers and message ID'),
         field('Content type', input('content_type', {placeholder: 'none', value: original?.event.content_type}), 'With application/json, readers of events get the payload as JSON.'),
         headers,
-        button('Add header', () => headers.appendChild(headerRow()).querySelector('input').focus(), {picture: ICONS.plus, kind: 'small'}),
+        button('Add header', () => headers.appendChild(headerRow()).querySelector('input').focus(), {picture: ICONS.plus, kind: 'small', 'data-repeatable': true}),
         field('Message ID', input('id', {placeholder: 'chosen by the server'}), 'A UUID or a number. Consumers can use it to detect duplicates.'),
       ),
       h(
@@ -138,7 +139,7 @@ function headerRow({key, value} = {}) {
 /** A copied name or value keeps its type and bytes until it is edited. Only text can be edited. */
 function headerField(label, name, copied) {
   const typed = copied !== undefined && copied.kind !== 'string';
-  const control = input(name, {required: copied?.value !== '', readonly: typed, value: copied && bytes.headerText(copied), data: {copied: copied ? JSON.stringify(copied) : ''}});
+  const control = input(name, {verbatim: true, required: copied?.value !== '', readonly: typed, value: copied && bytes.headerText(copied), data: {copied: copied ? JSON.stringify(copied) : ''}});
   control.addEventListener('input', () => delete control.dataset.copied);
   return field(typed ? `${label} (${copied.kind})` : label, control);
 }
@@ -174,8 +175,9 @@ async function send(frame, values, payload, headers, receipt) {
   const ofJob = {...deliveryTime(values.deliver_after.trim()), ...Object.fromEntries(['expires', 'unique', 'replace'].map((name) => [name, values[name].trim()]).filter(([, text]) => text !== ''))};
   const query = String(new URLSearchParams({...ofJob, ...(values.level === 'none' ? {ack: 'none'} : {})}));
   const request = Object.keys(ofJob).length > 0 || needsEvent(values, message) ? eventRequest(values, message) : {route: 'messages', body: {partitioning: partitioning(values), messages: [message]}};
-  const reply = await call('POST', `${frame.at}/${request.route}${query && `?${query}`}`, {
-    body: request.body,
+  const reply = await postOnce(`${frame.at}/${request.route}${query && `?${query}`}`, request.body, {
+    // The time "now" differs between two tries, and another acknowledgement does not make another message.
+    content: [frame.at, {...values, level: null}],
     headers: {...request.headers, ...(values.level === 'persisted' ? {'Keptlog-Durability': 'persisted'} : {})},
   });
   fill(receipt, shown(frame, reply, (performance.now() - began) / 1000));
@@ -214,6 +216,7 @@ function shown(frame, reply, seconds) {
   return card(
     'Receipt',
     h('p', {class: 'receipt-head'}, pill(proof.durability, proof.durability === 'persisted' ? 'good' : 'plain'), ' ', pill(spaced(proof.stored_in), tone), h('span', {class: 'hint'}, ` after ${format.latency(seconds)}, including the network`)),
+    wasStoredBefore(reply) && h('p', {class: 'strong'}, 'Your earlier try had already stored this message.'),
     h('p', {}, STORED_IN[proof.stored_in] ?? ''),
     facts([
       ['Partition', String(proof.partition_id)],

@@ -4,6 +4,7 @@ import * as format from '../format.js';
 import {get, path, post, remove} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
+import {withVisibleSpaces} from '../name-text.js';
 import {may} from '../permissions.js';
 import {createQueue, queuesCard} from '../queue.js';
 import {createSnsTopic, snsCards} from '../sns.js';
@@ -65,7 +66,7 @@ function topicList(stream, reports) {
   return listByName(
     'Topics',
     [
-      ['Name', (t) => [h('a', {class: 'strong', href: `#/streams/${stream.id}/topics/${t.id}`}, t.name), mark(t)]],
+      ['Name', (t) => [h('a', {class: 'strong', href: `#/streams/${stream.id}/topics/${t.id}`}, withVisibleSpaces(t.name)), mark(t)]],
       ['Durability', (t) => policy(t.options.durability?.value)],
       ['Partitions', (t) => format.count(t.partitions_count), {number: true}],
       ['Messages', (t) => format.count(t.messages_count), {number: true}],

@@ -4,6 +4,7 @@ import * as format from '../format.js';
 import {get, post} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
+import {withVisibleSpaces} from '../name-text.js';
 import {currentUser, inWords, may} from '../permissions.js';
 import {go} from '../router.js';
 import {clustered, optionsOfStreams} from '../server.js';
@@ -26,7 +27,7 @@ export async function streamsPage({signal}) {
       const text = `Your permissions: ${await inWords(currentUser().permissions, signal)}. To open a topic here, ask an administrator for the permission to read it.`;
       return {title: 'Streams', node: h('div', {}, heading('Streams'), empty('There is no stream or topic that you may see', text, h('a', {href: '#/tokens'}, 'Your access tokens')))};
     }
-    const list = listByName('Streams and topics', [['Name', (p) => h('a', {class: 'strong', href: `#${p.at}`}, p.name)], ['Kind', (p) => p.kind]], own);
+    const list = listByName('Streams and topics', [['Name', (p) => h('a', {class: 'strong', href: `#${p.at}`}, withVisibleSpaces(p.name))], ['Kind', (p) => p.kind]], own);
     return {title: 'Streams', node: h('div', {}, heading('Streams', {note: 'You may not list all streams. These are the streams and topics that you may see.'}), list)};
   }
   const create = () => may('manage_streams') && button('Create stream', createStream, {kind: 'primary', picture: ICONS.plus});
@@ -36,7 +37,7 @@ export async function streamsPage({signal}) {
       : listByName(
           'Streams',
           [
-            ['Name', (s) => h('a', {class: 'strong', href: `#/streams/${s.id}`}, s.name)],
+            ['Name', (s) => h('a', {class: 'strong', href: `#/streams/${s.id}`}, withVisibleSpaces(s.name))],
             ['ID', (s) => String(s.id), {number: true}],
             ['Topics', (s) => format.count(s.topics_count), {number: true}],
             ['Messages', (s) => format.count(s.messages_count), {number: true}],

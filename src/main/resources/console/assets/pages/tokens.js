@@ -4,6 +4,7 @@ import * as format from '../format.js';
 import {get, path, post, remove} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
+import {withVisibleSpaces} from '../name-text.js';
 import {readOwner} from '../owner.js';
 import {currentUser} from '../permissions.js';
 import {button, card, confirmByName, copyButton, dialog, empty, field, form, heading, input, notice, select, table} from '../ui.js';
@@ -29,7 +30,7 @@ export async function tokensPage({params, signal, again}) {
           table(
             'Tokens',
             [
-              ['Name', (t) => h('span', {class: 'strong'}, t.name)],
+              ['Name', (t) => h('span', {class: 'strong'}, withVisibleSpaces(t.name))],
               ['Expires (UTC)', (t) => (t.expiry_at === null || t.expiry_at === undefined ? 'never' : format.time(t.expiry_at).slice(0, 16))],
               ['', (t) => button('Delete', () => deleteToken(at, t.name, again), {kind: 'quiet-button', 'aria-label': `Delete: ${t.name}`})],
             ],

@@ -5,6 +5,7 @@ import {get, post} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {identityFields, typedIdentity} from '../identities.js';
+import {withVisibleSpaces} from '../name-text.js';
 import {chosen, may, permissionBoxes} from '../permissions.js';
 import {go} from '../router.js';
 import {NOT_AN_ID, button, dialog, field, form, heading, input, listByName, notice, pill} from '../ui.js';
@@ -16,7 +17,7 @@ export async function usersPage({signal}) {
   const list = listByName(
     'Users',
     [
-      ['Name', (u) => h('a', {class: 'strong', href: `#/users/${u.id}`}, u.username)],
+      ['Name', (u) => h('a', {class: 'strong', href: `#/users/${u.id}`}, withVisibleSpaces(u.username))],
       ['ID', (u) => String(u.id), {number: true}],
       ['Status', (u) => (u.status === 'active' ? pill('active', 'good') : pill(u.status, 'plain'))],
       ['Created (UTC)', (u) => format.time(u.created_at).slice(0, 16)],
@@ -39,6 +40,9 @@ function createUser() {
       'Create',
       async (values) => {
         const identities = values.issuer || values.claims ? [typedIdentity(values)] : null;
+        if (identities === null && values.password === '') {
+          throw new Error('Enter a password, or give the user an outside identity.');
+        }
         const user = await post('/users', {username: values.username, password: values.password || null, ...(identities && {identities}), permissions: chosen(values)});
         close();
         notice(`User ${user.username} was created.`);
