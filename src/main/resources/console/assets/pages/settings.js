@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // A topic's options, and what changes or deletes it.
 import * as format from '../format.js';
-import {post, put, remove} from '../api.js';
+import {get, post, put, remove} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {go} from '../router.js';
@@ -74,12 +74,20 @@ function danger({stream, topic, at}, again) {
   return card('Delete data', h('div', {class: 'actions'}, button('Purge messages', purge, {kind: 'danger-quiet'}), button('Delete topic', drop, {kind: 'danger-quiet', picture: ICONS.trash})));
 }
 
-function addPartitions({at}, again) {
+function addPartitions({topic, at}, again) {
+  let known = topic.partitions_count;
   dialog('Add partitions', (close) =>
     form(
       [field('Number of new partitions', input('partitions_count', {type: 'number', min: 1, max: 1000, value: 1, required: true}), 'Messages with the same key may go to a different partition afterwards, so groups that keep an order must first finish their jobs.')],
       'Add',
       async (values) => {
+        // The route takes no idempotency key, so only the count shows that a try without a reply has succeeded.
+        const {partitions_count: present} = await get(at);
+        if (present !== known) {
+          known = present;
+          again();
+          throw new Error(`The topic now has ${format.plural(present, 'partition')}. Press Add again if you want more.`);
+        }
         await post(`${at}/partitions`, {partitions_count: Number(values.partitions_count)});
         close();
         notice('The partitions were added.');

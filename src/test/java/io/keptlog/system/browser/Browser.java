@@ -202,6 +202,11 @@ final class Browser implements AutoCloseable {
                 arguments);
     }
 
+    /** Sends a command of Chromium's DevTools protocol. */
+    Map<String, Object> devTools(String command, Map<String, Object> parameters) {
+        return driver.executeCdpCommand(command, parameters);
+    }
+
     // --- what it does ---
 
     void button(String text) {
