@@ -12,6 +12,7 @@ import urllib3
 
 from ._errors import RequestFailed
 
+NOT_JSON = "The server's reply is not JSON. A proxy may have cut it off."
 _CONNECT_SECONDS = 5
 _IDLE_CONNECTIONS_MAX = 1_024
 _PIECE_BYTES = 128 << 10
@@ -35,7 +36,7 @@ class Reply(NamedTuple):
         try:
             return json.loads(self.body.decode())
         except ValueError as error:
-            raise RequestFailed("The server's reply is not JSON. A proxy may have cut it off.") from error
+            raise RequestFailed(NOT_JSON) from error
 
 
 class Endpoint:

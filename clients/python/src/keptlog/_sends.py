@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The requests that store jobs. docs/formats.md describes the body of POST /calls, which concurrent sends share."""
 
+import functools
 import os
 import string
 import uuid
@@ -13,7 +14,7 @@ import pydantic_core
 from . import _tracing
 from ._batcher import UNSHARED_REQUESTS_MAX, Batcher, Question
 from ._errors import JobFailed, RequestFailed, SendUnconfirmed
-from ._http import Reply, Request, header_lines
+from ._http import NOT_JSON, Reply, Request, header_lines
 from ._steps import Steps, retrying
 
 if TYPE_CHECKING:
@@ -32,6 +33,8 @@ _EVENTS = "application/vnd.keptlog.events+json"
 _SAFE_IN_HEADERS = string.punctuation.replace("%", "")
 # The receipt of a repeat has no id if retention has deleted the first job.
 NO_ID = str(uuid.UUID(int=0))
+
+_quoted = functools.lru_cache(256)(functools.partial(quote, safe=""))
 
 
 class Event(NamedTuple):
@@ -132,6 +135,8 @@ class Sends:
         """Returns the server's receipt or an exception for each post."""
         transport = self._remote.transport
         answers = yield from retrying(transport, batcher, posts)
+        if all(type(answer) is dict for answer in answers):
+            return answers
         if missing := [place for place, answer in enumerate(answers) if _is_not_found(answer)]:
             # The queue was deleted, or `keptlog dev` has started again without its data.
             self._remote.forget()
@@ -159,7 +164,7 @@ class Sends:
             post.doubts += 1
         try:
             if len(questions) == 1:
-                questions[0].answer = transport.request(requests[0], timeout).json()
+                questions[0].answer = _receipt_in(transport.request(requests[0], timeout))
                 return
             shared = Request("POST", "/calls", b"".join(map(_encode_call, requests)), _CALLS)
             answers = transport.request(shared, timeout).body
@@ -173,7 +178,7 @@ class Sends:
             return
         for index, reply in _decode_answers(answers):
             try:
-                questions[index].answer = transport.checked(reply).json()
+                questions[index].answer = _receipt_in(transport.checked(reply))
             except RequestFailed as error:
                 questions[index].subject.doubts -= not _may_have_stored(error)
                 questions[index].answer = error
@@ -186,7 +191,7 @@ def _post_of(event: Event) -> _Post:
     if "headers" in event.members:
         # As headers of the request, they would lose their case and all but ASCII.
         return _Post("ids=true", _body_of([event.encode()]), _EVENTS, key)
-    query = "&".join([f"{name}={quote(value, safe='')}" for name, value in event.members.items()])
+    query = "&".join([f"{name}={_quoted(value)}" for name, value in event.members.items()])
     return _Post(query, event.data, "application/json", key)
 
 
@@ -258,9 +263,22 @@ def _encode_call(request: Request) -> bytes:
 def _decode_answers(answers: bytes) -> Iterator[tuple[int, Reply]]:
     position = 0
     while (head_end := answers.find(b"\n\n", position)) >= 0:
-        first, *lines = answers[position:head_end].lstrip().split(b"\n")
+        first, _, lines = answers[position:head_end].lstrip().partition(b"\n")
         index, status, length = map(int, first.split()[:3])
         position = head_end + 2 + length
         if position <= len(answers):
-            headers = {name.lower(): value for name, _, value in (line.partition(b": ") for line in lines)}
-            yield index, Reply(status, headers, answers[head_end + 2 : position])
+            yield index, Reply(status, _headers_in(lines), answers[head_end + 2 : position])
+
+
+@functools.lru_cache(16)
+def _headers_in(lines: bytes) -> dict[bytes, bytes]:
+    """Nearly all answers have the same headers, so they share the result, which nobody may change."""
+    return {name.lower(): value for name, _, value in (line.partition(b": ") for line in lines.split(b"\n"))}
+
+
+def _receipt_in(reply: Reply) -> Any:
+    """A receipt has none of the user's values, so the faster parser cannot read it differently."""
+    try:
+        return pydantic_core.from_json(reply.body)
+    except ValueError as error:
+        raise RequestFailed(NOT_JSON) from error

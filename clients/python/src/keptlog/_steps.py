@@ -59,20 +59,20 @@ async def run_async(steps: Steps[T]) -> T:
 def retrying(transport: Transport, batcher: Batcher[S], subjects: Sequence[S]) -> Steps[list[Any]]:
     """Returns the answer or the last exception for each subject. It tries through transient failures for some time."""
     deadline = time.monotonic() + transport.retry_seconds
-    backoff = Backoff()
-    answers: list[Any] = [None] * len(subjects)
-    places: Sequence[int] = range(len(subjects))
-    while places:
+    answers: list[Any] = yield Ask(batcher, subjects, max(1, min(REQUEST_SECONDS, transport.retry_seconds)))
+    backoff = None
+    while places := [place for place, answer in enumerate(answers) if answer is None or is_transient(answer)]:
+        for place in places:
+            answers[place] = answers[place] or unanswered()
+        if (left := deadline - time.monotonic()) <= 0:
+            break
+        error, backoff = answers[places[0]], backoff or Backoff()
+        transport.warn(f"Trying again. {error}")
+        yield min(backoff.after(error), left)
         timeout = max(1, min(REQUEST_SECONDS, deadline - time.monotonic()))
         got = yield Ask(batcher, [subjects[place] for place in places], timeout)
         for place, answer in zip(places, got, strict=True):
-            answers[place] = unanswered() if answer is None else answer
-        places = [place for place in places if is_transient(answers[place])]
-        if not places or (left := deadline - time.monotonic()) <= 0:
-            break
-        error = answers[places[0]]
-        transport.warn(f"Trying again. {error}")
-        yield min(backoff.after(error), left)
+            answers[place] = answer
     return answers
 
 

@@ -23,13 +23,14 @@ interface Waiting {
 }
 
 const CALLS_TYPE = "application/vnd.keptlog.calls";
-const CALLS_PER_REQUEST = 64;
+/** Many senders fill several such requests, so the server stores one while this process prepares the next. */
+const CALLS_PER_REQUEST = 32;
 /** A character takes up to three bytes, so this is less than the 2 MB that the server accepts. */
 const CHARACTERS_PER_REQUEST = 512 << 10;
 /** The server limits the head of a call to 8 KiB. A call with a longer path than this gets a request of its own. */
 const PATH_MAX = 4 << 10;
 /** The server allows each user 1,024 sends at a time. */
-const REQUESTS_MAX = 8;
+const REQUESTS_MAX = 16;
 /** After a proxy has refused a shared request, calls go alone for this long. */
 const REFUSED_TIME = 60_000;
 
@@ -115,13 +116,18 @@ function encodeCall({ path, headers, body, type = "application/json" }: Call): s
 function decodeAnswers(bytes: Buffer, count: number): Reply[] {
   const text = bytes.toString("latin1");
   const replies = new Array<Reply | undefined>(count).fill(undefined);
+  // Nearly all answers have the same headers as the one before them.
+  let last: { lines: string; headers: Reply["headers"] } | undefined;
   for (let at = 0, end = text.indexOf("\n\n"); end >= 0; end = text.indexOf("\n\n", at)) {
-    const [first = "", ...lines] = text.slice(at, end).split("\n");
-    const [index = NaN, status = NaN, length = NaN] = first.split(" ", 3).map(Number);
+    const firstEnd = text.indexOf("\n", at);
+    const [index = NaN, status = NaN, length = NaN] = text.slice(at, firstEnd).split(" ", 3).map(Number);
+    const lines = text.slice(firstEnd + 1, end);
     at = end + 2 + length;
     if (!(index < count && length >= 0 && at <= bytes.length)) break;
-    const headers = replyHeaders(lines.flatMap((line) => line.split(/: (.*)/, 2)));
-    replies[index] = { status, headers, body: bytes.subarray(end + 2, at) };
+    if (lines !== last?.lines) {
+      last = { lines, headers: replyHeaders(lines.split("\n").flatMap((line) => line.split(/: (.*)/, 2))) };
+    }
+    replies[index] = { status, headers: last.headers, body: bytes.subarray(end + 2, at) };
   }
   if (replies.every((reply) => reply !== undefined)) return replies;
   throw new RequestFailed("The reply does not answer all calls.", { status: 0, code: "no_reply" });
