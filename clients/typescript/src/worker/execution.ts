@@ -109,7 +109,7 @@ export class Execution {
   }
 
   async #deliver(): Promise<Outcome> {
-    const { task, event, delivery } = this.#claimed;
+    const { task, delivery } = this.#claimed;
     if (task === undefined) return this.#withoutTask();
     if (delivery.isSpent && !task.hasOnDead) return this.#spent();
     let { input } = this.#job;

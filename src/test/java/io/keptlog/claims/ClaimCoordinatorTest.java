@@ -459,14 +459,14 @@ class ClaimCoordinatorTest {
     }
 
     @Test
-    void atMostAThousandClaimsAreOpen() {
+    void atMostTenThousandClaimsAreOpen() {
         given();
-        produce(1_001, null);
+        produce(10_001, null);
         Grant first = node.claim(1);
-        IntStream.range(1, 1_000).forEach(i -> node.claim(1));
+        IntStream.range(1, 10_000).forEach(i -> node.claim(1));
         assertThat(node.claim(1).isEmpty()).isTrue();
         node.ack(first);
-        assertThat(node.claim(1).offsets()).containsExactly(1_000);
+        assertThat(node.claim(1).offsets()).containsExactly(10_000);
     }
 
     @Test

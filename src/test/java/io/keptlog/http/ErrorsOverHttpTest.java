@@ -353,6 +353,11 @@ class ErrorsOverHttpTest {
             group.claim("").expect(204);
             return group.post("/reset", "{'to': 'first'}");
         });
+        way(ErrorCode.SCHEDULE_NAME_TAKEN, "name", () -> {
+            String schedule = "{'cron': '@yearly', 'payload': '{}', 'task': 'report', 'declared_by': '%s'}";
+            root.put(topic + "/schedules/yearly", schedule, "code").expect(200);
+            return root.put(topic + "/schedules/yearly", schedule, "runtime");
+        });
         way(ErrorCode.CLAIM_EXPIRED, "claim_id", () -> {
             WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fill("a");
             Reply claim = group.claim("");
