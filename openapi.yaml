@@ -12809,6 +12809,13 @@ components:
     PublishReply:
       type: object
       properties:
+        duplicate:
+          type:
+          - boolean
+          - "null"
+          description: "True if nothing was stored, because an earlier call with the\
+            \ same deduplication id or idempotency key had published the message.\
+            \ Absent after a dry run."
         message_id:
           type:
           - string

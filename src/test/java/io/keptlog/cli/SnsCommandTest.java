@@ -61,9 +61,9 @@ class SnsCommandTest {
         assertThat(user.run("sns publish press news a -a total:Number=many").err())
                 .contains("not a number");
         String retried = "sns publish press news b -a kind=paid --idempotency-key ";
-        assertThat(user.run(retried + "k").out())
-                .contains("Published")
-                .isEqualTo(user.run(retried + "k").out());
+        String first = user.run(retried + "k").out();
+        assertThat(first).contains("Published");
+        assertThat(user.run(retried + "k").out()).isEqualTo(first.replace("Published", "Dropped as a duplicate of"));
         root.get("/streams/press/topics/paid").has("/messages_count", 2);
         assertThat(user.run(retried + "é").err()).contains("printable ASCII");
         assertThat(user.run("sns subscribe press news typo").err()).contains("no queue named 'typo'");

@@ -183,6 +183,14 @@ final class SnsTopic {
                     "a retry has other ids than %s: %s",
                     ids,
                     last);
+            Rule.SERVER_WORKS.require(
+                    !byRoute
+                            || !losesReply
+                            || recipients.isEmpty()
+                            || model.disturbed
+                            || last.at("/duplicate").asBoolean(),
+                    "a retry is not called a duplicate: %s",
+                    last);
         }
         recipients.forEach((message, queues) -> {
             message.addressTo(queues);

@@ -207,13 +207,19 @@ public final class SnsCommand {
                     reply.path("subscriptions").valueStream().toList();
             output.print(
                     reply,
-                    (dryRun
-                                    ? "Nothing was published."
-                                    : "Published message " + GroupText.safe(reply.path("message_id")) + ".")
+                    outcome(reply)
                             + (subscriptions.isEmpty()
                                     ? " The topic has no subscriptions."
                                     : "\n\n" + MATCHES.text(subscriptions, SnsCommand::matchRow)));
         }
+    }
+
+    private static String outcome(JsonNode reply) {
+        if (!reply.has("message_id")) {
+            return "Nothing was published.";
+        }
+        String what = reply.path("duplicate").asBoolean(false) ? "Dropped as a duplicate of" : "Published";
+        return what + " message " + GroupText.safe(reply.path("message_id")) + ".";
     }
 
     private static String standardInput() throws IOException {

@@ -147,7 +147,7 @@ class PublishController {
         PublishReply reply;
         if (Boolean.TRUE.equals(body.dryRun())) {
             SnsTopicEntry topic = topics.get(streamId, name);
-            reply = new PublishReply(null, null, replies(publisher.match(streamId, topic, body.forTopic(topic))));
+            reply = new PublishReply(null, null, null, replies(publisher.match(streamId, topic, body.forTopic(topic))));
         } else {
             reply = publish(streamId, name, body, request);
         }
@@ -171,7 +171,8 @@ class PublishController {
                         },
                         invocation(request, account, body))
                 .getFirst();
-        return new PublishReply(published.id().toString(), published.sequenceNumber(), replies(matches));
+        return new PublishReply(
+                published.id().toString(), published.sequenceNumber(), published.duplicate(), replies(matches));
     }
 
     private Invocation invocation(HttpServletRequest request, Account account, PublishMessage body) {
@@ -251,6 +252,11 @@ class PublishController {
     record PublishReply(
             @Nullable @Schema(description = "Absent after a dry run.") String messageId,
             @Nullable @Schema(description = "Only for a FIFO topic.") String sequenceNumber,
+            @Nullable
+                    @Schema(
+                            description =
+                                    "True if nothing was stored, because an earlier call with the same deduplication id or idempotency key had published the message. Absent after a dry run.")
+                    Boolean duplicate,
             @Schema(description = "All subscriptions of the topic, as they were when the call began.")
                     List<SubscriptionMatch> subscriptions) {}
 

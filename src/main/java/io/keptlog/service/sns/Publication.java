@@ -15,11 +15,13 @@ import org.jspecify.annotations.Nullable;
  */
 public record Publication(int streamId, String topic, String topicArn, String serverUrl, List<SnsMessage> messages) {
     /**
-     * What a publisher is told about one message. A repeat of the message gets the same answer.
+     * What a publisher is told about one message. A repeat of the message gets the same id and number.
      *
      * @param sequenceNumber the message's number in a FIFO topic, or null for a standard topic
+     * @param duplicate true if the call has stored nothing, because an earlier one had published the message. It is null if
+     *     a broker of an earlier release has answered
      */
-    public record Published(UUID id, @Nullable String sequenceNumber) {
+    public record Published(UUID id, @Nullable String sequenceNumber, @Nullable Boolean duplicate) {
         /**
          * Derives the message id from the key, so that two attempts with the same key get the same id without any
          * lookup.
@@ -28,7 +30,11 @@ public record Publication(int streamId, String topic, String topicArn, String se
             ByteBuffer hash = ByteBuffer.wrap(DigestUtils.sha256(key));
             // Set the version and variant bits of a random UUID, because some clients check them.
             long high = (hash.getLong() & ~0xF000L) | 0x4000L;
-            return new Published(new UUID(high, (hash.getLong() >>> 2) | Long.MIN_VALUE), sequenceNumber);
+            return new Published(new UUID(high, (hash.getLong() >>> 2) | Long.MIN_VALUE), sequenceNumber, false);
+        }
+
+        Published withDuplicate(boolean value) {
+            return new Published(id, sequenceNumber, value);
         }
     }
 }

@@ -158,7 +158,10 @@ public final class SnsPublisher {
         }
         deliverToNewSubscribers(publication, topic, published);
         count(publication, topic, plans, written);
-        return published;
+        return IntStream.range(0, plans.size())
+                .mapToObj(
+                        i -> published.get(i).withDuplicate(written.repeats(i) > 0 && storedNothing(written, plans, i)))
+                .toList();
     }
 
     /**
@@ -212,7 +215,16 @@ public final class SnsPublisher {
         }
         written.await();
         count(publication, topic, due, written);
-        return published.toArray(Published[]::new);
+        return IntStream.range(0, due.size())
+                .mapToObj(i -> published
+                        .get(i)
+                        .withDuplicate(numbered.get(i).pending().duplicate() && storedNothing(written, due, i)))
+                .toArray(Published[]::new);
+    }
+
+    /** Whether every queue that should get the message at this index already had its copy. */
+    private static boolean storedNothing(CopyWriter.Written written, List<DeliveryPlan> plans, int index) {
+        return written.repeats(index) == plans.get(index).targets().size();
     }
 
     /**
@@ -229,8 +241,7 @@ public final class SnsPublisher {
             Publication publication, SnsTopicEntry topic, List<DeliveryPlan> plans, CopyWriter.Written written) {
         SnsActivity.Tally tally = activity.tally(publication.streamId(), topic);
         for (int i = 0; i < plans.size(); i++) {
-            if (written.repeats(i) > 0
-                    && written.repeats(i) == plans.get(i).targets().size()) {
+            if (written.repeats(i) > 0 && storedNothing(written, plans, i)) {
                 tally.repeated();
             } else {
                 tally.published(plans.get(i));

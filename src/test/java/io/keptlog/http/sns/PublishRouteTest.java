@@ -33,12 +33,27 @@ class PublishRouteTest extends SnsFixture {
 
     @Test
     void aRetryWithTheSameKeyStoresNoSecondCopy() {
-        String id = withKey("first").text("/message_id");
+        String id = withKey("first").has("/duplicate", false).text("/message_id");
 
-        withKey("first").has("/message_id", id);
+        withKey("first").has("/message_id", id).has("/duplicate", true);
         assertThat(withKey("second").text("/message_id")).isNotEqualTo(id);
         root.get(stream + "/topics/a").has("/messages_count", 2);
         assertThat(root.get(stream + "/topics/a/events").text()).contains(id, "arn:aws:sns:us-east-1:");
+    }
+
+    @Test
+    void aFifoTopicSaysThatItHasDroppedADuplicateWithOrWithoutSubscriptions() {
+        sns.create("t.fifo").expect(200);
+        String fifo = stream + "/sns-topics/t.fifo/publish";
+        String body = "{'message': '%s', 'group_id': 'g', 'deduplication_id': '%s'}";
+        root.post(fifo, body, "to nobody", "1").has("/duplicate", false);
+        root.post(fifo, body, "to nobody", "1").has("/duplicate", true);
+
+        sns.subscribe("t.fifo", "a").expect(200);
+        String id = root.post(fifo, body, "first", "2").has("/duplicate", false).text("/message_id");
+        root.post(fifo, body, "second", "2").has("/duplicate", true).has("/message_id", id);
+
+        root.get(stream + "/topics/a").has("/messages_count", 1);
     }
 
     @Test

@@ -82,7 +82,7 @@ class ConsoleEventsIT extends ConsoleFixture {
         for (String wrong : List.of("friday", "2026-02-31 10:00")) {
             browser.type("deliver_after", wrong);
             browser.button("Send");
-            browser.awaitText("[role=alert]", wrong.equals("friday") ? "Field: Deliver later" : "not a date");
+            browser.awaitText("[role=alert]", wrong.equals("friday") ? "“Deliver later”" : "not a date");
         }
         Instant before = Instant.now();
         int sent = 0;
