@@ -2897,6 +2897,15 @@ paths:
         required: true
         schema:
           type: string
+      - description: "With *, the request only creates, and gets 412 if the name is\
+          \ taken."
+        in: header
+        name: If-None-Match
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
       requestBody:
         content:
           application/json:
@@ -2925,6 +2934,8 @@ paths:
           $ref: "#/components/responses/Refused406"
         "408":
           $ref: "#/components/responses/Refused408"
+        "412":
+          $ref: "#/components/responses/Refused412"
         "413":
           $ref: "#/components/responses/Refused413"
         "415":
@@ -7821,6 +7832,8 @@ paths:
                 $ref: "#/components/schemas/ScheduleInfo"
           description: OK
           headers:
+            ETag:
+              $ref: "#/components/headers/ETag"
             Keptlog-Warning:
               $ref: "#/components/headers/Keptlog-Warning"
         "400":
@@ -7864,6 +7877,24 @@ paths:
         required: true
         schema:
           type: string
+      - description: "The ETag that you have read. If it is out of date, the request\
+          \ gets 412."
+        in: header
+        name: If-Match
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
+      - description: "With *, the request only creates, and gets 412 if the name is\
+          \ taken."
+        in: header
+        name: If-None-Match
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
       requestBody:
         content:
           application/json:
@@ -7892,6 +7923,8 @@ paths:
           $ref: "#/components/responses/Refused406"
         "408":
           $ref: "#/components/responses/Refused408"
+        "412":
+          $ref: "#/components/responses/Refused412"
         "413":
           $ref: "#/components/responses/Refused413"
         "415":
@@ -8280,6 +8313,36 @@ paths:
       summary: Log out
       tags:
       - Login
+  /users/me/streams:
+    get:
+      description: "Needs no permission. Lists the streams and topics that your permissions\
+        \ name, and the streams in which you may see a group. They are sorted by id."
+      operationId: listOwnStreams
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  $ref: "#/components/schemas/OwnStream"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: List the names of your streams and topics
+      tags:
+      - Users
   /users/refresh-token:
     post:
       description: "Revokes the old token; when several requests send the same token,\
@@ -8343,6 +8406,8 @@ paths:
                 $ref: "#/components/schemas/UserDetails"
           description: OK
           headers:
+            ETag:
+              $ref: "#/components/headers/ETag"
             Keptlog-Warning:
               $ref: "#/components/headers/Keptlog-Warning"
         "400":
@@ -8373,6 +8438,15 @@ paths:
         required: true
         schema:
           type: string
+      - description: "The ETag that you have read. If it is out of date, the request\
+          \ gets 412."
+        in: header
+        name: If-Match
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
       requestBody:
         content:
           application/json:
@@ -8395,6 +8469,8 @@ paths:
           $ref: "#/components/responses/Refused404"
         "408":
           $ref: "#/components/responses/Refused408"
+        "412":
+          $ref: "#/components/responses/Refused412"
         "413":
           $ref: "#/components/responses/Refused413"
         "415":
@@ -8605,6 +8681,15 @@ paths:
         required: true
         schema:
           type: string
+      - description: "The ETag that you have read. If it is out of date, the request\
+          \ gets 412."
+        in: header
+        name: If-Match
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
       requestBody:
         content:
           application/json:
@@ -8627,6 +8712,8 @@ paths:
           $ref: "#/components/responses/Refused404"
         "408":
           $ref: "#/components/responses/Refused408"
+        "412":
+          $ref: "#/components/responses/Refused412"
         "413":
           $ref: "#/components/responses/Refused413"
         "415":
@@ -8689,6 +8776,54 @@ paths:
       summary: Change a password
       tags:
       - Users
+  /users/{user_id}/password/reset:
+    post:
+      description: "Needs manage_users and every permission that the user has, but\
+        \ not the current password. You cannot reset your own. Ends all sessions of\
+        \ the user. Personal access tokens and access keys stay valid."
+      operationId: resetPassword
+      parameters:
+      - example: orders-writer
+        in: path
+        name: user_id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/ResetPasswordRequest"
+        required: true
+      responses:
+        "204":
+          description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Reset another user's password
+      tags:
+      - Users
   /users/{user_id}/permissions:
     put:
       description: "Needs manage_users and every permission that the user has or gets.\
@@ -8703,6 +8838,15 @@ paths:
         required: true
         schema:
           type: string
+      - description: "The ETag that you have read. If it is out of date, the request\
+          \ gets 412."
+        in: header
+        name: If-Match
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
       requestBody:
         content:
           application/json:
@@ -8725,6 +8869,8 @@ paths:
           $ref: "#/components/responses/Refused404"
         "408":
           $ref: "#/components/responses/Refused408"
+        "412":
+          $ref: "#/components/responses/Refused412"
         "413":
           $ref: "#/components/responses/Refused413"
         "415":
@@ -8886,6 +9032,12 @@ components:
         type: string
     Content-Disposition:
       description: The file name of a download.
+      schema:
+        type: string
+    ETag:
+      description: "Identifies the present settings of a user or a schedule. Send\
+        \ it as `If-Match` with a PUT, which then gets 412 if somebody has changed\
+        \ them since."
       schema:
         type: string
     Iggy-Durability:
@@ -12485,6 +12637,29 @@ components:
       - integer
       description: "A string, true, false or a whole number."
       example: 7 days
+    OwnStream:
+      type: object
+      properties:
+        id:
+          type: integer
+          format: int32
+        name:
+          type: string
+          example: orders
+        topics:
+          type: array
+          description: Only the topics that your permissions name.
+          items:
+            $ref: "#/components/schemas/OwnTopic"
+    OwnTopic:
+      type: object
+      properties:
+        id:
+          type: integer
+          format: int32
+        name:
+          type: string
+          example: events
     OwnedPartitions:
       type: object
       properties:
@@ -13125,6 +13300,15 @@ components:
           example: first
       required:
       - to
+    ResetPasswordRequest:
+      type: object
+      properties:
+        new_password:
+          type: string
+          description: 3 to 100 bytes.
+          example: a long password
+      required:
+      - new_password
     Restore:
       type: object
       description: The state that a restore has brought back.

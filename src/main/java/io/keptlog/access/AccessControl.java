@@ -51,6 +51,11 @@ public class AccessControl {
         return Caller.current();
     }
 
+    /** The current caller's permissions. */
+    public Permissions permissions() {
+        return user(caller()).effectivePermissions();
+    }
+
     /**
      * Requires the permission to read statistics, clients, snapshots, Prometheus metrics, recovery reports and details
      * about the server.
@@ -115,6 +120,19 @@ public class AccessControl {
                 throw new KeptlogException(ErrorCode.UNAUTHORIZED, refusal);
             }
         };
+    }
+
+    /**
+     * Works like {@link #changing}, and refuses the caller's own user. Otherwise a stolen session or token would be
+     * enough to replace its user's password.
+     */
+    public Consumer<CatalogState> resettingPassword(int userId) {
+        if (userId == caller().userId()) {
+            throw new KeptlogException(
+                    ErrorCode.UNAUTHORIZED,
+                    "You cannot reset your own password. Change it with the current one, or ask another administrator.");
+        }
+        return changing(userId);
     }
 
     private static @Nullable String refusalToChange(UserEntry manager, UserEntry user) {

@@ -154,7 +154,7 @@ public enum ErrorCode {
     NOT_ACCEPTABLE(406),
     /** The request stopped arriving, or arrived too slowly. */
     REQUEST_TIMEOUT(408),
-    /** The request needs a cluster, or the quorums on Pulsar's admin path do not fit together. */
+    /** The condition in {@code If-Match} or {@code If-None-Match} does not hold, the request needs a cluster, or the quorums on Pulsar's admin path do not fit together. */
     PRECONDITION_FAILED(412),
     /** The body, or one line or element of it, is larger than the limit that {@code reason} names. */
     PAYLOAD_TOO_LARGE(413),

@@ -78,6 +78,7 @@ class OpenApiConfiguration {
             "getClusterMetadata",
             "getMetrics",
             "listOptions",
+            "listOwnStreams",
             "exportDefinitions",
             "listAllConsumerGroups",
             "makeCalls",
@@ -296,7 +297,8 @@ class OpenApiConfiguration {
                 || path.equals("/cluster/partitions")
                 || path.equals("/cluster/status")
                 || path.equals("/cluster/zookeeper")
-                || path.contains("/replication")) {
+                || path.contains("/replication")
+                || isConditional(operation)) {
             statuses.add(412);
         }
         if (operation.getResponses().values().stream().anyMatch(reply -> reply.getContent() != null)) {
@@ -312,5 +314,10 @@ class OpenApiConfiguration {
             statuses.addAll(List.of(500, 504));
         }
         return statuses;
+    }
+
+    private static boolean isConditional(Operation operation) {
+        return operation.getParameters() != null
+                && operation.getParameters().stream().anyMatch(parameter -> parameter.getName().startsWith("If-"));
     }
 }

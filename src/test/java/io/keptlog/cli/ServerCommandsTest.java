@@ -343,6 +343,19 @@ class ServerCommandsTest {
     }
 
     @Test
+    void aPasswordIsResetFromAFileAndIsNotPrinted() throws IOException {
+        reply("/users/ada$", 200, "{'id': 1, 'username': 'ada'}");
+        reply("/users/ada/password/reset$", 200, "{}");
+        assertThat(run("user reset-password ada").err()).contains("Use --new-password-file");
+        assertThat(run("user reset-password bob --new-password-file " + file("a new word")).exitCode()).isNotZero();
+        assertThat(sent).isEmpty();
+
+        Run reset = run("user reset-password ada --new-password-file " + file("a new word\n"));
+        assertThat(reset.out()).contains("Reset the password of user ada.").doesNotContain("a new word");
+        assertThat(sent).containsExactly(json("{'new_password': 'a new word'}"));
+    }
+
+    @Test
     void explainSaysThatNothingIsAtRiskOnlyWhenItKnows() throws IOException {
         String explained = "{'failures': [{'failure': 'power_loss', 'verdict': 'may_be_lost', 'at_risk':"
                 + " {'messages': %d, 'bytes': 0}}], 'partitions': [{'state': '%s'}]}";

@@ -176,6 +176,34 @@ class StaleBrokerTest {
     }
 
     @Test
+    void aResetOfAPasswordEndsTheSessionsOnEveryBroker() {
+        String user = healthy.newUser(MAY_USE_TOPICS);
+        Client bySession = stale.login(user, "a word");
+        bySession.get("/streams/" + stream + "/queues").expect(200);
+
+        paused.cutOff();
+        healthy.post("/users/" + user + "/password/reset", "{'new_password': 'another'}").expect(204);
+
+        isAnswered(paused.askAndReconnect(() -> bySession.get("/streams/" + stream + "/queues")), 401);
+        reconnect();
+        bySession.get("/users/me").expect(401);
+        stale.as(user, "a word").get("/users/me").expect(401);
+        stale.as(user, "another").get("/users/me").expect(200);
+    }
+
+    @Test
+    void aStaleWriteOfPermissionsIsRefusedByAnotherBroker() {
+        String user = "/users/" + healthy.newUser(MAY_USE_TOPICS);
+        String tag = healthy.get(user).header("ETag");
+        assertThat(stale.get(user).header("ETag")).isEqualTo(tag);
+
+        healthy.put(user + "/permissions", "{'permissions': null}").expect(204);
+
+        String body = Client.json("{'permissions': " + MAY_USE_TOPICS + "}");
+        stale.send("PUT", user + "/permissions", body, "Content-Type", Client.JSON, "If-Match", tag).expect(412);
+    }
+
+    @Test
     void aWaitingReaderWhoseTokenIsRevokedGetsNoLaterMessage() {
         String topic = topicOwnedBy(healthy);
         String user = healthy.newUser(MAY_USE_TOPICS);

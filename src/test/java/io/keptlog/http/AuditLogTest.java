@@ -84,6 +84,19 @@ class AuditLogTest {
     }
 
     @Test
+    void aResetOfAPasswordIsLoggedWithBothUsersAndWithoutThePassword() {
+        String user = root.newUser("null");
+        seen.list.clear();
+        root.post("/users/" + user + "/password/reset", "{'new_password': 'reset-secret'}").expect(204);
+        root.post("/users/me/password/reset", "{'new_password': 'reset-secret'}").expect(403);
+        assertThat(lines("event", "path", "result", "user"))
+                .containsExactly(
+                        "resetPassword /users/" + user + "/password/reset done " + Client.USERNAME,
+                        "resetPassword /users/me/password/reset refused " + Client.USERNAME);
+        assertThat(lines().toString()).doesNotContain("reset-secret");
+    }
+
+    @Test
     void noLineContainsASecretAndNoTextOfAClientBeginsALine() {
         root.post("/users", "{'username': 'audit-secrets', 'password': 'first-secret'}")
                 .expect(200);

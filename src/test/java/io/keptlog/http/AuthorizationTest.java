@@ -90,6 +90,7 @@ class AuthorizationTest {
                 "GET /users/0",
                 "PUT /users/0 {}",
                 "DELETE /users/0",
+                "POST /users/0/password/reset {'new_password': 'other'}",
                 "PUT /users/0/permissions {'permissions': null}",
                 "PUT /users/0/password {'current_password': '" + Client.PASSWORD + "', 'new_password': 'other'}"));
         return all;
@@ -124,7 +125,7 @@ class AuthorizationTest {
     @ValueSource(
             strings = {
                 "/metrics", "/cluster/metadata", "/options/topic", "/options/stream",
-                "/options/user", "/users/me", "/personal-access-tokens", "/ping"
+                "/options/user", "/users/me", "/users/me/streams", "/personal-access-tokens", "/ping"
             })
     void everyUserCanRead(String path) {
         userWith("null").get(path).expect(200);

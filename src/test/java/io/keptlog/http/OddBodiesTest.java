@@ -48,6 +48,7 @@ class OddBodiesTest {
                 "PUT /users/USER {'username': 'USER', 'status': 'active', 'options': {'a': 'b'}}",
                 "PUT /users/USER/permissions {" + PERMISSIONS + "}",
                 "PUT /users/USER/password {'current_password': 'x', 'new_password': 'y'}",
+                "POST /users/USER/password/reset {'new_password': 'y'}",
                 "POST /streams {'name': '', 'options': {'a': 'b'}}",
                 "PUT /streams/absent {'name': 'x', 'options': {'a': 'b'}}",
                 "POST STREAM/topics {'name': '', 'partitions_count': 1, " + TOPIC

@@ -42,7 +42,7 @@ import tools.jackson.databind.node.ObjectNode;
         name = "user",
         description = "Creates, lists, shows and deletes users.",
         footer = ServerCommand.EXIT_CODES,
-        synopsisSubcommandLabel = "(create | list | show | permissions | identities | delete)")
+        synopsisSubcommandLabel = "(create | list | show | permissions | identities | reset-password | delete)")
 public final class UserCommand {
     private static final Table USERS = new Table("ID", "NAME", "STATUS");
     private static final String USER = "Name or ID of the user.";
@@ -277,6 +277,35 @@ public final class UserCommand {
             NumericNames.requireUnambiguous(client, "/users", "username", user);
             client.json("PUT", ServerClient.path("users", user, "identities"), Map.of("identities", list));
             output.printDone("updated", user, "Changed the identities of user " + user + ".");
+        }
+    }
+
+    @Command(
+            name = "reset-password",
+            description = "Sets a new password for another user, and ends that user's sessions. Its tokens and access keys stay valid.")
+    void resetPassword(
+            @Mixin ServerOptions server,
+            @Mixin OutputOption output,
+            @Parameters(paramLabel = "USER", description = USER) String user,
+            @Option(
+                            names = "--new-password-file",
+                            paramLabel = "FILE",
+                            description = "File with the new password in its first line. Default: a prompt.")
+                    @Nullable
+                    Path file)
+            throws IOException, InterruptedException {
+        String fromFile = file == null ? null : SecretLine.of(file).value();
+        try (ServerClient client = server.connect()) {
+            NumericNames.requireUnambiguous(client, "/users", "username", user);
+            // Ask the server first, so that nobody types a password twice for a user who does not exist.
+            JsonNode found = client.get(ServerClient.path("users", user));
+            String name = found.path("username").asString();
+            String password = fromFile != null
+                    ? fromFile
+                    : PasswordPrompt.askNew(name)
+                            .orElseThrow(() -> new Misuse("No new password. Use --new-password-file."));
+            client.json("POST", ServerClient.path("users", user, "password", "reset"), Map.of("new_password", password));
+            output.printDone("updated", user, "Reset the password of user " + name + ".");
         }
     }
 

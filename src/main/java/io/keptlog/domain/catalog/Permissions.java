@@ -316,6 +316,21 @@ public record Permissions(GlobalPermissions global, @Nullable Map<Integer, Strea
         return !on(streamId).equals(StreamPermissions.NONE) || stream(streamId).withoutEmptyGrants().topics != null;
     }
 
+    /** Whether they grant something on this very topic, and not only on its stream or on the server. */
+    public boolean namesTopic(int streamId, int topicId) {
+        return !orEmpty(stream(streamId).topics).getOrDefault(topicId, TopicPermissions.NONE).equals(TopicPermissions.NONE);
+    }
+
+    /**
+     * Whether their holder may learn the stream's name without reading the stream. That needs a permission on this very
+     * stream or on one of its topics, or a visible group, because the list of all groups names their streams.
+     */
+    public boolean revealsNameOf(StreamEntry entry) {
+        return !stream(entry.id()).withoutEmptyGrants().equals(StreamPermissions.NONE)
+                || entry.topics().values().stream()
+                        .anyMatch(topic -> !topic.groups().isEmpty() && on(entry.id(), topic.id()).mayReadGroups());
+    }
+
     private StreamPermissions stream(int streamId) {
         return streams == null ? StreamPermissions.NONE : streams.getOrDefault(streamId, StreamPermissions.NONE);
     }

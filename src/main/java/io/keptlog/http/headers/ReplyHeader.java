@@ -45,6 +45,12 @@ public enum ReplyHeader {
             "listSignInIssuers 200",
             "`true` if `keptlog dev` has started this server, which then needs no login."),
     VIEW("Iggy-View", Type.INT64, Replies.NONE, "Always 0, for Iggy's clients. Requests with a login get it."),
+    ETAG(
+            "ETag",
+            Type.TEXT,
+            "(getUser|getSchedule) 200",
+            "Identifies the present settings of a user or a schedule. Send it as `If-Match` with a PUT, which then gets 412 if"
+                    + " somebody has changed them since."),
     CONTENT_DISPOSITION(
             "Content-Disposition",
             Type.TEXT,

@@ -8,11 +8,13 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.Declarer;
 import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.ScheduleEntry.Settings;
+import io.keptlog.http.Preconditions;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.edge.ApiPaths;
 import io.keptlog.http.extras.StrictBody;
+import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.http.headers.Warning;
 import io.keptlog.service.schedules.ScheduleRules;
 import io.keptlog.service.schedules.ScheduleService;
@@ -31,12 +33,14 @@ import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.springframework.http.HttpHeaders;
 import org.springframework.http.HttpStatus;
 import org.springframework.web.bind.annotation.DeleteMapping;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.PutMapping;
+import org.springframework.web.bind.annotation.RequestHeader;
 import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.bind.annotation.RequestParam;
 import org.springframework.web.bind.annotation.ResponseStatus;
@@ -109,9 +113,11 @@ class ScheduleController {
 
     @Operation(summary = "Get a schedule", description = "Needs read_topic, poll_messages or manage_jobs.")
     @GetMapping("/{name}")
-    ScheduleInfo getSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name) {
+    ScheduleInfo getSchedule(HttpServletRequest http, HttpServletResponse response, @Parameter(example = "daily") @PathVariable("name") String name) {
         Topic at = resources.unambiguousTopic(http, AccessControl::readJobs);
-        return ScheduleInfo.of(schedules.get(at.stream(), at.topic(), name));
+        ScheduleService.View view = schedules.get(at.stream(), at.topic(), name);
+        ReplyHeader.ETAG.set(response, Preconditions.entityTag(view.entry().settings()));
+        return ScheduleInfo.of(view);
     }
 
     @Operation(
@@ -130,7 +136,9 @@ class ScheduleController {
     ScheduleInfo setSchedule(
             HttpServletRequest http,
             HttpServletResponse response,
-            @Parameter(example = "daily") @PathVariable("name") String name)
+            @Parameter(example = "daily") @PathVariable("name") String name,
+            @Parameter(description = Preconditions.IF_MATCH) @RequestHeader(name = HttpHeaders.IF_MATCH, required = false) @Nullable String ifMatch,
+            @Parameter(description = Preconditions.IF_NONE_MATCH) @RequestHeader(name = HttpHeaders.IF_NONE_MATCH, required = false) @Nullable String ifNoneMatch)
             throws IOException {
         Topic at = resources.unambiguousTopic(http, ScheduleController::manageAndSend);
         SetSchedule request = StrictBody.read(http, json, SetSchedule.class, MEMBERS, List::of);
@@ -140,7 +148,8 @@ class ScheduleController {
                 name,
                 request.written(),
                 declarer(request.declaredBy(), DECLARED_BY, Declarer.CODE, Declarer.RUNTIME),
-                access.caller().userId());
+                access.caller().userId(),
+                old -> new Preconditions(ifMatch, ifNoneMatch).require("schedule", old));
         Warning.addEach(response, saved.warnings());
         return ScheduleInfo.of(saved.view());
     }

@@ -7,6 +7,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.SnsTopicEntry;
 import io.keptlog.domain.catalog.SnsTopicEntry.Subscription;
 import io.keptlog.domain.claims.QueueEntry;
+import io.keptlog.http.Preconditions;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.WireValues.OptionText;
 import io.keptlog.http.extras.ChecksExtras;
@@ -29,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.springframework.http.HttpHeaders;
 import org.springframework.http.HttpStatus;
 import org.springframework.web.bind.annotation.DeleteMapping;
 import org.springframework.web.bind.annotation.GetMapping;
@@ -36,6 +38,7 @@ import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.PutMapping;
 import org.springframework.web.bind.annotation.RequestBody;
+import org.springframework.web.bind.annotation.RequestHeader;
 import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.bind.annotation.RequestParam;
 import org.springframework.web.bind.annotation.ResponseStatus;
@@ -133,12 +136,15 @@ public class SnsTopicController {
             @PathVariable(STREAM) String stream,
             @Parameter(example = "news") @PathVariable("name") String name,
             @Parameter(example = "mails") @PathVariable("queue") String queue,
+            @Parameter(description = Preconditions.IF_NONE_MATCH) @RequestHeader(name = HttpHeaders.IF_NONE_MATCH, required = false) @Nullable String ifNoneMatch,
             @Valid @RequestBody SubscribeQueue request,
             HttpServletRequest http) {
         int streamId = managed(stream);
         refuseExtras(http, List.of("attributes"));
         Map<String, String> attributes = OptionText.texts(request.attributes());
         Subscription present = topics.get(streamId, name).subscriptions().get(queue);
+        // If the queue is subscribed after this check, subscribe() refuses to change that subscription.
+        new Preconditions(null, ifNoneMatch).require("subscription", present);
         if (present != null) {
             topics.setSubscriptionAttributes(streamId, name, present.id(), attributes);
         } else if (queues.find(streamId, queue) != null) {

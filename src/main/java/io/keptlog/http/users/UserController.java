@@ -10,19 +10,23 @@ import io.keptlog.access.Caller;
 import io.keptlog.access.PasswordCheck;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.Identity;
 import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.http.Preconditions;
 import io.keptlog.http.WireValues.OptionText;
 import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.http.extras.FlatUpdate;
 import io.keptlog.http.extras.RouteExtras;
 import io.keptlog.http.extras.SentByIggy;
+import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.http.headers.Warning;
 import io.keptlog.service.ChangeWarnings;
 import io.keptlog.service.identity.IdentityService;
 import io.keptlog.service.users.UserService;
 import io.swagger.v3.oas.annotations.Operation;
+import io.swagger.v3.oas.annotations.Parameter;
 import io.swagger.v3.oas.annotations.media.Content;
 import io.swagger.v3.oas.annotations.media.Schema;
 import io.swagger.v3.oas.annotations.responses.ApiResponse;
@@ -34,7 +38,9 @@ import jakarta.validation.constraints.NotNull;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.springframework.http.HttpHeaders;
 import org.springframework.http.HttpStatus;
 import org.springframework.web.bind.annotation.DeleteMapping;
 import org.springframework.web.bind.annotation.GetMapping;
@@ -42,6 +48,7 @@ import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.PutMapping;
 import org.springframework.web.bind.annotation.RequestBody;
+import org.springframework.web.bind.annotation.RequestHeader;
 import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.bind.annotation.ResponseStatus;
 import org.springframework.web.bind.annotation.RestController;
@@ -116,7 +123,7 @@ public class UserController {
             description = "Needs read_users, except for your own user.")
     @CatalogUse.Declared(value = CatalogUse.IN_OUTAGE, onlyFor = "/users/me")
     @GetMapping("/{user_id}")
-    UserDetails getUser(@PathVariable(FIELD) String text) {
+    UserDetails getUser(@PathVariable(FIELD) String text, HttpServletResponse response) {
         UserEntry user = lookup.find(text);
         if (user == null || user.id() != access.caller().userId()) {
             access.readUsers();
@@ -124,7 +131,9 @@ public class UserController {
         if (user == null) {
             throw UserLookup.absent(ErrorCode.NOT_FOUND, text);
         }
-        return UserDetails.of(user);
+        UserDetails details = UserDetails.of(user);
+        ReplyHeader.ETAG.set(response, Preconditions.entityTag(details));
+        return details;
     }
 
     @Operation(
@@ -135,6 +144,7 @@ public class UserController {
     @ResponseStatus(HttpStatus.NO_CONTENT)
     void updateUser(
             @PathVariable(FIELD) String text,
+            @Parameter(description = Preconditions.IF_MATCH) @RequestHeader(name = HttpHeaders.IF_MATCH, required = false) @Nullable String ifMatch,
             @Valid @RequestBody UpdateUserRequest request,
             HttpServletResponse response) {
         access.manageUsers();
@@ -142,7 +152,7 @@ public class UserController {
         requireNoOptions(request.options());
         int id = require(text).id();
         Boolean active = request.status() == null ? null : request.status().isActive();
-        Warning.addEach(response, users.provided(access.changing(id)).update(id, request.username(), active));
+        Warning.addEach(response, users.provided(access.changing(id).andThen(unchanged(id, ifMatch))).update(id, request.username(), active));
         Warning.addEach(response, ChangeWarnings.ofName(request.username()));
     }
 
@@ -199,6 +209,19 @@ public class UserController {
     }
 
     @Operation(
+            summary = "Reset another user's password",
+            description = "Needs manage_users and every permission that the user has, but not the current password."
+                    + " You cannot reset your own. Ends all sessions of the user. Personal access tokens and access"
+                    + " keys stay valid.")
+    @PostMapping("/{user_id}/password/reset")
+    @ResponseStatus(HttpStatus.NO_CONTENT)
+    void resetPassword(@PathVariable(FIELD) String text, @Valid @RequestBody ResetPasswordRequest request) {
+        access.manageUsers();
+        int id = require(text).id();
+        users.provided(access.resettingPassword(id)).resetPassword(id, request.newPassword());
+    }
+
+    @Operation(
             summary = "Replace a user's permissions",
             description = "Needs manage_users and every permission that the user has or gets. Root's permissions"
                     + " cannot be changed. A body that names all ten global permissions of Iggy, and manage_jobs nowhere, is"
@@ -207,6 +230,7 @@ public class UserController {
     @ResponseStatus(HttpStatus.NO_CONTENT)
     void changePermissions(
             @PathVariable(FIELD) String text,
+            @Parameter(description = Preconditions.IF_MATCH) @RequestHeader(name = HttpHeaders.IF_MATCH, required = false) @Nullable String ifMatch,
             @Valid @RequestBody ChangePermissionsRequest request,
             HttpServletRequest http,
             HttpServletResponse response) {
@@ -221,7 +245,7 @@ public class UserController {
         }
         int id = require(text).id();
         Permissions permissions = request.permissions();
-        UserService allowed = users.provided(access.changing(id).andThen(access.granting(permissions)));
+        UserService allowed = users.provided(access.changing(id).andThen(access.granting(permissions)).andThen(unchanged(id, ifMatch)));
         Warning.addEach(
                 response,
                 permissions != null && isFromIggy(body.path("permissions"))
@@ -242,12 +266,20 @@ public class UserController {
                             + " temporary keys and read links of a removed identity stop working at once. Root has no identities.")
     @PutMapping("/{user_id}/identities")
     @ResponseStatus(HttpStatus.NO_CONTENT)
-    void changeIdentities(@PathVariable(FIELD) String text, @Valid @RequestBody ChangeIdentitiesRequest request) {
+    void changeIdentities(@PathVariable(FIELD) String text, @Parameter(description = Preconditions.IF_MATCH) @RequestHeader(name = HttpHeaders.IF_MATCH, required = false) @Nullable String ifMatch, @Valid @RequestBody ChangeIdentitiesRequest request) {
         access.manageUsers();
         UserEntry user = require(text);
-        UserService allowed = users.provided(access.changing(user.id()));
+        UserService allowed = users.provided(access.changing(user.id()).andThen(unchanged(user.id(), ifMatch)));
         List<Identity> wanted = identities.checked(user, IdentityBody.parse(request.identities()));
         allowed.changeIdentities(user.id(), wanted);
+    }
+
+    /** Returns the check of {@code If-Match}, for {@link UserService#provided}. */
+    private static Consumer<CatalogState> unchanged(int userId, @Nullable String ifMatch) {
+        return state -> {
+            UserEntry user = state.users().get(userId);
+            new Preconditions(ifMatch, null).require("user", user == null ? null : UserDetails.of(user));
+        };
     }
 
     private UserEntry require(String text) {
@@ -326,6 +358,14 @@ public class UserController {
         @Override
         public String toString() {
             return "ChangePasswordRequest[]";
+        }
+    }
+
+    public record ResetPasswordRequest(
+            @NotNull @Schema(description = "3 to 100 bytes.", example = "a long password") String newPassword) {
+        @Override
+        public String toString() {
+            return "ResetPasswordRequest[]";
         }
     }
 

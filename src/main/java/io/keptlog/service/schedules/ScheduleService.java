@@ -32,6 +32,7 @@ import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -151,6 +152,8 @@ public final class ScheduleService {
     /**
      * Creates or replaces a schedule, as {@link ScheduleRules#set} describes. The caller has checked that this user may
      * send to the topic.
+     *
+     * @param check throws to refuse the change. It gets the very settings that are replaced, or null for a new schedule
      */
     public Saved set(
             Identifier stream,
@@ -158,10 +161,15 @@ public final class ScheduleService {
             String name,
             ScheduleRules.Written written,
             Declarer declarer,
-            int userId) {
+            int userId,
+            Consumer<@Nullable Settings> check) {
         TopicEntry before = CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC);
         View view =
-                save(stream, topic, name, (state, parent) -> rules.set(state, parent, name, written, declarer, userId));
+                save(stream, topic, name, (state, parent) -> {
+            ScheduleEntry old = parent.schedules().get(name);
+            check.accept(old == null ? null : old.settings());
+            return rules.set(state, parent, name, written, declarer, userId);
+        });
         return new Saved(view, ScheduleWarnings.of(before, view.entry().settings()));
     }
 

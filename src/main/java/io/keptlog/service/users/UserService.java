@@ -250,23 +250,25 @@ public final class UserService {
             throw wrongPassword();
         }
         requirePassword(newPassword, "new_password");
-        return putPassword(userId, user.passwordHash(), newPassword, keptSession);
-    }
-
-    /** Sets a password without the current one, for the command that works on the data directory of a stopped server. */
-    public UserEntry resetPassword(int userId, String newPassword) {
-        requirePassword(newPassword, "new_password");
-        return putPassword(userId, require(catalog.state(), userId).passwordHash(), newPassword, null);
-    }
-
-    private UserEntry putPassword(int userId, String formerHash, String newPassword, @Nullable String keptSession) {
         String hash = hashing.hash(newPassword);
         change(state -> {
-            if (!require(state, userId).passwordHash().equals(formerHash)) {
+            if (!require(state, userId).passwordHash().equals(user.passwordHash())) {
                 throw wrongPassword();
             }
             return new CatalogChange.PasswordChanged(userId, hash, keptSession);
         });
+        return require(catalog.state(), userId);
+    }
+
+    /**
+     * Sets a password without the current one, and ends all sessions of the user.
+     *
+     * @return the user after the change
+     */
+    public UserEntry resetPassword(int userId, String newPassword) {
+        requirePassword(newPassword, "new_password");
+        String hash = hashing.hash(newPassword);
+        change(state -> new CatalogChange.PasswordChanged(require(state, userId).id(), hash, null));
         return require(catalog.state(), userId);
     }
 

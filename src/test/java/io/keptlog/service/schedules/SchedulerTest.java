@@ -92,12 +92,12 @@ class SchedulerTest {
                         new ScheduleRules.Written(
                                 null, every, null, null, "x", key, Map.of(), null, paused, null, false),
                         Declarer.NONE,
-                        UserEntry.ROOT_ID);
+                        UserEntry.ROOT_ID, old -> {});
     }
 
     private void setCron(String cron, String zone) {
         var written = new ScheduleRules.Written(cron, null, zone, null, "x", null, Map.of(), null, false, null, false);
-        service().set(id(0), id(0), "tick", written, Declarer.NONE, UserEntry.ROOT_ID);
+        service().set(id(0), id(0), "tick", written, Declarer.NONE, UserEntry.ROOT_ID, old -> {});
     }
 
     private void runAfter(String time) {
@@ -370,7 +370,7 @@ class SchedulerTest {
         var leapDay = new ScheduleRules.Written(
                 "0 0 29 2 *", null, null, null, "x", null, Map.of(), null, false, null, false);
         for (int i = 0; i < schedules; i++) {
-            service().set(id(0), id(0), "leap" + i, leapDay, Declarer.NONE, UserEntry.ROOT_ID);
+            service().set(id(0), id(0), "leap" + i, leapDay, Declarer.NONE, UserEntry.ROOT_ID, old -> {});
         }
         var seen = new AtomicInteger();
         var otherHasRun = new AtomicBoolean();
