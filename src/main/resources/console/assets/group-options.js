@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // A group's options, and the dialog that changes them.
-import {call, warningsOf} from './api.js';
+import {get, path} from './api.js';
 import {h} from './dom.js';
-import {button, card, dialog, facts, field, form, input, notice, select} from './ui.js';
+import {saveChanges} from './edits.js';
+import {attempt, button, card, dialog, facts, field, form, input, notice, select} from './ui.js';
 
 const OPTIONS = {
   order: {label: 'Order', hint: 'It cannot be changed after the first claim.', choices: ['key', 'partition', 'none']},
@@ -73,14 +74,38 @@ export function optionsCard(group, queue, at, mayEdit, again) {
       h(
         'div',
         {class: 'actions'},
-        button('Edit', () => edit(options, at, again)),
+        button('Edit', () => attempt(() => edit(at, again))),
       ),
     facts(offered(options).map(shown)),
   );
 }
 
-/** Sends only what was changed, so that the other options keep their defaults and other people's changes. */
-function edit(options, at, again) {
+/**
+ * The server gets only the changed options, so that the others keep their defaults.
+ *
+ * @param {string} at the group's path
+ * @returns {import('./edits.js').Editable}
+ */
+function editable(at) {
+  const stream = at.slice(0, at.indexOf('/topics/'));
+  return {
+    at,
+    async fieldsOf({options}) {
+      const fields = Object.fromEntries(offered(options).map(([key]) => [key, options[key].value]));
+      const queue = options.queue?.value && (await get(stream + path`/queues/${options.queue.value}`));
+      return queue ? {...fields, dead_letter_queue: queue.dead_letter_queue ?? ''} : fields;
+    },
+    labelOf: (key) => OPTIONS[key].label,
+    bodyOf(changes) {
+      const options = Object.entries(changes).map(([key, text]) => [key, text.trim() || null]);
+      return options.length > 0 ? {options: Object.fromEntries(options)} : null;
+    },
+  };
+}
+
+async function edit(at, again) {
+  const group = editable(at);
+  const shown = await group.fieldsOf(await get(at));
   const control = ([key, {label, hint, choices}]) =>
     field(
       label,
@@ -88,23 +113,18 @@ function edit(options, at, again) {
         ? select(
             key,
             choices.map((choice) => [choice, choice]),
-            options[key].value,
+            shown[key],
           )
-        : input(key, {value: options[key].value}),
+        : input(key, {value: shown[key]}),
       hint,
     );
   dialog('Edit the options', (close) =>
     form(
-      [h('p', {class: 'hint'}, 'An empty field returns to its default.'), offered(options).map(control)],
+      [h('p', {class: 'hint'}, 'An empty field returns to its default.'), offered(shown).map(control)],
       'Save',
       async (values) => {
-        const changed = Object.entries(values).filter(([key, text]) => text !== options[key].value);
-        if (changed.length > 0) {
-          const {headers} = await call('PUT', at, {
-            body: {options: Object.fromEntries(changed.map(([key, text]) => [key, text.trim() || null]))},
-          });
+        if (await saveChanges(group, shown, values)) {
           notice('The options were changed.');
-          warningsOf(headers).forEach((text) => notice(text, 'bad'));
         }
         close();
         again();

@@ -5,6 +5,7 @@ import {path} from './api.js';
 import {toneOf} from './attention.js';
 import {h} from './dom.js';
 import {withVisibleSpaces} from './name-text.js';
+import {may} from './permissions.js';
 import {pill, table} from './ui.js';
 import {spaced} from './words.js';
 
@@ -82,16 +83,17 @@ export const placeOf = (group) =>
     ? group.stream_name
     : `${group.stream_name}/${group.topic_name}`;
 
+/** Links to a group's stream or topic. A user may see a queue without being allowed to open its stream. */
+function placeLink(group) {
+  const [place, stream] = [placeOf(group), `#/streams/${group.stream_id}`];
+  if (place !== group.stream_name) {
+    return h('a', {href: `${stream}/topics/${group.topic_id}`}, place);
+  }
+  return may('read_streams', group.stream_id) ? h('a', {href: stream}, place) : place;
+}
+
 /** A column for groups from the list of the whole server. */
-export const PLACE = [
-  'In',
-  (group) =>
-    h(
-      'a',
-      {href: `#/streams/${group.stream_id}${placeOf(group) === group.stream_name ? '' : `/topics/${group.topic_id}`}`},
-      placeOf(group),
-    ),
-];
+export const PLACE = ['In', placeLink];
 
 /** @param more columns that follow the name; each group needs a stream_id and a topic_id */
 export function groupColumns(...more) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The outside identities of a user.
-import {get, put} from './api.js';
 import {h} from './dom.js';
+import {changeLatest} from './edits.js';
 import {attempt, button, card, dialog, field, form, input, notice, table} from './ui.js';
 
 const claimLines = (identity) => Object.entries(identity.claims).map(([name, value]) => `${name}=${value}`);
@@ -40,7 +40,7 @@ export function typedIdentity({issuer, claims, anybody}) {
 export function identitiesCard(at, user, changeable, again) {
   // The page may be old, and must not bring back what somebody else has removed.
   const change = async (how) => {
-    await put(`${at}/identities`, {identities: how((await get(at)).identities ?? [])});
+    await changeLatest(at, (latest) => ({identities: how(latest.identities ?? [])}), `${at}/identities`);
     again();
   };
   const removeOne = (identity) =>

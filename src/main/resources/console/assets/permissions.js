@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Permissions: which ones the current user has, and the form that sets the global ones.
+// Permissions: which ones the current user has, and how they are described.
 import {get} from './api.js';
-import {h} from './dom.js';
 import {loadNames} from './names.js';
 
 export const ROOT_ID = 0;
@@ -65,31 +64,30 @@ export const EVERYWHERE = [
   ['manage_jobs', 'Manage jobs', 'see, retry, skip and cancel jobs, and pause queues; with Send messages, manage schedules'],
 ];
 
-/** Check boxes, one for each permission that the current user has and can therefore grant. */
-export function permissionBoxes(granted = {}) {
-  return h(
-    'fieldset',
-    {class: 'choice'},
-    h('legend', {}, 'Global permissions'),
-    EVERYWHERE.filter(([key]) => may(key)).map(([key, title, text]) => h('label', {class: 'check'}, h('input', {type: 'checkbox', name: `may.${key}`, checked: granted?.[key] === true}), h('span', {}, title, h('span', {class: 'hint'}, `: ${text}`)))),
-  );
-}
-
-/** The choice, for the API. Permissions for single streams stay as they are. */
-export function chosen(values, before = null) {
-  const global = Object.fromEntries(EVERYWHERE.map(([key]) => [key, values[`may.${key}`] !== undefined]));
-  return {global, streams: before?.streams ?? null};
-}
-
 const granted = (place, rights) => {
   const names = Object.keys(rights).filter((key) => rights[key] === true);
   return names.length === 0 ? '' : `${place}: ${names.join(', ').replaceAll('_', ' ')}`;
 };
 
-/** In words: the global permissions, and those for single streams and topics. */
-export async function inWords(permissions, signal) {
+/**
+ * Returns a function that describes the streams and topics which these permissions name.
+ *
+ * @param {?object} permissions
+ * @param {AbortSignal} signal
+ * @returns {Promise<(streamId: string, topicId?: string) => string>}
+ */
+export function namesIn(permissions, signal) {
   const streams = Object.entries(permissions?.streams ?? {});
-  const name = await loadNames(streams.flatMap(([id, {topics}]) => [{stream_id: id}, ...Object.keys(topics ?? {}).map((topic) => ({stream_id: id, topic_id: topic}))]), signal);
+  return loadNames(streams.flatMap(([id, {topics}]) => [{stream_id: id}, ...Object.keys(topics ?? {}).map((topic) => ({stream_id: id, topic_id: topic}))]), signal);
+}
+
+/**
+ * In words: the global permissions, and those for single streams and topics.
+ *
+ * @param name the result of namesIn
+ */
+export function inWords(permissions, name) {
+  const streams = Object.entries(permissions?.streams ?? {});
   const everywhere = EVERYWHERE.filter(([key]) => permissions?.global?.[key] === true).map(([, title]) => title.toLowerCase());
   const single = streams.flatMap(([id, stream]) => [
     granted(name(id), stream),

@@ -1,18 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 // The dialogs that create, edit and delete a schedule.
-import {call, path, remove, warningsOf} from './api.js';
+import {path, remove} from './api.js';
 import {h} from './dom.js';
+import {createOnly, saveChanges} from './edits.js';
 import {button, confirmByName, dialog, field, form, input, notice} from './ui.js';
 
 /** @typedef {import('./schedule-table.js').Schedule} Schedule */
 
+/** The settings that the form has. */
+const LABELS = {
+  cron: 'Cron',
+  zone: 'Time zone',
+  every: 'Every',
+  task: 'Task',
+  payload: 'Payload',
+  key: 'Key',
+  expires: 'Expires',
+  unique: 'Skip a job while an earlier one still waits',
+  headers: 'Headers',
+  content_type: 'Content type',
+};
+
 /**
  * @param {string} at
  * @param {?Schedule} old null for a new schedule
- * @param {string[]} taken the names that a new schedule would replace
  * @param {() => Promise<void>} refresh
  */
-export function editSchedule(at, old, taken, refresh) {
+export function editSchedule(at, old, refresh) {
   const title = old ? `Edit the schedule ${old.name}` : 'Create a schedule';
   const text = (name) => input(name, {value: old?.[name] ?? ''});
   const lines = (name, value, required) => h('textarea', {name, rows: 3, required, spellcheck: 'false'}, value);
@@ -27,61 +41,80 @@ export function editSchedule(at, old, taken, refresh) {
       [
         !old && field('Name', input('name', {required: true})),
         field(
-          'Cron',
+          LABELS.cron,
           text('cron'),
           'Minute, hour, day, month and day of the week, such as 0 6 * * MON-FRI, or a name such as @daily.',
         ),
         field(
-          'Time zone',
+          LABELS.zone,
           input('zone', {value: old?.zone === 'UTC' ? '' : (old?.zone ?? ''), placeholder: 'UTC'}),
           'For cron, such as Europe/Berlin.',
         ),
-        field('Every', text('every'), 'In place of cron, an interval such as 15m.'),
-        field('Task', text('task'), 'The task that each job calls, if your workers have named tasks.'),
-        field('Payload', payloadBox),
+        field(LABELS.every, text('every'), 'In place of cron, an interval such as 15m.'),
+        field(LABELS.task, text('task'), 'The task that each job calls, if your workers have named tasks.'),
+        field(LABELS.payload, payloadBox),
         field(
-          'Key',
+          LABELS.key,
           text('key'),
           'Keeps the runs from overlapping in a FIFO queue or a group that orders by key, and in a standard queue with max_in_flight_per_key=1.',
         ),
-        field('Expires', text('expires'), 'A job that has not begun after this time is skipped, such as 10m.'),
+        field(LABELS.expires, text('expires'), 'A job that has not begun after this time is skipped, such as 10m.'),
         h(
           'label',
           {class: 'check'},
           h('input', {type: 'checkbox', name: 'unique', checked: old?.unique === true}),
-          h('span', {}, 'Skip a job while an earlier one still waits'),
+          h('span', {}, LABELS.unique),
         ),
-        field('Headers', headersBox, 'One on each line, such as team=office.'),
+        field(LABELS.headers, headersBox, 'One on each line, such as team=office.'),
         field(
-          'Content type',
+          LABELS.content_type,
           text('content_type'),
           'By default application/json for valid JSON, and otherwise text/plain.',
         ),
       ],
       old ? 'Save' : 'Create',
       async (values) => {
-        if (taken.includes(values.name)) {
-          throw new Error('The topic already has a schedule with this name.');
-        }
         const own = at + path`/${old?.name ?? values.name}`;
-        const body = {
+        const edited = {
           ...Object.fromEntries(
             ['cron', 'zone', 'every', 'content_type', 'expires'].map((name) => [name, values[name].trim() || null]),
           ),
-          task: values.task.trim() || undefined,
+          task: values.task.trim() || null,
           unique: Boolean(values.unique),
           key: values.key || null,
           payload: old && payloadBox.value === shownPayload ? old.payload : payloadBox.value,
           headers: old && headersBox.value === shownHeaders ? old.headers : parseHeaders(headersBox.value),
         };
-        const reply = await call('PUT', own, {body});
-        warningsOf(reply.headers).forEach((warning) => notice(warning, 'bad'));
+        await (old
+          ? saveChanges(editable(own), settingsOf(old), edited)
+          : createOnly(own, edited, 'The topic already has a schedule with this name.'));
         close();
         await refresh();
       },
       {extra: [button('Cancel', close)], label: title},
     ),
   );
+}
+
+/**
+ * A save without changes is sent too, because it makes the schedule send with the current user's permissions.
+ *
+ * @param {string} at
+ * @returns {import('./edits.js').Editable}
+ */
+function editable(at) {
+  return {
+    at,
+    fieldsOf: settingsOf,
+    labelOf: (name) => LABELS[name],
+    bodyOf: (changes, latest) => ({...latest, ...changes}),
+  };
+}
+
+/** @param {Schedule} schedule */
+function settingsOf(schedule) {
+  const settings = Object.fromEntries(Object.keys(LABELS).map((name) => [name, schedule[name] ?? null]));
+  return {...settings, zone: schedule.zone === 'UTC' ? null : schedule.zone};
 }
 
 /** @param {string} text */

@@ -125,7 +125,7 @@ function actions({topic, name, paused}, refresh) {
       await post(`${own}/${paused ? 'resume' : 'pause'}`, {});
       await refresh();
     }),
-    action('Edit', (schedule) => editSchedule(`${topic}/schedules`, schedule, [], refresh)),
+    action('Edit', (schedule) => editSchedule(`${topic}/schedules`, schedule, refresh)),
     action('Delete', () => deleteSchedule(own, name, refresh), 'small danger-quiet'),
   );
 }

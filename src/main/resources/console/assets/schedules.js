@@ -18,12 +18,11 @@ const REFRESH_EVERY_MILLIS = 5_000;
 export function schedulesCard(topic, signal) {
   const at = `${topic}/schedules`;
   const list = h('div', {class: 'schedules'});
-  /** @type {import('./schedule-table.js').Schedule[]} */
-  let schedules = [];
 
   async function refresh() {
     try {
-      schedules = await get(at, {signal});
+      /** @type {import('./schedule-table.js').Schedule[]} */
+      const schedules = await get(at, {signal});
       update(
         list,
         schedules.length === 0
@@ -42,16 +41,6 @@ export function schedulesCard(topic, signal) {
 
   refresh();
   repeat(signal, REFRESH_EVERY_MILLIS, refresh);
-  const create = button(
-    'Create schedule',
-    () =>
-      editSchedule(
-        at,
-        null,
-        schedules.map((one) => one.name),
-        refresh,
-      ),
-    {picture: ICONS.plus},
-  );
+  const create = button('Create schedule', () => editSchedule(at, null, refresh), {picture: ICONS.plus});
   return card('Schedules', list, h('div', {class: 'actions'}, create));
 }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // SNS topics: which queues they feed, what each of these got, and the dialogs that change them.
 import * as format from './format.js';
-import {get, path, post, put, remove} from './api.js';
+import {get, path, post, remove} from './api.js';
 import {h} from './dom.js';
+import {createOnly} from './edits.js';
 import {may} from './permissions.js';
 import {publishDialog} from './sns-publish.js';
 import {button, card, confirmByName, dialog, errorBox, field, form, input, notice, pill, select, table} from './ui.js';
@@ -202,7 +203,8 @@ function subscribe(at, topic, queues, changed) {
     `Subscribe a queue to ${topic.name}`,
     fields,
     'Subscribe',
-    ({queue, ...attributes}) => put(at + path`/subscriptions/${queue}`, {attributes}),
+    ({queue, ...attributes}) =>
+      createOnly(at + path`/subscriptions/${queue}`, {attributes}, `The queue ${queue} is already subscribed.`),
     changed,
   );
 }

@@ -318,6 +318,7 @@ class OpenApiConfiguration {
 
     private static boolean isConditional(Operation operation) {
         return operation.getParameters() != null
-                && operation.getParameters().stream().anyMatch(parameter -> parameter.getName().startsWith("If-"));
+                && operation.getParameters().stream()
+                        .anyMatch(parameter -> parameter.getName().startsWith("If-"));
     }
 }

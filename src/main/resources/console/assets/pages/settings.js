@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // A topic's options, and what changes or deletes it.
 import * as format from '../format.js';
-import {get, post, put, remove} from '../api.js';
+import {get, post, remove} from '../api.js';
 import {h} from '../dom.js';
+import {saveChanges} from '../edits.js';
 import {ICONS} from '../icons.js';
 import {go} from '../router.js';
 import {readTopic, topicFrame} from '../topic-frame.js';
-import {NOT_AN_ID, WITH_UNIT, button, card, confirmByName, dialog, facts, field, form, input, notice} from '../ui.js';
+import {NOT_AN_ID, WITH_UNIT, attempt, button, card, confirmByName, dialog, facts, field, form, input, notice} from '../ui.js';
 import {RETENTION_LIMITS, TOPIC_OPTIONS, spaced} from '../words.js';
 
 const AS_TEXT = {
@@ -20,6 +21,8 @@ const AS_TEXT = {
   partition_resize_policy: (v) => (v === 'fixed' ? 'not allowed' : 'allowed'),
 };
 
+const EDITABLE_OPTIONS = ['message_expiry', 'max_topic_size', 'stored_compression', 'idempotency_window'];
+
 export async function settingsPage({params, signal, again}) {
   const frame = await readTopic(params, signal);
   return {title: `Settings of ${frame.topic.name}`, node: topicFrame(frame, '/settings', [options(frame, again), frame.allows('manage_topics') && danger(frame, again)])};
@@ -30,7 +33,7 @@ function options(frame, again) {
   const text = (key, option) => [AS_TEXT[key]?.(option.value) ?? option.value, !option.explicit && h('span', {class: 'quiet'}, ' (default)')];
   return card(
     'Settings',
-    frame.allows('manage_topics') && h('div', {class: 'actions'}, button('Edit', () => edit(frame, again)), button('Add partitions', () => addPartitions(frame, again))),
+    frame.allows('manage_topics') && h('div', {class: 'actions'}, button('Edit', () => attempt(() => edit(frame.at, again))), button('Add partitions', () => addPartitions(frame, again))),
     facts([
       ['Topic ID', String(topic.id)],
       ['Created', format.created(topic.created_at)],
@@ -98,7 +101,20 @@ function addPartitions({topic, at}, again) {
   );
 }
 
-function edit({topic, at}, again) {
+/** @returns {import('../edits.js').Editable} */
+function editable(at) {
+  return {
+    at,
+    fieldsOf: (topic) => ({name: topic.name, ...Object.fromEntries(EDITABLE_OPTIONS.map((key) => [key, topic.options[key]?.value]))}),
+    labelOf: (key) => TOPIC_OPTIONS[key]?.label ?? 'Name',
+    bodyOf: ({name, ...changed}) => (name === undefined && Object.keys(changed).length === 0 ? null : {name, options: changed}),
+  };
+}
+
+async function edit(at, again) {
+  const topic = await get(at);
+  const edits = editable(at);
+  const shown = edits.fieldsOf(topic);
   const time = format.retention(topic.message_expiry);
   const size = format.limitBytes(topic.max_topic_size);
   const compression = topic.options.stored_compression?.value ?? 'none';
@@ -115,8 +131,8 @@ function edit({topic, at}, again) {
       ],
       'Save',
       async (values) => {
-        const named = ['message_expiry', 'max_topic_size', 'stored_compression', 'idempotency_window'].map((k) => [k, values[k].trim()]).filter(([, v]) => v !== '');
-        await put(at, {name: values.name, ...(named.length > 0 ? {options: Object.fromEntries(named)} : {})});
+        const named = EDITABLE_OPTIONS.map((k) => [k, values[k].trim()]).filter(([, v]) => v !== '');
+        await saveChanges(edits, shown, {...shown, name: values.name, ...Object.fromEntries(named)});
         close();
         notice('The topic was changed.');
         again();

@@ -5,14 +5,12 @@ import {get, post} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {withVisibleSpaces} from '../name-text.js';
-import {currentUser, inWords, may} from '../permissions.js';
+import {ownStreams} from '../names.js';
+import {currentUser, inWords, may, namesIn} from '../permissions.js';
 import {go} from '../router.js';
 import {clustered, optionsOfStreams} from '../server.js';
 import {NOT_AN_ID, button, dialog, empty, field, form, heading, input, listByName, notice, select} from '../ui.js';
 import {STREAM_OPTIONS} from '../words.js';
-
-/** Each takes a request. */
-const OWN_PLACES_MAX = 200;
 
 export async function streamsPage({signal}) {
   let streams;
@@ -24,7 +22,8 @@ export async function streamsPage({signal}) {
     }
     const own = await ownPlaces(signal);
     if (own.length === 0) {
-      const text = `Your permissions: ${await inWords(currentUser().permissions, signal)}. To open a topic here, ask an administrator for the permission to read it.`;
+      const {permissions} = currentUser();
+      const text = `Your permissions: ${inWords(permissions, await namesIn(permissions, signal))}. To open a topic here, ask an administrator for the permission to read it.`;
       return {title: 'Streams', node: h('div', {}, heading('Streams'), empty('There is no stream or topic that you may see', text, h('a', {href: '#/tokens'}, 'Your access tokens')))};
     }
     const list = listByName('Streams and topics', [['Name', (p) => h('a', {class: 'strong', href: `#${p.at}`}, withVisibleSpaces(p.name))], ['Kind', (p) => p.kind]], own);
@@ -49,17 +48,14 @@ export async function streamsPage({signal}) {
   return {title: 'Streams', node: h('div', {}, heading('Streams', {actions: streams.length > 0 ? [create()] : []}), list)};
 }
 
-/** The streams and topics that this user's permissions name, and that the server shows them. */
+/** The streams and topics that this user's permissions name, and that they may open. */
 async function ownPlaces(signal) {
-  const {permissions} = currentUser();
-  const named = Object.entries(permissions?.streams ?? {}).flatMap(([stream, {topics}]) => [
-    {at: `/streams/${stream}`, kind: 'Stream'},
-    ...Object.keys(topics ?? {}).map((topic) => ({at: `/streams/${stream}/topics/${topic}`, stream})),
+  return (await ownStreams(signal)).flatMap(({id, name, topics}) => [
+    ...(may('read_streams', id) ? [{at: `/streams/${id}`, name, kind: 'Stream'}] : []),
+    ...topics
+      .filter((topic) => may('read_topics', id, topic.id) || may('manage_jobs', id, topic.id))
+      .map((topic) => ({at: `/streams/${id}/topics/${topic.id}`, name: topic.name, kind: `Topic in stream ${name}`})),
   ]);
-  const hidden = (e) => (e.status === 403 || e.status === 404 ? [] : Promise.reject(e));
-  const found = await Promise.all(named.slice(0, OWN_PLACES_MAX).map((place) => get(place.at, {signal}).then(({name}) => [{...place, name}], hidden)));
-  const names = new Map(found.flat().map(({at, name}) => [at, name]));
-  return found.flat().map((place) => ({kind: `Topic in stream ${names.get(`/streams/${place.stream}`) ?? `ID ${place.stream}`}`, ...place}));
 }
 
 function optionControl(option) {

@@ -5,16 +5,20 @@ import {get, path, put, remove} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {identitiesCard} from '../identities.js';
-import {ROOT_ID, chosen, currentUser, inWords, may, mayChange, permissionBoxes} from '../permissions.js';
+import {changeOwnPassword, resetPassword} from '../password-dialogs.js';
+import {permissionFields} from '../permission-form.js';
+import {ROOT_ID, currentUser, inWords, may, mayChange, namesIn} from '../permissions.js';
 import {go} from '../router.js';
-import {attempt, button, card, confirmByName, dialog, facts, field, form, heading, input, notice, pill} from '../ui.js';
+import {attempt, button, card, confirmByName, facts, form, heading, notice, pill} from '../ui.js';
 
 export async function userPage({params, signal, again}) {
-  const at = path`/users/${params.user}`;
-  const user = await get(at, {signal});
+  const user = await get(path`/users/${params.user}`, {signal});
+  // The address may have a name, which can pass to another user while the page is open.
+  const at = `/users/${user.id}`;
   const active = user.status === 'active';
   const root = user.id === ROOT_ID;
   const changeable = mayChange(user);
+  const nameOf = await namesIn(user.permissions, signal);
   return {
     title: user.username,
     node: h(
@@ -24,7 +28,7 @@ export async function userPage({params, signal, again}) {
         crumbs: may('read_users') ? [['Users', '#/users']] : [],
         actions: [
           changeable && [h('a', {class: 'button', href: `#${at}/tokens`}, 'Tokens'), h('a', {class: 'button', href: `#${at}/access-keys`}, 'Access keys')],
-          (changeable || user.id === currentUser().id) && button('Change password', () => changePassword(at, user)),
+          user.id === currentUser().id ? button('Change password', () => changeOwnPassword(at)) : changeable && button('Reset password', () => resetPassword(at, user.username)),
           ...(root || !changeable ? [] : [
             button(active ? 'Deactivate' : 'Activate', () => setActive(at, user, !active, again)),
             button('Delete', () => deleteUser(at, user), {kind: 'danger-quiet', picture: ICONS.trash}),
@@ -37,49 +41,31 @@ export async function userPage({params, signal, again}) {
           ['Status', active ? pill('active', 'good') : pill(user.status, 'plain')],
           ['User ID', String(user.id)],
           ['Created', format.created(user.created_at)],
-          ['Permissions', await inWords(user.permissions, signal)],
+          ['Permissions', inWords(user.permissions, nameOf)],
         ]),
       ),
       changeable && card(
         'Permissions',
-        root ? h('p', {class: 'hint'}, 'The first user always has every permission and can’t be restricted, deactivated or deleted.') : form(
-          [permissionBoxes(user.permissions?.global), h('p', {class: 'hint'}, 'Permissions for single streams and topics can be set with “keptlog user permissions” or the API. They stay unchanged here.')],
-          'Save permissions',
-          async (values) => {
-            await put(`${at}/permissions`, {permissions: chosen(values, user.permissions)});
-            notice('The permissions were saved.');
-            again();
-          },
-          {label: 'Permissions'},
-        ),
+        root ? h('p', {class: 'hint'}, 'The first user always has every permission and can’t be restricted, deactivated or deleted.') : permissionsForm(at, permissionFields(user.permissions, nameOf), again),
       ),
       !root && identitiesCard(at, user, changeable, again),
     ),
   };
 }
 
+function permissionsForm(at, fields, again) {
+  const save = async () => {
+    await fields.save(at);
+    notice('The permissions were saved.');
+    await again();
+  };
+  return form(fields.nodes, 'Save permissions', save, {label: 'Permissions'});
+}
+
 async function setActive(at, user, active, again) {
   const done = active ? `${user.username} can log in again.` : `${user.username} was deactivated and logged out.`;
   await attempt(() => put(at, {status: active ? 'active' : 'inactive'}), done);
   again();
-}
-
-function changePassword(at, user) {
-  dialog(`Change the password of ${user.username}`, (close) =>
-    form(
-      [
-        field('Current password', input('current', {required: true, type: 'password', autocomplete: 'current-password'}), `The current password of ${user.username}. If it is lost, use “keptlog reset-password”.`),
-        field('New password', input('next', {required: true, type: 'password', autocomplete: 'new-password'}), '3 to 100 bytes. Other sessions of the user end; access tokens stay valid.'),
-      ],
-      'Change',
-      async (values) => {
-        await put(`${at}/password`, {current_password: values.current, new_password: values.next});
-        close();
-        notice('The password was changed.');
-      },
-      {extra: [button('Cancel', close)], label: 'Change the password'},
-    ),
-  );
 }
 
 function deleteUser(at, user) {

@@ -6,7 +6,8 @@ import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {identityFields, typedIdentity} from '../identities.js';
 import {withVisibleSpaces} from '../name-text.js';
-import {chosen, may, permissionBoxes} from '../permissions.js';
+import {permissionFields} from '../permission-form.js';
+import {may} from '../permissions.js';
 import {go} from '../router.js';
 import {NOT_AN_ID, button, dialog, field, form, heading, input, listByName, notice, pill} from '../ui.js';
 
@@ -29,13 +30,14 @@ export async function usersPage({signal}) {
 }
 
 function createUser() {
+  const permissions = permissionFields();
   dialog('Create a user', (close) =>
     form(
       [
         field('Name', input('username', {required: true, ...NOT_AN_ID}), '3 to 50 bytes. Letters outside of ASCII take two or more.'),
         field('Password', input('password', {type: 'password', autocomplete: 'new-password'}), '3 to 100 bytes. A user with an identity needs none.'),
         h('details', {}, h('summary', {}, 'Outside identity'), identityFields(false)),
-        permissionBoxes(),
+        permissions.nodes,
       ],
       'Create',
       async (values) => {
@@ -43,7 +45,7 @@ function createUser() {
         if (identities === null && values.password === '') {
           throw new Error('Enter a password, or give the user an outside identity.');
         }
-        const user = await post('/users', {username: values.username, password: values.password || null, ...(identities && {identities}), permissions: chosen(values)});
+        const user = await post('/users', {username: values.username, password: values.password || null, ...(identities && {identities}), permissions: permissions.chosen()});
         close();
         notice(`User ${user.username} was created.`);
         go(`/users/${user.id}`);

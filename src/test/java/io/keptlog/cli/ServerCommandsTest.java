@@ -347,7 +347,9 @@ class ServerCommandsTest {
         reply("/users/ada$", 200, "{'id': 1, 'username': 'ada'}");
         reply("/users/ada/password/reset$", 200, "{}");
         assertThat(run("user reset-password ada").err()).contains("Use --new-password-file");
-        assertThat(run("user reset-password bob --new-password-file " + file("a new word")).exitCode()).isNotZero();
+        assertThat(run("user reset-password bob --new-password-file " + file("a new word"))
+                        .exitCode())
+                .isNotZero();
         assertThat(sent).isEmpty();
 
         Run reset = run("user reset-password ada --new-password-file " + file("a new word\n"));

@@ -182,7 +182,8 @@ class StaleBrokerTest {
         bySession.get("/streams/" + stream + "/queues").expect(200);
 
         paused.cutOff();
-        healthy.post("/users/" + user + "/password/reset", "{'new_password': 'another'}").expect(204);
+        healthy.post("/users/" + user + "/password/reset", "{'new_password': 'another'}")
+                .expect(204);
 
         isAnswered(paused.askAndReconnect(() -> bySession.get("/streams/" + stream + "/queues")), 401);
         reconnect();
@@ -200,7 +201,8 @@ class StaleBrokerTest {
         healthy.put(user + "/permissions", "{'permissions': null}").expect(204);
 
         String body = Client.json("{'permissions': " + MAY_USE_TOPICS + "}");
-        stale.send("PUT", user + "/permissions", body, "Content-Type", Client.JSON, "If-Match", tag).expect(412);
+        stale.send("PUT", user + "/permissions", body, "Content-Type", Client.JSON, "If-Match", tag)
+                .expect(412);
     }
 
     @Test

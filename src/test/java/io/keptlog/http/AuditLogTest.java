@@ -87,8 +87,10 @@ class AuditLogTest {
     void aResetOfAPasswordIsLoggedWithBothUsersAndWithoutThePassword() {
         String user = root.newUser("null");
         seen.list.clear();
-        root.post("/users/" + user + "/password/reset", "{'new_password': 'reset-secret'}").expect(204);
-        root.post("/users/me/password/reset", "{'new_password': 'reset-secret'}").expect(403);
+        root.post("/users/" + user + "/password/reset", "{'new_password': 'reset-secret'}")
+                .expect(204);
+        root.post("/users/me/password/reset", "{'new_password': 'reset-secret'}")
+                .expect(403);
         assertThat(lines("event", "path", "result", "user"))
                 .containsExactly(
                         "resetPassword /users/" + user + "/password/reset done " + Client.USERNAME,

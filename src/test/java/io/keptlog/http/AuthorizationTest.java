@@ -124,8 +124,15 @@ class AuthorizationTest {
     @ParameterizedTest
     @ValueSource(
             strings = {
-                "/metrics", "/cluster/metadata", "/options/topic", "/options/stream",
-                "/options/user", "/users/me", "/users/me/streams", "/personal-access-tokens", "/ping"
+                "/metrics",
+                "/cluster/metadata",
+                "/options/topic",
+                "/options/stream",
+                "/options/user",
+                "/users/me",
+                "/users/me/streams",
+                "/personal-access-tokens",
+                "/ping"
             })
     void everyUserCanRead(String path) {
         userWith("null").get(path).expect(200);

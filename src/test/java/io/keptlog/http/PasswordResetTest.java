@@ -27,8 +27,11 @@ class PasswordResetTest {
         String user = root.newUser(SENDER);
         Client session = root.login(user, "a word");
         // A session that has changed the password outlives that change, but it must not outlive a reset.
-        session.put("/users/me/password", "{'current_password': 'a word', 'new_password': 'forgotten'}").expect(204);
-        String token = session.post("/personal-access-tokens", "{'name': 'app'}").expect(200).text("/token");
+        session.put("/users/me/password", "{'current_password': 'a word', 'new_password': 'forgotten'}")
+                .expect(204);
+        String token = session.post("/personal-access-tokens", "{'name': 'app'}")
+                .expect(200)
+                .text("/token");
         String stream = root.newStream().replace("/streams/", "");
         session.post("/access-keys", "{'stream': '%s', 'name': 'app'}", stream).expect(200);
         root.as(user, "forgotten").get("/users/me").expect(200);
@@ -47,7 +50,8 @@ class PasswordResetTest {
     void nobodyResetsTheirOwnPassword() {
         String name = root.newUser(MANAGER);
         Client manager = root.login(name, "a word");
-        for (String self : List.of("me", name, manager.get("/users/me").at("/id").asString())) {
+        for (String self :
+                List.of("me", name, manager.get("/users/me").at("/id").asString())) {
             assertThat(reset(manager, self, "taken over").refused(403).text()).contains("your own password");
         }
         reset(root, "0", "taken over").refused(403);

@@ -63,8 +63,12 @@ class PreconditionsTest {
     void ofSeveralWritersWhoHaveReadTheSameOnlyOneSucceeds() {
         String user = "/users/" + root.newUser("null");
         String userTag = root.get(user).header("ETag");
-        String onStream = "{'permissions': {'global': {}, 'streams': {'%d': {'send_messages': true}}}}";
-        assertThat(together(n -> put(root, user + "/permissions", onStream.formatted(n), "If-Match", userTag)))
+        assertThat(together(n -> put(
+                        root,
+                        user + "/permissions",
+                        "{'permissions': {'global': {}, 'streams': {'%d': {'send_messages': true}}}}".formatted(n),
+                        "If-Match",
+                        userTag)))
                 .containsOnly(204, 412)
                 .containsOnlyOnce(204);
 
@@ -122,7 +126,9 @@ class PreconditionsTest {
     void aCallerWithoutThePermissionCannotTestATag() {
         String strong = "/users/" + root.newUser(SENDER);
         Client manager = root.as(root.newUser("{'global': {'manage_users': true}}"), "a word");
-        put(manager, strong + "/permissions", "{'permissions': null}", "If-Match", "\"x\"").refused(403);
-        put(manager, root.newTopic(1) + "/schedules/daily", schedule("a"), "If-Match", "*").refused(403);
+        put(manager, strong + "/permissions", "{'permissions': null}", "If-Match", "\"x\"")
+                .refused(403);
+        put(manager, root.newTopic(1) + "/schedules/daily", schedule("a"), "If-Match", "*")
+                .refused(403);
     }
 }

@@ -282,7 +282,8 @@ public final class UserCommand {
 
     @Command(
             name = "reset-password",
-            description = "Sets a new password for another user, and ends that user's sessions. Its tokens and access keys stay valid.")
+            description =
+                    "Sets a new password for another user, and ends that user's sessions. Its tokens and access keys stay valid.")
     void resetPassword(
             @Mixin ServerOptions server,
             @Mixin OutputOption output,
@@ -304,7 +305,8 @@ public final class UserCommand {
                     ? fromFile
                     : PasswordPrompt.askNew(name)
                             .orElseThrow(() -> new Misuse("No new password. Use --new-password-file."));
-            client.json("POST", ServerClient.path("users", user, "password", "reset"), Map.of("new_password", password));
+            client.json(
+                    "POST", ServerClient.path("users", user, "password", "reset"), Map.of("new_password", password));
             output.printDone("updated", user, "Reset the password of user " + name + ".");
         }
     }

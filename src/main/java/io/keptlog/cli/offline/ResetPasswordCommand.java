@@ -39,7 +39,7 @@ import picocli.CommandLine.Parameters;
         name = "reset-password",
         description =
                 "Sets a new password for a user. Stop the server first; the brokers of a cluster can keep running."
- + " An administrator who can log in uses 'keptlog user reset-password' instead.",
+                        + " An administrator who can log in uses 'keptlog user reset-password' instead.",
         footer = "Exit code: 0 the password was changed, 1 it was not.")
 public final class ResetPasswordCommand implements Callable<Integer> {
     static final int DONE = 0;

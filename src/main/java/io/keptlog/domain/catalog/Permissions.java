@@ -318,7 +318,9 @@ public record Permissions(GlobalPermissions global, @Nullable Map<Integer, Strea
 
     /** Whether they grant something on this very topic, and not only on its stream or on the server. */
     public boolean namesTopic(int streamId, int topicId) {
-        return !orEmpty(stream(streamId).topics).getOrDefault(topicId, TopicPermissions.NONE).equals(TopicPermissions.NONE);
+        return !orEmpty(stream(streamId).topics)
+                .getOrDefault(topicId, TopicPermissions.NONE)
+                .equals(TopicPermissions.NONE);
     }
 
     /**
@@ -328,7 +330,8 @@ public record Permissions(GlobalPermissions global, @Nullable Map<Integer, Strea
     public boolean revealsNameOf(StreamEntry entry) {
         return !stream(entry.id()).withoutEmptyGrants().equals(StreamPermissions.NONE)
                 || entry.topics().values().stream()
-                        .anyMatch(topic -> !topic.groups().isEmpty() && on(entry.id(), topic.id()).mayReadGroups());
+                        .anyMatch(topic -> !topic.groups().isEmpty()
+                                && on(entry.id(), topic.id()).mayReadGroups());
     }
 
     private StreamPermissions stream(int streamId) {

@@ -113,7 +113,10 @@ class ScheduleController {
 
     @Operation(summary = "Get a schedule", description = "Needs read_topic, poll_messages or manage_jobs.")
     @GetMapping("/{name}")
-    ScheduleInfo getSchedule(HttpServletRequest http, HttpServletResponse response, @Parameter(example = "daily") @PathVariable("name") String name) {
+    ScheduleInfo getSchedule(
+            HttpServletRequest http,
+            HttpServletResponse response,
+            @Parameter(example = "daily") @PathVariable("name") String name) {
         Topic at = resources.unambiguousTopic(http, AccessControl::readJobs);
         ScheduleService.View view = schedules.get(at.stream(), at.topic(), name);
         ReplyHeader.ETAG.set(response, Preconditions.entityTag(view.entry().settings()));
@@ -137,8 +140,14 @@ class ScheduleController {
             HttpServletRequest http,
             HttpServletResponse response,
             @Parameter(example = "daily") @PathVariable("name") String name,
-            @Parameter(description = Preconditions.IF_MATCH) @RequestHeader(name = HttpHeaders.IF_MATCH, required = false) @Nullable String ifMatch,
-            @Parameter(description = Preconditions.IF_NONE_MATCH) @RequestHeader(name = HttpHeaders.IF_NONE_MATCH, required = false) @Nullable String ifNoneMatch)
+            @Parameter(description = Preconditions.IF_MATCH)
+                    @RequestHeader(name = HttpHeaders.IF_MATCH, required = false)
+                    @Nullable
+                    String ifMatch,
+            @Parameter(description = Preconditions.IF_NONE_MATCH)
+                    @RequestHeader(name = HttpHeaders.IF_NONE_MATCH, required = false)
+                    @Nullable
+                    String ifNoneMatch)
             throws IOException {
         Topic at = resources.unambiguousTopic(http, ScheduleController::manageAndSend);
         SetSchedule request = StrictBody.read(http, json, SetSchedule.class, MEMBERS, List::of);

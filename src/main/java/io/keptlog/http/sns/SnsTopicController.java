@@ -136,7 +136,10 @@ public class SnsTopicController {
             @PathVariable(STREAM) String stream,
             @Parameter(example = "news") @PathVariable("name") String name,
             @Parameter(example = "mails") @PathVariable("queue") String queue,
-            @Parameter(description = Preconditions.IF_NONE_MATCH) @RequestHeader(name = HttpHeaders.IF_NONE_MATCH, required = false) @Nullable String ifNoneMatch,
+            @Parameter(description = Preconditions.IF_NONE_MATCH)
+                    @RequestHeader(name = HttpHeaders.IF_NONE_MATCH, required = false)
+                    @Nullable
+                    String ifNoneMatch,
             @Valid @RequestBody SubscribeQueue request,
             HttpServletRequest http) {
         int streamId = managed(stream);

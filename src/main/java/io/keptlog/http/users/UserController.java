@@ -144,7 +144,10 @@ public class UserController {
     @ResponseStatus(HttpStatus.NO_CONTENT)
     void updateUser(
             @PathVariable(FIELD) String text,
-            @Parameter(description = Preconditions.IF_MATCH) @RequestHeader(name = HttpHeaders.IF_MATCH, required = false) @Nullable String ifMatch,
+            @Parameter(description = Preconditions.IF_MATCH)
+                    @RequestHeader(name = HttpHeaders.IF_MATCH, required = false)
+                    @Nullable
+                    String ifMatch,
             @Valid @RequestBody UpdateUserRequest request,
             HttpServletResponse response) {
         access.manageUsers();
@@ -152,7 +155,10 @@ public class UserController {
         requireNoOptions(request.options());
         int id = require(text).id();
         Boolean active = request.status() == null ? null : request.status().isActive();
-        Warning.addEach(response, users.provided(access.changing(id).andThen(unchanged(id, ifMatch))).update(id, request.username(), active));
+        Warning.addEach(
+                response,
+                users.provided(access.changing(id).andThen(unchanged(id, ifMatch)))
+                        .update(id, request.username(), active));
         Warning.addEach(response, ChangeWarnings.ofName(request.username()));
     }
 
@@ -230,7 +236,10 @@ public class UserController {
     @ResponseStatus(HttpStatus.NO_CONTENT)
     void changePermissions(
             @PathVariable(FIELD) String text,
-            @Parameter(description = Preconditions.IF_MATCH) @RequestHeader(name = HttpHeaders.IF_MATCH, required = false) @Nullable String ifMatch,
+            @Parameter(description = Preconditions.IF_MATCH)
+                    @RequestHeader(name = HttpHeaders.IF_MATCH, required = false)
+                    @Nullable
+                    String ifMatch,
             @Valid @RequestBody ChangePermissionsRequest request,
             HttpServletRequest http,
             HttpServletResponse response) {
@@ -245,7 +254,8 @@ public class UserController {
         }
         int id = require(text).id();
         Permissions permissions = request.permissions();
-        UserService allowed = users.provided(access.changing(id).andThen(access.granting(permissions)).andThen(unchanged(id, ifMatch)));
+        UserService allowed = users.provided(
+                access.changing(id).andThen(access.granting(permissions)).andThen(unchanged(id, ifMatch)));
         Warning.addEach(
                 response,
                 permissions != null && isFromIggy(body.path("permissions"))
@@ -266,7 +276,13 @@ public class UserController {
                             + " temporary keys and read links of a removed identity stop working at once. Root has no identities.")
     @PutMapping("/{user_id}/identities")
     @ResponseStatus(HttpStatus.NO_CONTENT)
-    void changeIdentities(@PathVariable(FIELD) String text, @Parameter(description = Preconditions.IF_MATCH) @RequestHeader(name = HttpHeaders.IF_MATCH, required = false) @Nullable String ifMatch, @Valid @RequestBody ChangeIdentitiesRequest request) {
+    void changeIdentities(
+            @PathVariable(FIELD) String text,
+            @Parameter(description = Preconditions.IF_MATCH)
+                    @RequestHeader(name = HttpHeaders.IF_MATCH, required = false)
+                    @Nullable
+                    String ifMatch,
+            @Valid @RequestBody ChangeIdentitiesRequest request) {
         access.manageUsers();
         UserEntry user = require(text);
         UserService allowed = users.provided(access.changing(user.id()).andThen(unchanged(user.id(), ifMatch)));

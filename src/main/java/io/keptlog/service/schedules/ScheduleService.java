@@ -164,8 +164,7 @@ public final class ScheduleService {
             int userId,
             Consumer<@Nullable Settings> check) {
         TopicEntry before = CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC);
-        View view =
-                save(stream, topic, name, (state, parent) -> {
+        View view = save(stream, topic, name, (state, parent) -> {
             ScheduleEntry old = parent.schedules().get(name);
             check.accept(old == null ? null : old.settings());
             return rules.set(state, parent, name, written, declarer, userId);

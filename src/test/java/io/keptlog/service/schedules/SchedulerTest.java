@@ -92,7 +92,8 @@ class SchedulerTest {
                         new ScheduleRules.Written(
                                 null, every, null, null, "x", key, Map.of(), null, paused, null, false),
                         Declarer.NONE,
-                        UserEntry.ROOT_ID, old -> {});
+                        UserEntry.ROOT_ID,
+                        old -> {});
     }
 
     private void setCron(String cron, String zone) {

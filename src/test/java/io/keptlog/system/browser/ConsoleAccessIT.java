@@ -55,13 +55,9 @@ class ConsoleAccessIT extends ConsoleFixture {
         browser.button("Save permissions");
         browser.awaitText(".facts", "read streams, manage jobs");
         client.get("/users/reader").has("/permissions/global/manage_jobs", true);
-        browser.button("Change password");
-        browser.type("current", "not it");
+        browser.button("Reset password");
         browser.type("next", "second password");
-        browser.button("dialog", "Change");
-        browser.awaitText("dialog [role=alert]", "invalid_credentials");
-        browser.type("current", "first password");
-        browser.button("dialog", "Change");
+        browser.button("dialog", "Reset");
         browser.awaitGone("dialog");
         own.get("/users").expect(401);
         browser.button("Deactivate");
