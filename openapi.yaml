@@ -7738,6 +7738,70 @@ paths:
       summary: Make a read link
       tags:
       - Inboxes and read links
+  /streams/{stream_id}/topics/{topic_id}/retention:
+    get:
+      description: "Needs read_topic; with other limits than the topic's own, manage_topic.\
+        \ It changes nothing. The counts are upper bounds, because retention deletes\
+        \ only whole segments."
+      operationId: previewRetention
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - description: "A time with its unit, or unlimited. Default: the topic's."
+        example: 7d
+        in: query
+        name: message_expiry
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
+      - description: "A size, or unlimited. Default: the topic's."
+        example: 10GiB
+        in: query
+        name: max_topic_size
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/RetentionReply"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: Count what retention may delete
+      tags:
+      - Topics
   /streams/{stream_id}/topics/{topic_id}/schedules:
     get:
       description: "Needs read_topic, poll_messages or manage_jobs."
@@ -13031,6 +13095,9 @@ components:
             \ for them."
           items:
             $ref: "#/components/schemas/SourceQueue"
+        deletes_topic:
+          type: boolean
+          description: Whether deleting the queue deletes its topic too.
         durability:
           type: string
           description: What a send to the queue waits for.
@@ -13345,6 +13412,95 @@ components:
         topic_id:
           type: integer
           format: int32
+    RetentionHolder:
+      type: object
+      properties:
+        consumer_id:
+          type: integer
+          format: int64
+        consumer_kind:
+          type: string
+          description: consumer or consumer_group.
+          example: consumer
+        consumer_name:
+          type:
+          - string
+          - "null"
+          example: billing
+        offset:
+          type: integer
+          format: uint64
+          description: It protects the messages from this offset on.
+          minimum: 0
+    RetentionPartition:
+      type: object
+      properties:
+        due_end:
+          type: integer
+          format: uint64
+          description: The messages before this offset are past the limits.
+          minimum: 0
+        first_offset:
+          type: integer
+          format: uint64
+          description: The offset of the oldest message.
+          minimum: 0
+        holders:
+          type: array
+          description: "The 10 slowest of those who protect some of these messages,\
+            \ the slowest first."
+          items:
+            $ref: "#/components/schemas/RetentionHolder"
+        partition_id:
+          type: integer
+          format: int32
+    RetentionReply:
+      type: object
+      properties:
+        deletable:
+          type: integer
+          format: int64
+          description: "Those of the due messages that no consumer or group protects.\
+            \ The jobs among them that wait or have a result are carried, and stay\
+            \ jobs."
+        due:
+          type: integer
+          format: int64
+          description: The messages that are past these limits now.
+        max_topic_size:
+          type: integer
+          format: uint64
+          description: "Bytes. 18446744073709551615: unlimited."
+          minimum: 0
+        message_expiry:
+          type: integer
+          format: uint64
+          description: "Microseconds. 18446744073709551615: unlimited."
+          minimum: 0
+        messages:
+          type: integer
+          format: int64
+          description: All messages of the topic.
+        more:
+          type: boolean
+          description: Whether there are more unprotected readers than these 100.
+        partitions:
+          type: array
+          items:
+            $ref: "#/components/schemas/RetentionPartition"
+        protecting_groups:
+          type: array
+          description: The IDs of the groups that protect their jobs even without
+            a stored offset.
+          items:
+            type: integer
+            format: int32
+        unprotected:
+          type: array
+          description: The other groups and consumers that lack a stored offset in
+            some partitions. Retention does not wait for them there.
+          items:
+            $ref: "#/components/schemas/UnprotectedReader"
     ScheduleInfo:
       type: object
       properties:
@@ -14344,6 +14500,32 @@ components:
           description: "As for a change, or option."
         name:
           type: string
+    UnprotectedReader:
+      type: object
+      properties:
+        consumer_id:
+          type: integer
+          format: int64
+        consumer_kind:
+          type: string
+          description: consumer or consumer_group.
+          example: consumer
+        consumer_name:
+          type:
+          - string
+          - "null"
+          example: billing
+        deletable:
+          type: integer
+          format: int64
+          description: Those of them that retention may delete now.
+        messages:
+          type: integer
+          format: int64
+          description: The messages in those partitions.
+        partitions_without_offset:
+          type: integer
+          format: int32
     UpdateGroup:
       type: object
       properties:

@@ -18,6 +18,7 @@ import io.keptlog.service.retention.DiskSpace;
 import io.keptlog.service.retention.ResultEviction;
 import io.keptlog.service.retention.ResultLogs;
 import io.keptlog.service.retention.ResultRetention;
+import io.keptlog.service.retention.RetentionPreview;
 import io.keptlog.service.retention.RetentionService;
 import io.keptlog.service.retention.SpaceGate;
 import io.keptlog.service.status.ExplainService;
@@ -42,6 +43,7 @@ import org.springframework.context.annotation.Primary;
     Carrier.class,
     DeletionGuard.class,
     UnfinishedJobs.class,
+    RetentionPreview.class,
     ResultLogs.class,
     ResultRetention.class,
     ResultEviction.class

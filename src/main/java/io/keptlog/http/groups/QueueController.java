@@ -238,6 +238,7 @@ public class QueueController {
             @Schema(description = "The QueueUrl for SQS clients.") String url,
             int topicId,
             String topicName,
+            @Schema(description = "Whether deleting the queue deletes its topic too.") boolean deletesTopic,
             @Schema(description = "What a send to the queue waits for.", example = "persisted") String durability,
             @Nullable
                     @Schema(
@@ -259,6 +260,7 @@ public class QueueController {
                     queueUrl(http, view.accountId(), name),
                     topic.id(),
                     topic.name(),
+                    topic.soleQueue() != null,
                     ProduceService.leastDurability(topic).wireName(),
                     dead == null ? null : dead.entry().name(),
                     !view.deadLetterSources().isEmpty(),

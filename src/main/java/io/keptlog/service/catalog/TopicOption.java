@@ -46,7 +46,7 @@ public enum TopicOption {
             OptionKind.UINT64,
             true,
             "a duration such as \"7 days\", \"unlimited\", or 0 for the server's default",
-            "Age after which messages are deleted. They may stay a quarter of it longer, and while a consumer has not read them.",
+            "Age after which messages are deleted. They may stay a quarter of it longer, and while they lie after a stored offset.",
             text -> neverOr(text, Quantities.micros(text)),
             o -> Long.toUnsignedString(o.messageExpiryMicros())),
     MAX_TOPIC_SIZE(
@@ -205,6 +205,16 @@ public enum TopicOption {
         TopicOptions options = change(TopicOptions.DEFAULT, settings, true);
         checkPreallocation(options, partitionsCount);
         return options;
+    }
+
+    /**
+     * The options that a topic would have after a change, whose values are written as people write them.
+     *
+     * @throws KeptlogException what that change would throw, or what {@link #requireUnits} throws
+     */
+    public static TopicOptions withTyped(TopicOptions current, Map<String, String> changes) {
+        requireUnits(changes);
+        return changes.isEmpty() ? current : forUpdate(current, new TopicSettings(Map.of(), changes));
     }
 
     /** Options that the request does not name keep their value. */
