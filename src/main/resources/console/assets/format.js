@@ -155,6 +155,15 @@ export function microsOf(text) {
   return exists ? BigInt(Math.max(0, millis)) * 1000n + BigInt(fraction.padEnd(6, '0')) : null;
 }
 
+/** Like microsOf, but throws an error for the user if the text is not a time. */
+export function typedMicros(text) {
+  const micros = microsOf(text);
+  if (micros === null) {
+    throw new Error(`"${text}" is not a date and time. Examples: 2026-12-31 10:00:00, 15m ago, 2h ago.`);
+  }
+  return micros;
+}
+
 export function plural(n, one, many = `${one}s`) {
   return `${count(n)} ${String(n) === '1' ? one : many}`;
 }

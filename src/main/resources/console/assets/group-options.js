@@ -3,6 +3,7 @@
 import {get, path} from './api.js';
 import {h} from './dom.js';
 import {saveChanges} from './edits.js';
+import {saveWithLosses} from './option-losses.js';
 import {attempt, button, card, dialog, facts, field, form, input, notice, select} from './ui.js';
 
 const OPTIONS = {
@@ -123,11 +124,13 @@ async function edit(at, again) {
       [h('p', {class: 'hint'}, 'An empty field returns to its default.'), offered(shown).map(control)],
       'Save',
       async (values) => {
-        if (await saveChanges(group, shown, values)) {
-          notice('The options were changed.');
-        }
-        close();
-        again();
+        const save = async () => {
+          if (await saveChanges(group, shown, values)) {
+            notice('The options were changed.');
+          }
+          again();
+        };
+        await saveWithLosses(at, shown, values, close, save);
       },
       {extra: [button('Cancel', close)], label: 'Edit the options'},
     ),

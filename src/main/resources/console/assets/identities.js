@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The outside identities of a user.
+import {get} from './api.js';
+import {confirmDanger} from './confirmation.js';
 import {h} from './dom.js';
 import {changeLatest} from './edits.js';
-import {attempt, button, card, dialog, field, form, input, notice, table} from './ui.js';
+import {currentUser} from './permissions.js';
+import {button, card, dialog, field, form, input, notice, table} from './ui.js';
 
 const claimLines = (identity) => Object.entries(identity.claims).map(([name, value]) => `${name}=${value}`);
 
@@ -43,11 +46,24 @@ export function identitiesCard(at, user, changeable, again) {
     await changeLatest(at, (latest) => ({identities: how(latest.identities ?? [])}), `${at}/identities`);
     again();
   };
-  const removeOne = (identity) =>
-    attempt(
-      () => change((all) => all.filter((other) => JSON.stringify(other) !== JSON.stringify(identity))),
-      'The identity was removed.',
-    );
+  const removeOne = (identity) => {
+    const isOther = (other) => JSON.stringify(other) !== JSON.stringify(identity);
+    return confirmDanger({
+      title: 'Remove the identity',
+      text: `Tokens of ${identity.issuer} with ${claimLines(identity).join(', ')} can no longer act as ${user.username} through this identity.`,
+      verb: 'Remove',
+      load: async () => [
+        !((await get(at)).identities ?? []).some(isOther) && {text: 'It is the last identity of this user.'},
+        user.id === currentUser().id && {
+          text: 'This is your own user. If you have signed in this way, you are logged out.',
+        },
+      ],
+      act: async () => {
+        await change((all) => all.filter(isOther));
+        notice('The identity was removed.');
+      },
+    });
+  };
   const add = () =>
     dialog(`Add an identity to ${user.username}`, (close) =>
       form(

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // SQS queues: their list, their addresses, and the dialogs that create and delete them.
 import {call, get, path, remove, warningsOf} from './api.js';
+import {confirmDanger} from './confirmation.js';
+import {effectsOnQueue} from './deletion-effects.js';
 import {h} from './dom.js';
 import {groupsTable} from './groups.js';
 import {go} from './router.js';
-import {button, card, confirmByName, copyButton, dialog, field, form, input, notice, select} from './ui.js';
+import {button, card, copyButton, dialog, field, form, input, notice, select} from './ui.js';
 
 /** @typedef {{name: string, url: string, topic_id: number, durability: string, dead_letter_queue: ?string, gets_dead_letters: boolean, group: {id: number}}} Queue */
 
@@ -151,9 +153,10 @@ export function createQueue(streamId, others) {
  * @param {string} name
  */
 function deleteQueue(streamId, name) {
-  confirmByName({
+  return confirmDanger({
     title: 'Delete the queue',
-    text: 'Its unfinished messages will never run. Its topic is deleted too, if that was made for the queue and has no other group. This cannot be undone.',
+    text: 'Its unfinished jobs will never run. This cannot be undone.',
+    load: () => effectsOnQueue(streamId, name),
     name,
     verb: 'Delete',
     act: async () => {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // The dialogs that create, edit and delete a schedule.
-import {path, remove} from './api.js';
+import {get, path, remove} from './api.js';
+import {confirmDanger} from './confirmation.js';
 import {h} from './dom.js';
 import {createOnly, saveChanges} from './edits.js';
-import {button, confirmByName, dialog, field, form, input, notice} from './ui.js';
+import {button, dialog, field, form, input, notice} from './ui.js';
 
 /** @typedef {import('./schedule-table.js').Schedule} Schedule */
 
@@ -135,11 +136,21 @@ function parseHeaders(text) {
  * @param {() => Promise<void>} refresh
  */
 export function deleteSchedule(own, name, refresh) {
-  confirmByName({
+  return confirmDanger({
     title: 'Delete the schedule',
     text: 'It makes no more jobs, and its count of missed times is lost. The jobs that it has made stay.',
     name,
     verb: 'Delete',
+    load: async () => {
+      const {cron, every, task, paused, declared_by: declarer} = await get(own);
+      return [
+        {text: `It makes ${task ? `a job of the task ${task}` : 'a job'} ${cron ? `at ${cron}` : `every ${every}`}.`},
+        {text: paused ? 'It is paused.' : 'It is active.'},
+        ['file', 'code'].includes(declarer) && {
+          text: `It comes back if ${declarer === 'file' ? 'a definitions file' : 'a worker'} declares it again.`,
+        },
+      ];
+    },
     act: async () => {
       await remove(own);
       notice(`Schedule ${name} was deleted.`);

@@ -2,11 +2,12 @@
 // SNS topics: which queues they feed, what each of these got, and the dialogs that change them.
 import * as format from './format.js';
 import {get, path, post, remove} from './api.js';
+import {confirmDanger, listed} from './confirmation.js';
 import {h} from './dom.js';
 import {createOnly} from './edits.js';
 import {may} from './permissions.js';
 import {publishDialog} from './sns-publish.js';
-import {button, card, confirmByName, dialog, errorBox, field, form, input, notice, pill, select, table} from './ui.js';
+import {button, card, dialog, errorBox, field, form, input, notice, pill, select, table} from './ui.js';
 
 /** @typedef {{queue: string, topic_id: ?number, group_id: ?number, attributes: Object<string, string>}} Subscription */
 /** @typedef {{name: string, complete: boolean, subscriptions: Subscription[]}} Topic */
@@ -84,7 +85,7 @@ export function snsCards(streamId, queues, {signal, again}) {
   const actions = (offered, buttons) =>
     offered ? [['', (row) => h('div', {class: 'row-actions'}, buttons(row))]] : [];
   const removal = (target, question) =>
-    button(question.verb, () => confirmByName({...question, act: () => remove(target).then(again)}), {
+    button(question.verb, () => confirmDanger({...question, act: () => remove(target).then(again)}), {
       kind: 'small danger-quiet',
     });
   const topicColumns = [
@@ -103,6 +104,7 @@ export function snsCards(streamId, queues, {signal, again}) {
           title: 'Delete the SNS topic',
           name: topic.name,
           text: 'Publishing to it will fail. Its queues keep the messages that they have.',
+          load: () => effectsOfDeletion(at(topic)),
         }),
     ]),
   ];
@@ -122,6 +124,7 @@ export function snsCards(streamId, queues, {signal, again}) {
         title: 'End the subscription',
         name: row.queue,
         text: `The queue keeps its messages, and gets no more from ${row.name}.`,
+        load: () => effectsOfUnsubscribing(at(row), row.queue),
       }),
     ),
   ];
@@ -134,6 +137,28 @@ export function snsCards(streamId, queues, {signal, again}) {
       rows.length > 0 && card('Subscriptions', table('Subscriptions', subscriptionColumns, rows)),
     );
   });
+}
+
+/** @param {string} at the SNS topic's path */
+async function effectsOfDeletion(at) {
+  const names = (await get(at)).subscriptions.map(({queue}) => queue);
+  return {kind: 'queues', names, text: `This ends ${format.plural(names.length, 'subscription')}: ${listed(names)}.`};
+}
+
+/**
+ * @param {string} at the SNS topic's path
+ * @param {string} queue
+ */
+async function effectsOfUnsubscribing(at, queue) {
+  const {subscriptions} = await get(at);
+  const own = subscriptions.find((one) => one.queue === queue);
+  if (own === undefined) {
+    throw new Error(`${queue} is no longer subscribed.`);
+  }
+  return [
+    own.attributes.FilterPolicy && {text: `Its filter policy is deleted: ${own.attributes.FilterPolicy}`},
+    subscriptions.length === 1 && {text: 'It is the last subscription, so published messages will reach no queue.'},
+  ];
 }
 
 /**

@@ -3,7 +3,7 @@
 import {fill, h, icon, uniqueId} from './dom.js';
 import {adviceFor, labelOf, withLabels} from './error-text.js';
 import {ICONS} from './icons.js';
-import {isTypedName, withVisibleSpaces} from './name-text.js';
+import {withVisibleSpaces} from './name-text.js';
 import {isBusy, onPress, whileBusy} from './presses.js';
 
 const NOTICE_MILLIS = 6_000;
@@ -212,26 +212,6 @@ export function dialog(title, build) {
   document.body.append(element);
   element.showModal();
   return element;
-}
-
-/** Asks before something is gone: the name must be typed. */
-export function confirmByName({title, text, name, verb, act}) {
-  dialog(title, (close) => {
-    const typed = input('confirm', {required: true, 'aria-label': 'Name'});
-    const ask = form(
-      [h('p', {}, text), field(['Type ', h('strong', {class: 'verbatim'}, withVisibleSpaces(name)), ' to confirm'], typed)],
-      verb,
-      async () => {
-        if (!isTypedName(typed.value, name)) {
-          throw new Error('The name doesn’t match.');
-        }
-        await act();
-        close();
-      },
-      {kind: 'danger', extra: [button('Cancel', close)], label: title},
-    );
-    return ask;
-  });
 }
 
 /** Says that something has happened. */

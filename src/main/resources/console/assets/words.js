@@ -21,7 +21,7 @@ export const OFFSET_POLICIES = {
   persisted: {title: 'Persisted', text: 'Stored offsets also survive a power failure. Storing one waits for the disk.'},
 };
 
-export const RETENTION_LIMITS = 'Retention deletes only messages that all consumers have read.';
+export const RETENTION_LIMITS = 'Retention keeps the messages after a stored offset, and the jobs of queues and of groups that protect them. It does not wait for a consumer in a partition where that has no stored offset.';
 
 /** Labels of topic options; hints replace the server's own descriptions. */
 export const TOPIC_OPTIONS = {

@@ -2,25 +2,13 @@
 // The SQS access keys of one user. A secret is shown once.
 import * as format from '../format.js';
 import {get, path, post, remove} from '../api.js';
+import {confirmDanger, stillThere} from '../confirmation.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {withVisibleSpaces} from '../name-text.js';
 import {readOwner} from '../owner.js';
 import {sqsEndpoint} from '../queue.js';
-import {
-  button,
-  card,
-  confirmByName,
-  copyButton,
-  dialog,
-  empty,
-  field,
-  form,
-  heading,
-  input,
-  notice,
-  table,
-} from '../ui.js';
+import {button, card, copyButton, dialog, empty, field, form, heading, input, notice, table} from '../ui.js';
 
 /** @param {{params: {user?: string}, signal: AbortSignal, again: () => void}} page */
 export async function accessKeysPage({params, signal, again}) {
@@ -123,11 +111,15 @@ function show(key) {
  * @param {() => void} again
  */
 function deleteKey(at, name, again) {
-  confirmByName({
+  return confirmDanger({
     title: 'Delete the access key',
     text: 'Clients that use this key lose access immediately.',
     name,
     verb: 'Delete',
+    load: async () => {
+      const key = stillThere(await get(at), name);
+      return {text: `It has the ID ${key.access_key_id}, and is for the stream ${key.stream}.`};
+    },
     act: async () => {
       await remove(at + path`/${name}`);
       notice(`Access key ${name} was deleted.`);

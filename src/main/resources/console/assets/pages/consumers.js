@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Who reads the topic, how far each consumer has come, and how far it is behind.
 import * as format from '../format.js';
-import {get, path, remove} from '../api.js';
+import {get, path} from '../api.js';
 import {h} from '../dom.js';
 import {groupsTable, nounOf} from '../groups.js';
 import {withVisibleSpaces} from '../name-text.js';
+import {deleteOffset, moveOffset} from '../offset-dialogs.js';
+import {readerName as name} from '../retention.js';
 import {readTopic, topicFrame} from '../topic-frame.js';
-import {button, card, confirmByName, empty, pill, table} from '../ui.js';
+import {button, card, empty, pill, table} from '../ui.js';
 import {OFFSET_POLICIES} from '../words.js';
 
 const KINDS = {consumer: 'consumer', consumer_group: 'consumer group'};
@@ -27,9 +29,6 @@ export async function consumersPage({params, signal, again}) {
       : [h('p', {class: 'hint'}, more && 'There are more consumers than can be listed. ', OFFSET_POLICIES[policy]?.text ?? ''), consumers.map((c) => consumer(frame, c, consumers.length <= OPEN_MAX, groups, again))];
   return {title: `Consumers of ${frame.topic.name}`, node: topicFrame(frame, '/consumers', [groups.length > 0 && card('Groups', groupsTable('Groups', ofTopic)), content])};
 }
-
-/** The consumer's name, or its number. */
-const name = (position) => position.consumer_name ?? String(position.consumer_id);
 
 function lag(messages) {
   return String(messages) === '0' ? pill('up to date', 'good') : `${format.plural(messages, 'message')} behind`;
@@ -60,7 +59,8 @@ function consumer(frame, positions, open, groups, again) {
               'span',
               {class: 'row-actions'},
               h('a', {class: 'button small', href: `#${frame.at}?partition=${p.partition_id}&from=offset&value=${BigInt(p.stored_offset) + 1n}`, 'aria-label': `Next messages of ${name(p)} in partition ${p.partition_id}`}, 'Next messages'),
-              group?.takes_offsets !== false && button('Delete', () => forget(frame, p, again), {kind: 'small', 'aria-label': `Delete the offset of ${name(p)} in partition ${p.partition_id}`}),
+              group?.takes_offsets !== false && button('Move', () => moveOffset(frame, p, again), {kind: 'small', 'aria-label': `Move the offset of ${name(p)} in partition ${p.partition_id}`}),
+              group?.takes_offsets !== false && button('Delete', () => deleteOffset(frame, p, again), {kind: 'small', 'aria-label': `Delete the offset of ${name(p)} in partition ${p.partition_id}`}),
             ),
           {number: true},
         ],
@@ -68,17 +68,4 @@ function consumer(frame, positions, open, groups, again) {
       positions,
     ),
   );
-}
-
-function forget(frame, position, again) {
-  confirmByName({
-    title: 'Delete the stored offset',
-    text: `${name(position)} will start again at the oldest message of partition ${position.partition_id}.`,
-    name: name(position),
-    verb: 'Delete',
-    act: async () => {
-      await remove(`${frame.at}${path`/consumer-offsets/${position.consumer_id}?consumer_kind=`}${position.consumer_kind}&partition_id=${position.partition_id}`);
-      again();
-    },
-  });
 }

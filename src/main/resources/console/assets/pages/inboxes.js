@@ -2,25 +2,12 @@
 // The inboxes of a topic: secret URLs for webhooks. A URL is shown once.
 import * as format from '../format.js';
 import {get, path, post, remove} from '../api.js';
+import {confirmDanger, stillThere} from '../confirmation.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {withVisibleSpaces} from '../name-text.js';
 import {readTopic, topicFrame} from '../topic-frame.js';
-import {
-  button,
-  card,
-  confirmByName,
-  copyButton,
-  dialog,
-  empty,
-  field,
-  form,
-  input,
-  notice,
-  pill,
-  select,
-  table,
-} from '../ui.js';
+import {button, card, copyButton, dialog, empty, field, form, input, notice, pill, select, table} from '../ui.js';
 
 const SPLITS = [
   ['', 'As the content type says'],
@@ -165,11 +152,20 @@ function show(name, url) {
  * @param {() => void} again
  */
 function deleteInbox(at, name, again) {
-  confirmByName({
+  return confirmDanger({
     title: 'Delete the inbox',
     text: 'Its URL stops working immediately. The events that it has received stay.',
     name,
     verb: 'Delete',
+    load: async () => {
+      const {created_at: created, last_called_at: called} = stillThere(await get(at), name);
+      return [
+        {kind: `created ${created}`, text: `It was created at ${format.created(created)}.`},
+        called === null
+          ? {text: 'It has never been called.'}
+          : {kind: 'called', text: `It was last called at ${format.created(called)}.`},
+      ];
+    },
     act: async () => {
       await remove(at + path`/${name}`);
       notice(`Inbox ${name} was deleted.`);

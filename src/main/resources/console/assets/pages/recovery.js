@@ -2,6 +2,8 @@
 // Damage found at startup and how it was handled, and restores.
 import * as format from '../format.js';
 import {get, path, post} from '../api.js';
+import {confirmDanger} from '../confirmation.js';
+import {effectsAfterRestore} from '../retention.js';
 import {h} from '../dom.js';
 import {loadNames} from '../names.js';
 import {may} from '../permissions.js';
@@ -65,15 +67,29 @@ function report(r, name, again) {
       ['Report ID', String(r.id)],
     ]),
     r.restore && restoredEnds(r, name),
-    r.open && may('manage_servers') && h('div', {class: 'actions'}, button('Mark as resolved', () => resolve(r, again), {'aria-label': `Mark as resolved: report ${r.id}`})),
+    r.open && may('manage_servers') && h('div', {class: 'actions'}, button('Mark as resolved', () => (r.restore ? resolveRestore : resolve)(r, again), {'aria-label': `Mark as resolved: report ${r.id}`})),
   );
+}
+
+function resolveRestore(r, again) {
+  return confirmDanger({
+    title: 'Mark as resolved',
+    text: 'Retention then deletes the restored messages that are past the limits of their topics.',
+    verb: 'Mark as resolved',
+    load: () => effectsAfterRestore(r.restore.partitions),
+    act: async () => {
+      await post(path`/recovery/${r.id}/resolve`);
+      notice(`Report ${r.id} was marked as resolved.`);
+      again();
+    },
+  });
 }
 
 function resolve(r, again) {
   dialog('Mark as resolved', (close) =>
     form(
       [
-        h('p', {}, r.restore ? 'Retention then deletes the restored messages that are past the limits of their topics.' : 'This repairs nothing. The report stays in the list, but no longer counts as open. Health checks still show damage that has not been repaired.'),
+        h('p', {}, 'This repairs nothing. The report stays in the list, but no longer counts as open. Health checks still show damage that has not been repaired.'),
         r.quarantine_file && h('label', {class: 'check'}, h('input', {type: 'checkbox', name: 'delete'}), 'Also delete the copy in the quarantine. This cannot be undone.'),
       ],
       'Mark as resolved',

@@ -2,12 +2,15 @@
 // A topic's options, and what changes or deletes it.
 import * as format from '../format.js';
 import {get, post, remove} from '../api.js';
+import {confirmDanger} from '../confirmation.js';
+import {effectsOnTopic} from '../deletion-effects.js';
 import {h} from '../dom.js';
 import {saveChanges} from '../edits.js';
 import {ICONS} from '../icons.js';
+import {saveWithRetention} from '../retention.js';
 import {go} from '../router.js';
 import {readTopic, topicFrame} from '../topic-frame.js';
-import {NOT_AN_ID, WITH_UNIT, attempt, button, card, confirmByName, dialog, facts, field, form, input, notice} from '../ui.js';
+import {NOT_AN_ID, WITH_UNIT, attempt, button, card, dialog, facts, field, form, input, notice} from '../ui.js';
 import {RETENTION_LIMITS, TOPIC_OPTIONS, spaced} from '../words.js';
 
 const AS_TEXT = {
@@ -48,12 +51,11 @@ function options(frame, again) {
 const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
 function danger({stream, topic, at}, again) {
-  const carried = topic.carried_size ? ` (plus ${format.size(topic.carried_size)} of older jobs that wait or have a result)` : '';
-  const messages = format.plural(topic.messages_count, 'message') + carried;
   const purge = () =>
-    confirmByName({
+    confirmDanger({
       title: 'Purge the topic',
-      text: `This deletes ${messages} and the stored offsets of all consumers. The topic stays. This cannot be undone.`,
+      text: 'This deletes all messages of the topic, and the stored offsets of all consumers. The topic stays. This cannot be undone.',
+      load: () => effectsOnTopic(stream.id, topic.id, false),
       name: topic.name,
       verb: 'Purge',
       act: async () => {
@@ -63,9 +65,10 @@ function danger({stream, topic, at}, again) {
       },
     });
   const drop = () =>
-    confirmByName({
+    confirmDanger({
       title: 'Delete the topic',
-      text: `This deletes the topic and its ${messages}. This cannot be undone.`,
+      text: 'This deletes the topic with all that it contains. This cannot be undone.',
+      load: () => effectsOnTopic(stream.id, topic.id, true),
       name: topic.name,
       verb: 'Delete',
       act: async () => {
@@ -132,10 +135,11 @@ async function edit(at, again) {
       'Save',
       async (values) => {
         const named = EDITABLE_OPTIONS.map((k) => [k, values[k].trim()]).filter(([, v]) => v !== '');
-        await saveChanges(edits, shown, {...shown, name: values.name, ...Object.fromEntries(named)});
-        close();
-        notice('The topic was changed.');
-        again();
+        await saveWithRetention(at, Object.fromEntries(named), close, async () => {
+          await saveChanges(edits, shown, {...shown, name: values.name, ...Object.fromEntries(named)});
+          notice('The topic was changed.');
+          again();
+        });
       },
       {extra: [button('Cancel', close)], label: 'Edit the topic'},
     ),

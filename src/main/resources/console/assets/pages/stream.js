@@ -2,15 +2,18 @@
 // One stream: its topics and queues, and the form that creates a topic.
 import * as format from '../format.js';
 import {get, path, post, remove} from '../api.js';
+import {confirmDanger} from '../confirmation.js';
+import {effectsOnStream} from '../deletion-effects.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {withVisibleSpaces} from '../name-text.js';
 import {may} from '../permissions.js';
 import {createQueue, queuesCard} from '../queue.js';
 import {createSnsTopic, snsCards} from '../sns.js';
+import {limitsInWords} from '../retention.js';
 import {go} from '../router.js';
 import {clustered, optionsOfTopics} from '../server.js';
-import {NOT_AN_ID, WITH_UNIT, button, card, choice, confirmByName, dialog, empty, facts, field, form, heading, input, listByName, notice, pill, select} from '../ui.js';
+import {NOT_AN_ID, WITH_UNIT, button, card, choice, dialog, empty, facts, field, form, heading, input, listByName, notice, pill, select} from '../ui.js';
 import {OFFSET_POLICIES, POLICIES, STREAM_OPTIONS, TOPIC_OPTIONS, spaced} from '../words.js';
 
 const PARTITIONS_DEFAULT = 1;
@@ -71,18 +74,12 @@ function topicList(stream, reports) {
       ['Partitions', (t) => format.count(t.partitions_count), {number: true}],
       ['Messages', (t) => format.count(t.messages_count), {number: true}],
       ['Size', (t) => format.size(t.size), {number: true}],
-      ['Retention', (t) => retention(t)],
+      ['Retention', (t) => limitsInWords(t) || 'unlimited'],
     ],
     stream.topics,
     (topic) => topic.name,
     {compact: true},
   );
-}
-
-/** The time and size after which messages are deleted. */
-function retention(topic) {
-  const limits = [format.retention(topic.message_expiry), format.limitBytes(topic.max_topic_size)].filter((limit) => limit !== 'unlimited');
-  return limits.join(' or ') || 'unlimited';
 }
 
 function policy(level) {
@@ -91,8 +88,9 @@ function policy(level) {
 
 function purgeButton(stream, again) {
   return button('Purge', () =>
-    confirmByName({
+    confirmDanger({
       title: 'Purge the stream',
+      load: () => effectsOnStream(stream.id, false),
       text: 'This deletes the messages of all topics in this stream, and the stored offsets of all consumers. The topics stay. This cannot be undone.',
       name: stream.name,
       verb: 'Purge',
@@ -109,9 +107,10 @@ function deleteButton(stream) {
   return button(
     'Delete',
     () =>
-      confirmByName({
+      confirmDanger({
         title: 'Delete the stream',
-        text: `This deletes the stream, its ${format.plural(stream.topics_count, 'topic')} and all their messages. This cannot be undone.`,
+        text: 'This deletes the stream with all that it contains. This cannot be undone.',
+        load: () => effectsOnStream(stream.id, true),
         name: stream.name,
         verb: 'Delete',
         act: async () => {

@@ -2,12 +2,13 @@
 // The personal access tokens of one user. A token is shown once.
 import * as format from '../format.js';
 import {get, path, post, remove} from '../api.js';
+import {confirmDanger, stillThere} from '../confirmation.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {withVisibleSpaces} from '../name-text.js';
 import {readOwner} from '../owner.js';
 import {currentUser} from '../permissions.js';
-import {button, card, confirmByName, copyButton, dialog, empty, field, form, heading, input, notice, select, table} from '../ui.js';
+import {button, card, copyButton, dialog, empty, field, form, heading, input, notice, select, table} from '../ui.js';
 
 const DAY_MICROS = 86_400_000_000n;
 const EXPIRES = [
@@ -72,11 +73,15 @@ function show(name, token) {
 }
 
 function deleteToken(at, name, again) {
-  confirmByName({
+  return confirmDanger({
     title: 'Delete the token',
     text: 'Applications that use this token lose access immediately.',
     name,
     verb: 'Delete',
+    load: async () => {
+      const {expiry_at: expiry} = stillThere(await get(at), name);
+      return {kind: `expiry ${expiry}`, text: expiry ? `It is valid until ${format.created(expiry)}.` : 'It has no expiry.'};
+    },
     act: async () => {
       await remove(at + path`/${name}`);
       notice(`Token ${name} was deleted.`);

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // One user: permissions, status and password.
 import * as format from '../format.js';
-import {get, path, put, remove} from '../api.js';
+import {get, path, put} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {identitiesCard} from '../identities.js';
 import {changeOwnPassword, resetPassword} from '../password-dialogs.js';
 import {permissionFields} from '../permission-form.js';
 import {ROOT_ID, currentUser, inWords, may, mayChange, namesIn} from '../permissions.js';
-import {go} from '../router.js';
-import {attempt, button, card, confirmByName, facts, form, heading, notice, pill} from '../ui.js';
+import {attempt, button, card, facts, form, heading, notice, pill} from '../ui.js';
+import {deactivateUser, deleteUser} from '../user-removal.js';
 
 export async function userPage({params, signal, again}) {
   const user = await get(path`/users/${params.user}`, {signal});
@@ -30,7 +30,7 @@ export async function userPage({params, signal, again}) {
           changeable && [h('a', {class: 'button', href: `#${at}/tokens`}, 'Tokens'), h('a', {class: 'button', href: `#${at}/access-keys`}, 'Access keys')],
           user.id === currentUser().id ? button('Change password', () => changeOwnPassword(at)) : changeable && button('Reset password', () => resetPassword(at, user.username)),
           ...(root || !changeable ? [] : [
-            button(active ? 'Deactivate' : 'Activate', () => setActive(at, user, !active, again)),
+            button(active ? 'Deactivate' : 'Activate', () => (active ? deactivateUser : activate)(at, user, again)),
             button('Delete', () => deleteUser(at, user), {kind: 'danger-quiet', picture: ICONS.trash}),
           ]),
         ],
@@ -62,22 +62,7 @@ function permissionsForm(at, fields, again) {
   return form(fields.nodes, 'Save permissions', save, {label: 'Permissions'});
 }
 
-async function setActive(at, user, active, again) {
-  const done = active ? `${user.username} can log in again.` : `${user.username} was deactivated and logged out.`;
-  await attempt(() => put(at, {status: active ? 'active' : 'inactive'}), done);
+async function activate(at, user, again) {
+  await attempt(() => put(at, {status: 'active'}), `${user.username} can log in again.`);
   again();
-}
-
-function deleteUser(at, user) {
-  confirmByName({
-    title: 'Delete the user',
-    text: 'All sessions and access tokens of the user end immediately. This cannot be undone.',
-    name: user.username,
-    verb: 'Delete',
-    act: async () => {
-      await remove(at);
-      notice(`User ${user.username} was deleted.`);
-      go('/users');
-    },
-  });
 }

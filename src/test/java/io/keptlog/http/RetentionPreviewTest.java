@@ -93,7 +93,8 @@ class RetentionPreviewTest {
     @Test
     void limitsAreCheckedAsInAChangeAndNeedItsPermission() {
         String topic = topicWithSegments(0);
-        for (String query : new String[] {"message_expiry=60", "message_expiry=soon", "max_topic_size=1KiB", "ttl=1h"}) {
+        for (String query :
+                new String[] {"message_expiry=60", "message_expiry=soon", "max_topic_size=1KiB", "ttl=1h"}) {
             root.get(topic + "/retention?" + query).expect(400);
         }
         preview(topic, "?message_expiry=unlimited&max_topic_size=unlimited").has("/messages", 0);

@@ -62,7 +62,10 @@ final class Disturbances {
         Group group = dice.pick(model.groups());
         Api.Call call = dice.oneIn(2)
                 ? model.api.http("DELETE", group.topic.path + "/partitions/0?segments_count=1", "")
-                : model.api.http("GET", dice.of(group.path, group.path + "/jobs", group.topic.path + "/retention?message_expiry=1ms"), "");
+                : model.api.http(
+                        "GET",
+                        dice.of(group.path, group.path + "/jobs", group.topic.path + "/retention?message_expiry=1ms"),
+                        "");
         call.repeatBeside(8);
     }
 

@@ -154,7 +154,10 @@ class RetentionController {
         static RetentionHolder of(Holder holder) {
             ConsumerKey key = Objects.requireNonNull(holder.consumer());
             return new RetentionHolder(
-                    Integer.toUnsignedLong(key.id()), key.name(), WireValues.word(key.kind()), new U64(holder.offset()));
+                    Integer.toUnsignedLong(key.id()),
+                    key.name(),
+                    WireValues.word(key.kind()),
+                    new U64(holder.offset()));
         }
     }
 

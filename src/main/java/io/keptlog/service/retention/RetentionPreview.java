@@ -6,7 +6,6 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;

@@ -61,6 +61,7 @@ class ConsoleAccessIT extends ConsoleFixture {
         browser.awaitGone("dialog");
         own.get("/users").expect(401);
         browser.button("Deactivate");
+        browser.button("dialog", "Deactivate");
         browser.awaitText(".facts", "inactive");
         browser.button("Delete");
         browser.type("confirm", "reader");

@@ -74,6 +74,8 @@ class ConsoleSignInIT extends ConsoleFixture {
             browser.screenshot("identities");
 
             browser.button("Remove");
+            browser.awaitText("dialog", "This is your own user.");
+            browser.button("dialog", "Remove");
             browser.awaitText(".reason", "Log in again");
             browser.find("button", "Sign in with company");
         } finally {
