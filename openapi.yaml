@@ -8201,6 +8201,12 @@ paths:
         required: true
         schema:
           type: string
+      - description: "Within the topic's idempotency_window, the same key for the\
+          \ same schedule stores nothing and gets the first job."
+        in: header
+        name: Idempotency-Key
+        schema:
+          type: string
       - example: daily
         in: path
         name: name
@@ -8212,7 +8218,7 @@ paths:
           content:
             application/json:
               schema:
-                $ref: "#/components/schemas/ScheduleJob"
+                $ref: "#/components/schemas/ExtraJob"
           description: OK
           headers:
             Keptlog-Warning:
@@ -11144,6 +11150,28 @@ components:
           description: "What the file lacks, and why a new server would refuse it."
           items:
             type: string
+    ExtraJob:
+      type: object
+      description: The job of a schedule that was run now.
+      properties:
+        duplicate:
+          type: boolean
+          description: True if an earlier call with the same Idempotency-Key had stored
+            the job.
+        offset:
+          type: integer
+          format: int64
+        partition_id:
+          type: integer
+          format: int32
+        scheduled_for:
+          type: string
+          description: The value of its header keptlog-scheduled-for.
+        states:
+          type: object
+          additionalProperties:
+            type: string
+          description: Always empty.
     FailureVerdict:
       type: object
       properties:

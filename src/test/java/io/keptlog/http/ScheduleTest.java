@@ -105,6 +105,33 @@ class ScheduleTest {
     }
 
     @Test
+    void aRepeatedRunWithTheSameKeyStoresNoSecondJob() {
+        String topic = root.newTopic(1);
+        for (String name : List.of("a", "b")) {
+            root.put(topic + "/schedules/" + name, "{'cron': '@yearly', 'payload': 'go'}")
+                    .expect(200);
+        }
+        root.send("POST", topic + "/events", "{}", "Idempotency-Key", "k").expect(201);
+        Reply first = run(topic, "a", "k").has("/offset", 1).has("/duplicate", false);
+
+        run(topic, "a", "k")
+                .has("/offset", 1)
+                .has("/duplicate", true)
+                .has("/scheduled_for", first.text("/scheduled_for"));
+
+        run(topic, "a", "another").has("/offset", 2).has("/duplicate", false);
+        run(topic, "b", "k").has("/offset", 3).has("/duplicate", false);
+        root.send("POST", topic + "/schedules/a/run", "{}", "Idempotency-Key", "")
+                .refused(400);
+        root.get(topic).has("/messages_count", 4);
+    }
+
+    private Reply run(String topic, String schedule, String key) {
+        return root.send("POST", topic + "/schedules/" + schedule + "/run", "{}", "Idempotency-Key", key)
+                .expect(200);
+    }
+
+    @Test
     void theListOfAllSchedulesHasOnlyTheTopicsThatTheCallerMayRead() {
         String own = root.newTopic(1);
         for (String topic : List.of(own, root.newTopic(1))) {

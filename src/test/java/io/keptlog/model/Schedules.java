@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.model;
 
+import io.keptlog.system.harness.Reply;
 import java.time.Duration;
 import java.time.OffsetDateTime;
 import java.util.ArrayList;
@@ -233,15 +234,26 @@ final class Schedules {
     private void runNow(Dice dice) {
         String name = dice.pick(all.keySet().stream());
         model.calm();
-        var reply = model.api
-                .http("POST", path() + "/schedules/" + name + "/run", "")
-                .once();
-        if (Api.isDone(reply)) {
-            ranNow.add(reply.at("/partition_id") + "/" + reply.at("/offset") + "/" + reply.text("/scheduled_for"));
-        } else {
+        Api.Call run = model.api.http(
+                "POST", path() + "/schedules/" + name + "/run", "", "Idempotency-Key", "step-" + model.step);
+        Reply first = run.once();
+        Reply repeat = run.once();
+        if (!Api.isDone(repeat)) {
             // Its job may be there, and looks like any other.
             delete(name);
+            return;
         }
+        Rule.EACH_TIME_ONCE.require(
+                !Api.isDone(first)
+                        || (repeat.at("/duplicate").asBoolean() && jobOf(first).equals(jobOf(repeat))),
+                "a repeated run has another job than %s: %s",
+                first,
+                repeat);
+        ranNow.add(jobOf(repeat));
+    }
+
+    private static String jobOf(Reply run) {
+        return run.at("/partition_id") + "/" + run.at("/offset") + "/" + run.text("/scheduled_for");
     }
 
     private void resize(Dice dice) {

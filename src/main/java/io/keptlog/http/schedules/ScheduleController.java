@@ -16,10 +16,12 @@ import io.keptlog.http.edge.ApiPaths;
 import io.keptlog.http.extras.StrictBody;
 import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.http.headers.Warning;
+import io.keptlog.http.send.IdempotencyHeader;
 import io.keptlog.service.schedules.ScheduleRules;
 import io.keptlog.service.schedules.ScheduleService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.Parameter;
+import io.swagger.v3.oas.annotations.enums.ParameterIn;
 import io.swagger.v3.oas.annotations.media.Content;
 import io.swagger.v3.oas.annotations.media.Schema;
 import io.swagger.v3.oas.annotations.parameters.RequestBody;
@@ -213,13 +215,20 @@ class ScheduleController {
             summary = "Run a schedule now",
             description =
                     "Needs manage_jobs and send_messages. Stores one extra job, even if the schedule is paused. The"
-                            + " schedule's next, last_job and missed stay as they are.")
+                            + " schedule's next, last_job and missed stay as they are.",
+            parameters =
+                    @Parameter(
+                            name = IdempotencyHeader.NAME,
+                            in = ParameterIn.HEADER,
+                            description =
+                                    "Within the topic's idempotency_window, the same key for the same schedule stores nothing and gets the first job.",
+                            schema = @Schema(type = "string")))
     @PostMapping("/{name}/run")
-    ScheduleJob runSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
+    ExtraJob runSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
             throws IOException {
         Topic at = resources.unambiguousTopic(http, ScheduleController::manageAndSend);
         var unused = StrictBody.object(http, json, List.of(), List::of);
-        return ScheduleJob.of(schedules.runNow(at.stream(), at.topic(), name));
+        return ExtraJob.of(schedules.runNow(at.stream(), at.topic(), name, IdempotencyHeader.keyIn(http)));
     }
 
     @Operation(
@@ -382,6 +391,20 @@ class ScheduleController {
                     Map<String, String> states) {
         static ScheduleJob of(ScheduleService.Job job) {
             return new ScheduleJob(job.scheduledFor(), job.partitionId(), job.offset(), job.states());
+        }
+    }
+
+    @Schema(description = "The job of a schedule that was run now.")
+    record ExtraJob(
+            @Schema(description = "The value of its header keptlog-scheduled-for.") String scheduledFor,
+            int partitionId,
+            long offset,
+            @Schema(description = "Always empty.") Map<String, String> states,
+            @Schema(description = "True if an earlier call with the same Idempotency-Key had stored the job.")
+                    boolean duplicate) {
+        static ExtraJob of(ScheduleService.ExtraJob extra) {
+            ScheduleService.Job job = extra.job();
+            return new ExtraJob(job.scheduledFor(), job.partitionId(), job.offset(), job.states(), extra.duplicate());
         }
     }
 }

@@ -19,7 +19,8 @@ public final class IdempotencyHeader {
         return request.getHeader(PREFIXED) != null ? PREFIXED : null;
     }
 
-    static byte @Nullable [] keyIn(HttpServletRequest request) {
+    /** Returns the request's key, or null if it has none. */
+    public static byte @Nullable [] keyIn(HttpServletRequest request) {
         String name = nameIn(request);
         return name == null ? null : EventRules.idIn(name, request);
     }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.schedules;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.common.primitives.Bytes;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
@@ -10,10 +13,13 @@ import io.keptlog.domain.Secrets;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.Declarer;
+import io.keptlog.domain.catalog.IdempotencyWindow;
 import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.ScheduleEntry.Settings;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.domain.message.IdempotencyKey;
+import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.ChangeWarnings.Notice;
@@ -24,13 +30,17 @@ import io.keptlog.service.send.ProduceService;
 import io.keptlog.storage.Catalog;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.time.OffsetDateTime;
+import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -95,6 +105,9 @@ public final class ScheduleService {
 
     /** @param states the job's state in each group that has it, by the group's name */
     public record Job(String scheduledFor, int partitionId, long offset, Map<String, String> states) {}
+
+    /** @param duplicate true if an earlier call with the same idempotency key had stored the job */
+    public record ExtraJob(Job job, boolean duplicate) {}
 
     /** Returns the topic's schedules that the predicate accepts, sorted by name. */
     public List<View> list(Identifier stream, Identifier topic, Predicate<ScheduleEntry> wanted) {
@@ -227,17 +240,40 @@ public final class ScheduleService {
     /**
      * Stores an extra job now, even if the schedule is paused. This job does not count as the schedule's last job, and
      * changes neither its upcoming times nor its number of missed ones.
+     *
+     * @param idempotencyKey makes a repeat of the call store nothing, as long as the schedule stays in its partition
      */
-    public Job runNow(Identifier stream, Identifier topic, String name) {
+    public ExtraJob runNow(Identifier stream, Identifier topic, String name, byte @Nullable [] idempotencyKey) {
         TopicEntry found = CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC);
         ScheduleEntry schedule = require(found, name);
         ScheduleEntry.Place place = schedule.place();
         int partitionId = place == null ? 0 : place.partitionId();
         long now = clock.millis();
-        ProduceService.Receipt receipt = produce.await(produce.append(
+        MessageBatch job = JobMessage.of(found, schedule, now, now);
+        ProduceService.Pending pending = produce.append(
                 JobMessage.route(found, CatalogLookup.partition(found, partitionId)),
-                JobMessage.of(found, schedule, now, now)));
-        return new Job(JobMessage.formatTime(schedule.settings(), now), partitionId, receipt.baseOffset(), Map.of());
+                idempotencyKey == null ? job : job.once(storedKey(found, name, idempotencyKey)));
+        long offset = produce.await(pending).baseOffset();
+        String time = JobMessage.formatTime(schedule.settings(), now);
+        return new ExtraJob(
+                new Job(pending.duplicate() ? storedTime(pending).orElse(time) : time, partitionId, offset, Map.of()),
+                pending.duplicate());
+    }
+
+    /**
+     * No header contains a zero byte, so the prefix keeps these keys apart from those of sends. The job's content is
+     * not compared, because each try has another time in it.
+     */
+    private static IdempotencyKey storedKey(TopicEntry topic, String name, byte[] key) {
+        byte[] prefix = ("\0\0run " + name + "\0").getBytes(UTF_8);
+        return IdempotencyKey.of(Bytes.concat(prefix, key), 0, IdempotencyWindow.seconds(topic.options()));
+    }
+
+    /** Returns the time of the job that a repeat has found, unless its message is deleted or damaged. */
+    private Optional<String> storedTime(ProduceService.Pending repeat) {
+        var time = new AtomicReference<@Nullable OffsetDateTime>();
+        produce.forEachRepeated(repeat, message -> time.set(JobMessage.scheduledFor(message)));
+        return Optional.ofNullable(time.get()).map(DateTimeFormatter.ISO_OFFSET_DATE_TIME::format);
     }
 
     private static ScheduleEntry require(TopicEntry topic, String name) {

@@ -358,7 +358,7 @@ public final class ProduceService {
      *
      * @throws KeptlogException the partition cannot be read now
      */
-    void forEachRepeated(Pending repeat, Consumer<RecordReader> visitor) {
+    public void forEachRepeated(Pending repeat, Consumer<RecordReader> visitor) {
         try {
             PartitionLog log =
                     openLogs.require(repeat.route().partition(), writeDeadline(), ErrorCode.PARTITION_READ_TIMEOUT);

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.system.browser;
+
+import java.util.List;
+
+/** Stands between the console and its server, until the page is loaded again. It lists the writes, and delays or loses what a test chooses. */
+final class Network {
+    private static final String INSTALL =
+            """
+            const real = window.fetch;
+            const network = window.network = {writes: [], pending: 0, held: null, lose: null};
+            window.fetch = async (url, options) => {
+              const path = new URL(url).pathname;
+              const writes = options.method !== 'GET' && !/"dry_run":true/.test(options.body) && !path.endsWith('/lookup');
+              const lose = writes ? network.lose : null;
+              if (writes) {
+                network.lose = null;
+                network.pending += 1;
+              }
+              try {
+                await network.held?.promise;
+                const reply = lose === 'request' ? null : await real(url, options);
+                if (writes) {
+                  network.writes.push(`${options.method} ${path} ${reply?.status ?? 'lost'}`);
+                }
+                if (lose !== null) {
+                  throw new TypeError('Failed to fetch');
+                }
+                return reply;
+              } finally {
+                network.pending -= writes ? 1 : 0;
+              }
+            };
+            """;
+
+    private final Browser browser;
+
+    Network(Browser browser) {
+        this.browser = browser;
+        browser.run(INSTALL);
+    }
+
+    /** The server gets the next write, but the console does not get its reply. */
+    void loseNextReply() {
+        browser.run("network.lose = 'reply'");
+    }
+
+    void loseNextWrite() {
+        browser.run("network.lose = 'request'");
+    }
+
+    /** Holds all requests back while the action runs. */
+    void slowDuring(Runnable action) {
+        browser.run("network.held = Promise.withResolvers()");
+        try {
+            action.run();
+        } finally {
+            browser.run("network.held.resolve(); network.held = null");
+        }
+    }
+
+    /** Waits until no button is busy and no write is under way. */
+    void awaitRest() {
+        browser.awaitTrue("return network.pending === 0 && !document.querySelector('button[aria-disabled=true]')");
+    }
+
+    /** Returns the writes since the last call, each as its method, its path and the status of its reply. */
+    List<String> takeWrites() {
+        awaitRest();
+        return ((List<?>) browser.run("return network.writes.splice(0)"))
+                .stream().map(String::valueOf).toList();
+    }
+}
