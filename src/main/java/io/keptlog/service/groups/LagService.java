@@ -194,7 +194,7 @@ public final class LagService {
                 .toList();
     }
 
-    public static Lag total(TopicEntry topic, ConsumerKey consumer, List<View> views, Deadline deadline) {
+    private static Lag total(TopicEntry topic, ConsumerKey consumer, List<View> views, Deadline deadline) {
         TopicEntry.GroupEntry group = consumer.kind() == ConsumerKey.Kind.CONSUMER_GROUP
                 ? topic.groups().get(consumer.id())
                 : null;

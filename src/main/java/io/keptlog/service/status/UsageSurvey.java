@@ -12,7 +12,6 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
 import io.keptlog.service.Micros;
-import io.keptlog.service.groups.LagService;
 import io.keptlog.service.groups.PartitionLags;
 import io.keptlog.service.groups.PartitionLags.View;
 import io.keptlog.storage.Catalog;
@@ -197,10 +196,11 @@ public final class UsageSurvey {
                 .limit(CONSUMERS_MAX)
                 .map(one -> {
                     GroupEntry group = group(one.share.topic, one.consumer);
-                    Lag lag = LagService.total(one.share.topic, one.consumer, one.views, deadline);
-                    JobTotals.Gain gain = group == null
-                            ? JobTotals.Gain.NONE
-                            : totals.since(group, one.share.own, lag, group.createdAtMicros() >= newSinceMicros);
+                    List<Lag> byPartition = one.views.stream()
+                            .map(view -> deadline.passed() ? Lag.UNKNOWN : view.of(one.consumer, group).lag())
+                            .toList();
+                    Lag lag = byPartition.stream().reduce(Lag.NONE, Lag::plus);
+                    JobTotals.Gain gain = group == null ? JobTotals.Gain.NONE : gain(group, one.share.own, byPartition);
                     if (group != null) {
                         gains.put(GroupRates.keyOf(one.share.topic, group), gain);
                     }
@@ -219,6 +219,15 @@ public final class UsageSurvey {
                                     : check.of(one.share.topic, group, lag, one.views.size()));
                 })
                 .toList();
+    }
+
+    /** @param byPartition the group's lag in each of these partitions */
+    private JobTotals.Gain gain(GroupEntry group, List<PartitionEntry> partitions, List<Lag> byPartition) {
+        JobTotals.Gain sum = JobTotals.Gain.NONE;
+        for (int i = 0; i < partitions.size(); i++) {
+            sum = sum.plus(totals.since(group, partitions.get(i), byPartition.get(i), newSinceMicros));
+        }
+        return sum;
     }
 
     private List<Candidate> candidates(Share share, Deadline deadline) {
