@@ -226,15 +226,15 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} has dead letters that block: {{ $value }}"
+          summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} has dead letters, and jobs are held behind them: {{ $value }}"
           description: "GET of the group lists them, and says why if they cannot be moved to its dead letter topic. Retry or skip each (docs/failed-jobs.md)."
       - alert: KeptlogGroupHasDeadLetters
-        expr: (sum by (job, stream, topic, group) (keptlog_group_dead_messages - keptlog_group_blocked_messages) > 0 or sum by (job, stream, topic, group) (keptlog_group_ready_messages + keptlog_group_due_retries)) and on (job, stream, topic, group) keptlog_attention{reason="dead_letters"}
+        expr: (sum by (job, stream, topic, group) (keptlog_group_dead_messages) > 0 or sum by (job, stream, topic, group) (keptlog_group_ready_messages + keptlog_group_due_retries)) and on (job, stream, topic, group) keptlog_attention{reason="dead_letters"}
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} has moved dead letters that nobody has retried or skipped: {{ $value }}"
-          description: "keptlog group jobs lists them with their reasons. Remove the cause, then retry or skip them before retention deletes their copies (docs/failed-jobs.md)."
+          summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} has dead letters that nobody has retried or skipped: {{ $value }}"
+          description: "keptlog group jobs lists them with their reasons. Remove the cause, then retry or skip them. Retention can delete the copies of those that were moved (docs/failed-jobs.md)."
       - alert: KeptlogGroupLostMessages
         expr: sum by (job, stream, topic, group) (keptlog_group_lost_messages) and on (job, stream, topic, group) keptlog_attention{reason="lost"}
         labels: {severity: critical}

@@ -248,7 +248,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'keptlog_group_dead_messages{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing"}', values: '0x20 52x40'}
-      - {series: 'keptlog_group_blocked_messages{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing"}', values: '0x60'}
+      - {series: 'keptlog_group_blocked_messages{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing"}', values: '0x20 52x40'}
       - {series: 'keptlog_attention{job="keptlog", instance="broker-1", reason="dead_letters", stream="shop", topic="orders", group="billing"}', values: '_x21 1x40'}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}

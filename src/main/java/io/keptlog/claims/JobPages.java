@@ -59,6 +59,7 @@ final class JobPages {
     private final int[] totals = new int[JobCategory.VALUES.size()];
     private final BooleanSupplier scattered;
     private long held;
+    private long heldByDead;
     private long packedBytes;
     private long packedJobs;
     /**
@@ -260,6 +261,11 @@ final class JobPages {
         return held;
     }
 
+    long heldByDead() {
+        refresh();
+        return heldByDead;
+    }
+
     // --- packing ---
 
     private List<Job> open(Page page) {
@@ -308,6 +314,7 @@ final class JobPages {
             }
         }
         held += now.held() - before.held();
+        heldByDead += now.heldByDead() - before.heldByDead();
         if (before.nextDueMillis() != Long.MAX_VALUE) {
             byDue.remove(page);
         }

@@ -42,6 +42,7 @@ final class Page {
      *
      * @param counts the number of jobs in each {@link JobCategory}
      * @param held how many jobs, on any page, are held back by jobs on this page
+     * @param heldByDead how many of those are held back by a dead letter
      * @param followersMax the greatest {@link Job#followers} of any job on this page
      * @param nextDueMillis the Unix time at which the next timer ends, or {@link Long#MAX_VALUE} if no job has a timer
      * @param nextExpiryMillis the Unix time at which the next job expires, or {@link Long#MAX_VALUE} if none can
@@ -52,6 +53,7 @@ final class Page {
     record Summary(
             short[] counts,
             int held,
+            int heldByDead,
             int followersMax,
             long nextDueMillis,
             long nextExpiryMillis,
@@ -63,6 +65,7 @@ final class Page {
         static Summary of(List<Job> jobs) {
             var counts = new short[JobCategory.VALUES.size()];
             int held = 0;
+            int heldByDead = 0;
             int followersMax = 0;
             long nextDueMillis = Long.MAX_VALUE;
             long nextExpiryMillis = Long.MAX_VALUE;
@@ -82,6 +85,7 @@ final class Page {
                 }
                 run++;
                 held += job.blocksItsKey() ? job.untriedFollowers : 0;
+                heldByDead += job.phase == Phase.DEAD ? job.untriedFollowers : 0;
                 followersMax = Math.max(followersMax, job.followers);
                 if (job.hasTimer()) {
                     nextDueMillis = Math.min(nextDueMillis, job.dueMillis);
@@ -101,6 +105,7 @@ final class Page {
             return new Summary(
                     counts,
                     held,
+                    heldByDead,
                     followersMax,
                     nextDueMillis,
                     nextExpiryMillis,

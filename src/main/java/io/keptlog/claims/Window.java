@@ -119,6 +119,11 @@ final class Window {
         return pages.held();
     }
 
+    /** Returns how many of the held jobs wait behind a dead letter, and not behind a retry. */
+    long heldByDead() {
+        return pages.heldByDead();
+    }
+
     boolean isHeld(Job job) {
         return job.isUntried() && job.before != Job.NONE && first(job).blocksItsKey();
     }

@@ -75,6 +75,11 @@ final class Attention {
                 shown.path("lost"),
                 reasons);
         Rule.STUCK_NEEDS_ATTENTION.require(
+                !reasons.contains("blocked") || shown.required("held").asLong() > 0,
+                "%s holds no job, but reports %s",
+                group,
+                reasons);
+        Rule.STUCK_NEEDS_ATTENTION.require(
                 waiting > 0 || reasons.stream().noneMatch(OF_WAITING_JOBS::contains),
                 "%s has no jobs, but reports %s",
                 group,

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param stalled those of them whose key has long been full of running jobs, which may hang; null from a broker before 0.9.0
  * @param resultLoss the last one of the past day; null if there was none, and from a broker before 0.9.0
  * @param awaitingBatch those of the held jobs that are last jobs and wait for their batches; null from a broker before 0.9.0
+ * @param behindDead those of the held jobs that wait behind a dead letter; null from a broker before 0.9.0
  */
 public record JobCounts(
         long scheduled,
@@ -29,17 +30,23 @@ public record JobCounts(
         long limited,
         @Nullable Long stalled,
         @Nullable ResultLoss resultLoss,
-        @Nullable Long awaitingBatch) {
+        @Nullable Long awaitingBatch,
+        @Nullable Long behindDead) {
     public static final JobCounts NONE = ofUnread(0);
 
     /** Returns the counts of a consumer that has never claimed, and has so many messages left to read. */
     public static JobCounts ofUnread(long messages) {
-        return new JobCounts(0, 0, 0, 0, 0, 0, false, new Balance(messages, 0, 0, 0, 0, 0, messages), 0, 0L, null, 0L);
+        return new JobCounts(0, 0, 0, 0, 0, 0, false, new Balance(messages, 0, 0, 0, 0, 0, messages), 0, 0L, null, 0L, 0L);
     }
 
     /** Returns how many of the held jobs wait behind a dead or retrying job of their key. */
     public long heldByKey() {
         return held - Objects.requireNonNullElse(awaitingBatch, 0L);
+    }
+
+    /** Returns how many of the held jobs wait behind a dead letter. If a broker has not said so, all of them may. */
+    public long heldByDead() {
+        return Objects.requireNonNullElse(behindDead, dead == 0 ? 0 : heldByKey());
     }
 
     public long stalledJobs() {
@@ -64,7 +71,8 @@ public record JobCounts(
                 limited,
                 stalled,
                 resultLoss,
-                awaitingBatch);
+                awaitingBatch,
+                behindDead);
     }
 
     public JobCounts plus(JobCounts other) {
@@ -80,6 +88,7 @@ public record JobCounts(
                 limited + other.limited,
                 stalledJobs() + other.stalledJobs(),
                 ResultLoss.later(resultLoss, other.resultLoss),
-                held + other.held - heldByKey() - other.heldByKey());
+                held + other.held - heldByKey() - other.heldByKey(),
+                heldByDead() + other.heldByDead());
     }
 }

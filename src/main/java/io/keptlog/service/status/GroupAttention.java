@@ -126,12 +126,12 @@ public final class GroupAttention {
                                 ? warning(Reason.PAUSED, "paused")
                                 : critical(Reason.PAUSED, "paused itself"));
             }
-            if (lag.blocked() > 0) {
-                found.add(critical(Reason.BLOCKED, "blocked by " + count(lag.blocked(), "dead letter")));
-            }
-            long moved = lag.jobs().dead() - lag.blocked();
-            if (moved > 0) {
-                found.add(critical(Reason.DEAD_LETTERS, count(moved, "dead letter") + " to decide"));
+            long blocking = blockingLetters(lag);
+            if (blocking > 0) {
+                found.add(critical(
+                        Reason.BLOCKED,
+                        "blocked by " + count(blocking, "dead letter") + ", with "
+                                + count(lag.jobs().heldByDead(), "job") + " held"));
             }
             if (lag.lost() > 0) {
                 found.add(critical(Reason.LOST, "lost " + count(lag.lost(), "message")));
@@ -144,11 +144,15 @@ public final class GroupAttention {
                 found.add(critical(
                         Reason.HINDERED, "hindered in " + count(lag.jobs().hinderedPartitions(), "partition")));
             }
+            long letters = lag.jobs().dead() - blocking;
             if (!options.paused()) {
                 ofBacklog(topic, group, lag, partitions)
                         .or(() -> ofHeld(lag))
-                        .filter(one -> found.stream().noneMatch(other -> other.reason() == one.reason()))
+                        .filter(one -> letters == 0 || one.reason() != Reason.DEAD_LETTERS)
                         .ifPresent(found::add);
+            }
+            if (letters > 0) {
+                found.add(ofLetters(letters));
             }
             found.addAll(ofConsumer(lag));
             return found;
@@ -195,10 +199,18 @@ public final class GroupAttention {
                             .mapToLong(source ->
                                     source.lag().jobs().dead() - source.lag().blocked())
                             .sum();
-            return unreported > 0
-                    ? Optional.of(critical(Reason.DEAD_LETTERS, count(unreported, "dead letter") + " to decide"))
-                    : Optional.empty();
+            return unreported > 0 ? Optional.of(ofLetters(unreported)) : Optional.empty();
         }
+    }
+
+    /** The dead letters that are still in their partitions block a group only while jobs wait behind one of them. */
+    private static long blockingLetters(Lag lag) {
+        return lag.jobs().heldByDead() > 0 ? lag.blocked() : 0;
+    }
+
+    /** The group's other jobs go on, so these letters are only a warning. */
+    private static Finding ofLetters(long letters) {
+        return warning(Reason.DEAD_LETTERS, count(letters, "dead letter") + " to decide");
     }
 
     private static Finding ofResults(ResultLoss loss) {
@@ -217,7 +229,7 @@ public final class GroupAttention {
     /** A job that fails again and again holds up its key, in a queue without a limit of deliveries for ever. */
     private static Optional<Finding> ofHeld(Lag lag) {
         long held = lag.jobs().heldByKey();
-        return held == 0 || lag.blocked() > 0 || lag.jobs().atLimit() || lag.heldAgeMillis() < WAIT_MAX.toMillis()
+        return held == 0 || blockingLetters(lag) > 0 || lag.jobs().atLimit() || lag.heldAgeMillis() < WAIT_MAX.toMillis()
                 ? Optional.empty()
                 : Optional.of(warning(
                         Reason.BEHIND,

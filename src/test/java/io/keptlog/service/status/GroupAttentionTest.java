@@ -123,8 +123,7 @@ class GroupAttentionTest {
         Duration time = Duration.ofMinutes(minutes).plusSeconds(1);
         server.passes(time);
         elapsed = elapsed.plus(time);
-        return new GroupAttention(server.catalogStore, lags, workers::count)
-                .check().of(standing()).stream().map(Finding::text).toList();
+        return findings().stream().map(Finding::text).toList();
     }
 
     private String claim() {
@@ -141,6 +140,44 @@ class GroupAttentionTest {
                 token ->
                         new ClaimCall.Release(0, token, ClaimCall.Release.Outcome.RETRY, null, 3_600_000L, "no", null));
         registry.finished(claim, 1);
+    }
+
+    private void reject() {
+        claims.settle(
+                GROUP,
+                claim(),
+                token -> new ClaimCall.Release(0, token, ClaimCall.Release.Outcome.REJECT, null, null, "no", null));
+    }
+
+    private List<Finding> findings() {
+        return new GroupAttention(server.catalogStore, lags, workers::count).check().of(standing());
+    }
+
+    @Test
+    void aDeadLetterThatHoldsNothingIsOnlyAWarning() {
+        groups.update(GROUP, Map.of("order", "none"), Set.of(), 0);
+        produceWithKeys("a", "a");
+        reject();
+        assertThat(findings()).containsExactly(Finding.warning(Finding.Reason.DEAD_LETTERS, "1 dead letter to decide"));
+        assertThat(findingsAfter(30))
+                .containsExactly("no worker, and 1 job waiting for up to 30 min", "1 dead letter to decide");
+    }
+
+    @Test
+    void aDeadLetterBlocksWhileJobsAreHeldBehindIt() {
+        produceWithKeys("a", "a", "a");
+        reject();
+        assertThat(findings())
+                .containsExactly(Finding.critical(Finding.Reason.BLOCKED, "blocked by 1 dead letter, with 2 jobs held"));
+    }
+
+    @Test
+    void aDeadLetterIsNotBlamedForTheJobsBehindTheRetryOfAnotherKey() {
+        produceWithKeys("dies", "fails", "fails");
+        reject();
+        failForAnHour();
+        assertThat(findingsAfter(6))
+                .containsExactly("1 job held behind retries for up to 6 min", "1 dead letter to decide");
     }
 
     @Test
