@@ -4,6 +4,7 @@ import * as format from './format.js';
 import {get, path, post} from './api.js';
 import {h} from './dom.js';
 import {jobAddress} from './job-names.js';
+import {openJob} from './job-opening.js';
 import {STATES} from './job-states.js';
 import {withVisibleSpaces} from './name-text.js';
 import {postOnce} from './post-once.js';
@@ -65,13 +66,14 @@ export function schedulesTable(schedules, refresh) {
 }
 
 /** @param {Schedule} schedule */
-function nameCell({name, topic, topicName, problem, declared_by: declarer, dropped}) {
+function nameCell({name, task, topic, topicName, problem, declared_by: declarer, dropped}) {
   const source = declarer === 'file' ? 'a definitions file' : "a worker's code";
   const origin = declarer === 'runtime' ? 'Set by an application' : `Declared in ${source}`;
   return h(
     'div',
     {},
     h('span', {class: 'strong'}, withVisibleSpaces(name)),
+    task && h('p', {class: 'hint'}, 'Task ', h('span', {class: 'verbatim'}, task)),
     topicName && h('p', {class: 'hint'}, h('a', {href: `#${topic}/schedules`}, topicName)),
     declarer && h('p', {class: 'hint'}, dropped ? `Paused, because ${source} has dropped it` : origin),
     problem && h('p', {class: 'hint'}, pill('problem', 'bad'), ` ${problem}`),
@@ -120,6 +122,7 @@ function actions({topic, name, paused}, refresh) {
           ? `Your earlier try had already run schedule ${name}.`
           : `Schedule ${name} has made an extra job.`,
       );
+      await openJob(topic, job);
     }),
     action(paused ? 'Resume' : 'Pause', async () => {
       await post(`${own}/${paused ? 'resume' : 'pause'}`, {});

@@ -304,6 +304,15 @@ final class Browser implements AutoCloseable {
         }
     }
 
+    /** Fails if the page is wider than a phone, and takes a {@link #screenshot} at that width and at a desktop's. */
+    void screenshotsAtBothWidths(String name) {
+        window(390, 1400);
+        awaitTrue("return document.documentElement.scrollWidth <= innerWidth");
+        screenshot(name + "-390");
+        window(1280, 900);
+        screenshot(name + "-1280");
+    }
+
     /** What the browser has complained about since the last time. */
     List<String> complaints() {
         return driver.manage().logs().get(LogType.BROWSER).getAll().stream()

@@ -31,16 +31,20 @@ class ConsoleSchedulesIT extends ConsoleFixture {
         browser.button("dialog", "Create");
         browser.awaitText("main", "-02-29 06:00:00 +01:00");
         assertThat(browser.find("table").getText()).contains("<b>leap/day</b>", "Europe/Berlin");
+        browser.find("td .hint", "Task leap");
         client.get(topic + "/schedules").has("/0/expires", "10m").has("/0/unique", true);
         new Browser.Axe(browser).requireNoSeriousFault("schedules");
         browser.screenshot("schedules");
 
-        browser.page(topic.replace("/streams/", "/groups/").replace("/topics/", "/") + "/reporting");
+        String board = topic.replace("/streams/", "/groups/").replace("/topics/", "/") + "/reporting";
+        browser.page(board);
         browser.button("td", "Pause");
         browser.awaitText("td", "Resume");
         browser.button("td", "Run now");
         browser.awaitText("body", "has made an extra job");
         client.get(topic + "/events").has("/events/0/headers/team", "a=b");
+        browser.find("h1", "leap");
+        browser.page(board);
         browser.button("td", "Edit");
         browser.type("cron", "0 0 1 */5 *");
         browser.button("dialog", "Save");
@@ -55,6 +59,37 @@ class ConsoleSchedulesIT extends ConsoleFixture {
         browser.type("confirm", "<b>leap/day</b>");
         browser.button("dialog", "Delete");
         browser.awaitText("main", "No schedules");
+    }
+
+    @Test
+    void runNowLeadsToItsJobInEveryGroupOfTheTopic() {
+        String topic = topicWith("extra", 0);
+        String schedule = topic + "/schedules/yearly";
+        client.put(schedule, "{'cron': '0 6 1 7 *', 'task': 'shop.billing.tasks.close_books', 'payload': 'go'}")
+                .expect(200);
+        logIn();
+
+        runYearlyNow(topic);
+        browser.awaitText("#notices", "No queue or group of the topic has the job");
+
+        WorkGroup first = WorkGroup.create(client, topic, "");
+        runYearlyNow(topic);
+        browser.find("h1", "shop.billing.tasks.close_books");
+        browser.awaitTrue("return /\\/jobs\\/\\d+\\/1\\?id=/.test(location.hash)");
+
+        WorkGroup second = WorkGroup.create(client, topic, "");
+        runYearlyNow(topic);
+        browser.find("h1", "Jobs");
+        browser.awaitText("main", first.name());
+        browser.awaitText("main", second.name());
+        client.delete(schedule).expect(204);
+    }
+
+    private static void runYearlyNow(String topic) {
+        browser.page(topic + "/schedules");
+        browser.find("td .hint", "Task shop.billing.tasks.close_books");
+        browser.screenshotsAtBothWidths("schedule-with-task");
+        browser.click("button[aria-label='Run now: yearly']");
     }
 
     @Test
