@@ -45,13 +45,16 @@ class OpenApiExamplesTest {
             Map.entry("putToInbox", "No inbox has this URL"),
             Map.entry("readByLink", "This read link is incomplete"));
 
+    private static final int SENDS = 3;
+
     /** These create the resources that the others need. */
     private static final List<String> FIRST = List.of(
             "createStream",
             "createTopic",
+            "sendMessages",
+            "pollMessages",
             "createPartitions",
             "createConsumerGroup",
-            "sendMessages",
             "storeConsumerOffset",
             "createInbox",
             "setSchedule",
@@ -105,10 +108,13 @@ class OpenApiExamplesTest {
         operations.sort(Comparator.comparingInt(Operation::order).thenComparing(Operation::path));
         List<String> wrong = new ArrayList<>();
         for (Operation operation : operations) {
-            for (int times = operation.name().equals("sendMessages") ? 3 : 1; times > 0; times--) {
+            for (int times = operation.name().equals("sendMessages") ? SENDS : 1; times > 0; times--) {
                 Reply reply = attempt(api, operation);
                 if (!isExpected(operation, reply)) {
                     wrong.add(operation.name() + " answered " + reply);
+                }
+                if (operation.name().equals("pollMessages")) {
+                    assertThat(reply.at("/messages")).as("the poll has all that was sent").hasSize(SENDS * api.at("/components/schemas/SendMessages/example/messages").size());
                 }
             }
         }

@@ -210,7 +210,7 @@ public class TopicController {
     public record CreateTopic(
             @NotNull @Schema(description = "1 to 255 bytes of UTF-8, without control characters.", example = "events")
                     String name,
-            @Schema(description = "0 to 1000. Default 1.", example = "3") @Nullable Long partitionsCount,
+            @Schema(description = "0 to 1000. Default 1.", example = "1") @Nullable Long partitionsCount,
             @Schema(description = NOT_COMPRESSED, example = "none") @Nullable String compressionAlgorithm,
             @Schema(
                             description = "Retention in microseconds. 0: the server's default. 18446744073709551615:"
