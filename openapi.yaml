@@ -9616,6 +9616,13 @@ components:
           - string
           - "null"
           description: Why restorable_from is not known.
+        system_user:
+          type:
+          - string
+          - "null"
+          description: "For a directory, the user of the operating system as whom\
+            \ this server writes to it."
+          example: keptlog
     AtRisk:
       type: object
       properties:
@@ -9630,8 +9637,13 @@ components:
           format: int64
     AttentionItem:
       type: object
-      description: "A finding, with the group or the bookie that it is about, if any."
+      description: "A finding, with the group, the bookie or the other subject that\
+        \ it is about, if any."
       properties:
+        advice:
+          type: string
+          description: "What to do about it, for people."
+          example: "Start its workers, and check that they use its name."
         bookie:
           type:
           - string
@@ -9648,6 +9660,10 @@ components:
           type: string
           description: critical or warning.
           example: critical
+        subject:
+          oneOf:
+          - $ref: "#/components/schemas/FindingSubject"
+          - type: "null"
         text:
           type: string
           description: For people.
@@ -10651,7 +10667,7 @@ components:
           - "null"
           format: int64
           description: 0 to 1000. Default 1.
-          example: 3
+          example: 1
       required:
       - name
     CreateUserRequest:
@@ -11191,6 +11207,10 @@ components:
       type: object
       description: Something that needs attention.
       properties:
+        advice:
+          type: string
+          description: "What to do about it, for people."
+          example: "Start its workers, and check that they use its name."
         reason:
           type: string
           description: For programs. Later releases may add reasons.
@@ -11203,6 +11223,31 @@ components:
           type: string
           description: For people.
           example: "no worker, and 50 jobs waiting for up to 2 min"
+    FindingSubject:
+      type: object
+      description: "The kind of thing that a finding is about, and the stream, the\
+        \ topic or the user that has it."
+      properties:
+        kind:
+          type: string
+          description: "inbox, schedule, group, sns_topic, token or access_key. Later\
+            \ releases may add kinds."
+          example: schedule
+        stream_id:
+          type:
+          - integer
+          - "null"
+          format: int32
+        topic_id:
+          type:
+          - integer
+          - "null"
+          format: int32
+        user_id:
+          type:
+          - integer
+          - "null"
+          format: int32
     Gap:
       type: object
       properties:

@@ -1,58 +1,76 @@
 // SPDX-License-Identifier: Apache-2.0
-// Shows what the server says needs attention, with links to the pages that tell more.
+// Shows what the server says needs attention, what to do about it, and on which page.
 import * as format from './format.js';
-import {get, path} from './api.js';
+import {get} from './api.js';
 import {h, icon} from './dom.js';
+import {pageOf, partitionOf} from './finding-pages.js';
 import {ICONS} from './icons.js';
 import {loadNames} from './names.js';
 import {may} from './permissions.js';
 import {card} from './ui.js';
 
+/** @typedef {import('./finding-pages.js').Finding} Finding */
+
 const SHOWN_MAX = 20;
-const PAGES = {
-  report_open: '#/recovery',
-  no_owner: '#/cluster',
-  zookeeper_down: '#/cluster',
-  no_spare_bookie: '#/cluster',
-  not_redundant: '#/cluster',
-};
+/** The findings must also appear while brokers are failing. They show IDs then. */
+const NAMES_MILLIS = 3_000;
 
 const link = (href, text) => h('a', {href}, text);
 
 export const toneOf = ({severity}) => (severity === 'critical' ? 'bad' : 'warn');
 
-/** The text of a partition's fault begins with its IDs. */
-const partitionOf = ({text}) =>
-  /^partition (?<stream_id>\d+)\/(?<topic_id>\d+)\/(?<id>\d+)(?<rest>:.*)/s.exec(text)?.groups;
-
-/** @param inSeveralStreams whether a queue's name alone could be ambiguous */
-function content(finding, topicName, inSeveralStreams) {
-  const {group, bookie, reason, text} = finding;
-  const board = group && path`#/groups/${group.stream_id}/${group.topic_id}/${group.id}`;
+/**
+ * Returns the finding's text, behind a link with the name of its group, bookie or partition. Returns null if it has none of these.
+ * @param {Finding} finding
+ * @param {(streamId: string, topicId: string) => string} topicName
+ * @param {boolean} inSeveralStreams whether a queue's name alone could be ambiguous
+ */
+function named(finding, topicName, inSeveralStreams) {
+  const {group, bookie, text} = finding;
+  const [href] = pageOf(finding);
   if (group?.queue) {
-    return ['Queue ', link(board, group.queue), inSeveralStreams && ` in ${group.stream_name}`, `: ${text}.`];
+    return ['Queue ', link(href, group.queue), inSeveralStreams && ` in ${group.stream_name}`, `: ${text}.`];
   }
   if (group) {
-    return ['Group ', link(board, group.name), ` of ${group.stream_name}/${group.topic_name}: ${text}.`];
+    return ['Group ', link(href, group.name), ` of ${group.stream_name}/${group.topic_name}: ${text}.`];
   }
   if (bookie) {
-    return ['Bookie ', link('#/cluster', bookie), `: ${text}.`];
-  }
-  if (reason.endsWith('_stalled')) {
-    const [first, ...stack] = text.split('\n');
-    return h('details', {}, h('summary', {}, first), h('pre', {class: 'verbatim'}, stack.join('\n')));
+    return ['Bookie ', link(href, bookie), `: ${text}.`];
   }
   const p = partitionOf(finding);
-  if (p) {
-    return [
-      link(
-        `#/streams/${p.stream_id}/topics/${p.topic_id}/durability`,
-        `${topicName(p.stream_id, p.topic_id)}, partition ${p.id}`,
-      ),
-      p.rest,
-    ];
-  }
-  return PAGES[reason] ? link(PAGES[reason], text) : text;
+  return p ? [link(href, `${topicName(p.stream_id, p.topic_id)}, partition ${p.id}`), p.rest] : null;
+}
+
+/**
+ * @param {Finding} finding
+ * @param {unknown} what says what is wrong
+ * @param {unknown} more follows the advice
+ */
+function item(finding, what, more) {
+  return h(
+    'li',
+    {class: toneOf(finding), data: {reason: finding.reason}},
+    icon(toneOf(finding) === 'bad' ? ICONS.cross : ICONS.warn),
+    h('div', {}, h('p', {}, what), h('div', {class: 'advice'}, finding.advice, ' ', more)),
+  );
+}
+
+/**
+ * In the finding of a stall, a stack trace follows the first line.
+ * @param {Finding} finding
+ */
+const linesOf = ({reason, text}) => (reason.endsWith('_stalled') ? text.split('\n') : [text]);
+
+/**
+ * The findings on their own page, with their stack traces.
+ * @param {Finding[]} findings
+ */
+export function findingsInFull(findings) {
+  const inFull = (finding) => {
+    const [first, ...stack] = linesOf(finding);
+    return item(finding, first, stack.length > 0 && h('pre', {class: 'verbatim'}, stack.join('\n')));
+  };
+  return card('Needs attention', h('ul', {class: 'problems findings'}, findings.map(inFull)));
 }
 
 /** The findings, or a line that says that there are none. */
@@ -64,15 +82,16 @@ export async function attention(signal) {
   }
   // Many groups must not hide a finding about the server.
   const shown = findings.filter((one, i) => i < SHOWN_MAX || !one.group);
-  const topicName = await loadNames(shown.map(partitionOf).filter(Boolean), signal);
+  const topicName = await loadNames(
+    shown.map(partitionOf).filter(Boolean),
+    AbortSignal.any([signal, AbortSignal.timeout(NAMES_MILLIS)]),
+  );
   const inSeveralStreams = new Set(shown.filter((one) => one.group).map((one) => one.group.stream_id)).size > 1;
-  const item = (one) =>
-    h(
-      'li',
-      {class: toneOf(one)},
-      icon(toneOf(one) === 'bad' ? ICONS.cross : ICONS.warn),
-      h('span', {}, content(one, topicName, inSeveralStreams)),
-    );
+  const linked = (finding) => {
+    const [href, what] = pageOf(finding);
+    const withName = named(finding, topicName, inSeveralStreams);
+    return withName ? item(finding, withName) : item(finding, linesOf(finding)[0], link(href, `Show ${what}`));
+  };
   const more =
     findings.length > shown.length &&
     h(
@@ -82,5 +101,5 @@ export async function attention(signal) {
       link('#/groups', 'queues and groups'),
       '.',
     );
-  return card('Needs attention', h('ul', {class: 'problems findings'}, shown.map(item)), more, limited);
+  return card('Needs attention', h('ul', {class: 'problems findings'}, shown.map(linked)), more, limited);
 }

@@ -31,6 +31,7 @@ import {allSchedulesPage} from './pages/all-schedules.js';
 import {replicationPage} from './pages/replication.js';
 import {recoveryPage} from './pages/recovery.js';
 import {archivePage} from './pages/archive.js';
+import {serverPage} from './pages/server.js';
 import {clusterPage} from './pages/cluster.js';
 import {usersPage} from './pages/users.js';
 import {userPage} from './pages/user.js';
@@ -55,6 +56,7 @@ const ROUTES = [
   ['groups/:stream/:topic/:group/jobs/:partition/:offset', jobPage],
   ['jobs', jobSearchPage],
   ['schedules', allSchedulesPage],
+  ['server', serverPage],
   ['recovery', recoveryPage],
   ['archive', archivePage],
   ['cluster', clusterPage],

@@ -38,6 +38,11 @@ public final class StoredHistory implements ArchiveHistory {
     }
 
     @Override
+    public @Nullable String systemUser() {
+        return settings.url() instanceof ArchiveUrl.Directory ? SystemUser.name() : null;
+    }
+
+    @Override
     public Duration keep() {
         return settings.keep();
     }

@@ -9,8 +9,16 @@ import org.jspecify.annotations.Nullable;
  *
  * @param text a sentence; for a group, a consumer or a bookie, a phrase that follows its name
  * @param bookie null unless it is about one
+ * @param subject null unless it is about a part of a stream or of a user
+ * @param ownAdvice what to do in this case; null if the general advice for its reason says that
  */
-public record Finding(Reason reason, Severity severity, String text, @Nullable String bookie) {
+public record Finding(
+        Reason reason,
+        Severity severity,
+        String text,
+        @Nullable String bookie,
+        @Nullable Subject subject,
+        @Nullable String ownAdvice) {
     /** Replies, metrics and alert rules have these names in lower case, so they must not change. */
     public enum Reason {
         FAULT,
@@ -69,15 +77,48 @@ public record Finding(Reason reason, Severity severity, String text, @Nullable S
         WARNING
     }
 
+    /** The kind of thing that a finding is about, and the IDs of the stream, the topic or the user that has it. */
+    public record Subject(Kind kind, @Nullable Integer streamId, @Nullable Integer topicId, @Nullable Integer userId) {
+        /** Replies have these names in lower case, so they must not change. */
+        public enum Kind {
+            INBOX,
+            SCHEDULE,
+            GROUP,
+            SNS_TOPIC,
+            TOKEN,
+            ACCESS_KEY
+        }
+
+        public static Subject inStream(Kind kind, int streamId) {
+            return new Subject(kind, streamId, null, null);
+        }
+
+        public static Subject inTopic(Kind kind, int streamId, int topicId) {
+            return new Subject(kind, streamId, topicId, null);
+        }
+
+        public static Subject ofUser(Kind kind, int userId) {
+            return new Subject(kind, null, null, userId);
+        }
+    }
+
     public static Finding critical(Reason reason, String text) {
-        return new Finding(reason, Severity.CRITICAL, text, null);
+        return new Finding(reason, Severity.CRITICAL, text, null, null, null);
     }
 
     public static Finding warning(Reason reason, String text) {
-        return new Finding(reason, Severity.WARNING, text, null);
+        return new Finding(reason, Severity.WARNING, text, null, null, null);
     }
 
     public Finding ofBookie(String id) {
-        return new Finding(reason, severity, text, id);
+        return new Finding(reason, severity, text, id, subject, ownAdvice);
+    }
+
+    public Finding about(Subject thing) {
+        return new Finding(reason, severity, text, bookie, thing, ownAdvice);
+    }
+
+    public Finding advising(String advice) {
+        return new Finding(reason, severity, text, bookie, subject, advice);
     }
 }

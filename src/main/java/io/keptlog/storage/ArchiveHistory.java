@@ -11,6 +11,10 @@ public interface ArchiveHistory {
     /** The directory or the bucket, without options or secrets. */
     String location();
 
+    /** The user of the operating system who must be allowed to write to the archive's directory. Null for a bucket. */
+    @Nullable
+    String systemUser();
+
     /** How far back a restore is meant to go. */
     Duration keep();
 

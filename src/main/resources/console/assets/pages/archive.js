@@ -84,11 +84,12 @@ function restorable({archive, restorable_from: from, restorable_from_unknown: un
   );
 }
 
-function place({archive, location}) {
+function place({archive, location, system_user: user}) {
   return card(
     'Place',
     facts([
       location && ['Location', h('span', {class: 'verbatim'}, location)],
+      user && ['Written as the system user', h('span', {class: 'verbatim'}, user)],
       ['Survives the loss of the server', archive.protects ? pill('yes', 'good') : pill('no', 'bad')],
       ['Keeps out a second server', archive.single_writer ? pill('no', 'warn') : pill('yes', 'good')],
     ]),

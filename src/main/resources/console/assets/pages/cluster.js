@@ -71,12 +71,12 @@ function brokerCard({nodes: list}, {owned}) {
       [
         ['Name', (n) => h('span', {class: 'strong'}, n.name)],
         ['Address', (n) => h('span', {class: 'verbatim'}, `${n.ip}:${n.endpoints.http}`)],
-        ['Status', (n) => pill(n.status, n.status === 'healthy' ? 'good' : 'warn')],
         ['Partitions', (n) => count(owned[n.name] ?? 0), {number: true}],
         ['', (n) => (n.role === 'leader' ? h('span', {class: 'quiet'}, 'this broker') : '')],
       ],
       list,
     ),
+    h('p', {class: 'hint'}, 'A broker that has died stays in this list until its session ends. The card Redundancy says if one does not answer.'),
   );
 }
 

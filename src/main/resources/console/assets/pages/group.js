@@ -5,6 +5,7 @@ import {get, path, post, put} from '../api.js';
 import {deadLetterCard} from '../dead-letters.js';
 import {fill, h, update} from '../dom.js';
 import {optionsCard} from '../group-options.js';
+import {groupProblems} from '../group-problems.js';
 import {balance, FIGURES, hasJobs, lag, nameOf, nounOf, state} from '../groups.js';
 import {ICONS} from '../icons.js';
 import {jobBoard} from '../job-board.js';
@@ -30,7 +31,6 @@ import {
   heading,
   input,
   notice,
-  problemBox,
   table,
   tile,
 } from '../ui.js';
@@ -89,22 +89,7 @@ export async function groupPage({params, query, signal}) {
       whereItIs(frame, group),
       queueReply && deadLetterLink(frame.stream.id, queueReply),
     );
-    const [worst, ...others] = problems(group);
-    // Only one problem is open, so that the first jobs stay on a phone's first screen.
-    update(
-      trouble,
-      worst &&
-        problemBox(
-          [worst],
-          others.length > 0 &&
-            h(
-              'details',
-              {},
-              h('summary', {}, format.plural(others.length, 'more problem')),
-              others.map((text) => h('p', {}, text)),
-            ),
-        ),
-    );
+    update(trouble, groupProblems(group));
     const wait = group.ready_age_seconds > 0 ? format.span(group.ready_age_seconds) : '–';
     const waiting = hasLetters()
       ? [tile('Dead letters', lag(group), 'to send back or skip'), tile('Oldest letter', wait, 'in this queue')]
@@ -204,17 +189,6 @@ function whereItIs({stream, topic, at}, group) {
     return [' A group of ', link(at, `${stream.name}/${topic.name}`)];
   }
   return [' In the stream ', stream.hidden ? stream.name : link(`/streams/${stream.id}`, stream.name)];
-}
-
-function problems(group) {
-  return [
-    ...group.attention.map(({text}) => `${text[0].toUpperCase()}${text.slice(1)}.`),
-    group.pause_reason,
-    group.lost > 0 &&
-      'The lost messages were deleted or damaged. When you have dealt with that, run keptlog group clear-lost.',
-    ...group.partitions.map((p) => p.retention_hold),
-    ...group.partitions.map((p) => p.hindrance && `Partition ${p.partition_id}: ${p.hindrance}`),
-  ].filter(Boolean);
 }
 
 function pauseButton(group, at, again) {

@@ -10,8 +10,8 @@ import {jobFigures} from '../job-figures.js';
 import {may} from '../permissions.js';
 import {library, plot} from '../plot.js';
 import {repeat} from '../repeat.js';
-import {card, empty, errorBox, facts, heading, pill, tile} from '../ui.js';
-import {DISK} from '../words.js';
+import {durabilityCard, machineCard} from '../server-cards.js';
+import {card, empty, errorBox, facts, heading, tile} from '../ui.js';
 
 const COUNTS_EVERY_MILLIS = 5_000;
 const QUEUES_SHOWN_MAX = 5;
@@ -29,8 +29,10 @@ export async function overviewPage({signal}) {
   const node = h('div', {}, heading('Overview', {note: 'The last hour, or since the server started.'}), faults, jobs, h('h2', {class: 'section'}, 'Messages and storage'), tiles, trouble, plots, state);
   showJobs(jobs, signal);
   showPlots(plots, trouble, tiles, signal);
-  showState(state, faults, signal);
-  repeat(signal, COUNTS_EVERY_MILLIS, () => showState(state, faults, signal));
+  for (const show of [() => showFindings(faults, signal), () => showState(state, signal)]) {
+    show();
+    repeat(signal, COUNTS_EVERY_MILLIS, show);
+  }
   return {title: 'Overview', node};
 }
 
@@ -136,17 +138,27 @@ async function showPlots(place, trouble, tiles, signal) {
   });
 }
 
-async function showState(place, faults, signal) {
+/** The findings matter most when other requests fail or hang, so they wait for none of them. */
+async function showFindings(place, signal) {
   try {
-    const [stats, durability, found] = await Promise.all([get('/stats', {signal}), get('/durability', {signal}), attention(signal)]);
+    update(place, await attention(signal));
+  } catch (e) {
+    // The plots below already say that the permission is missing, or that the server is away.
     if (!signal.aborted) {
-      update(faults, found);
-      refill(place, h('div', {class: 'columns'}, contents(stats), disk(durability), machine(stats)));
+      update(place, e.status !== 403 && e.status !== 0 && errorBox({message: `Could not check what needs attention. ${e.message}`, code: e.code}));
+    }
+  }
+}
+
+async function showState(place, signal) {
+  try {
+    const [stats, durability] = await Promise.all([get('/stats', {signal}), get('/durability', {signal})]);
+    if (!signal.aborted) {
+      refill(place, h('div', {class: 'columns'}, contents(stats), durabilityCard(durability), machineCard(stats)));
     }
   } catch (e) {
     // The plots above already say that the permission is missing, or that the server is away.
     if (!signal.aborted) {
-      fill(faults);
       fill(place, e.status !== 403 && e.status !== 0 && errorBox(e));
     }
   }
@@ -162,44 +174,6 @@ function contents(stats) {
       ['Messages', format.count(stats.messages_count)],
       ['Size', format.size(stats.messages_size_bytes)],
       ['Segments', format.count(stats.segments_count)],
-    ]),
-  );
-}
-
-function disk(durability) {
-  const found = durability.disk;
-  const verdict = found && (DISK[found.verdict] ?? {text: found.verdict, tone: 'plain'});
-  return card(
-    'Durability',
-    facts([
-      ['Storage faults', durability.faults === 0 ? pill('none', 'good') : pill(format.count(durability.faults), 'bad')],
-      ['Open recovery reports', durability.open_reports === 0 ? pill('none', 'good') : h('a', {href: '#/recovery'}, pill(String(durability.open_reports), 'warn'))],
-      durability.archive && ['Archive', h('a', {href: '#/archive'}, archiveState(durability.archive))],
-      found && ['Disk check', pill(verdict.text, verdict.tone)],
-      found && ['File system', found.file_system],
-      found?.sync && ['Disk check: fsync p50', format.latency(found.sync.p50_micros / 1e6)],
-      found?.sync && ['Disk check: fsync p99', format.latency(found.sync.p99_micros / 1e6)],
-      found && found.free_bytes >= 0 && ['Free space', format.bytes(found.free_bytes)],
-      Number(durability.quarantine_bytes) > 0 && ['Quarantine', format.bytes(durability.quarantine_bytes)],
-    ]),
-  );
-}
-
-function archiveState({state, protects, problems}) {
-  const healthy = state === 'running' && protects && problems.length === 0;
-  return pill(state, healthy ? 'good' : state === 'failing' || state === 'refused' ? 'bad' : 'warn');
-}
-
-function machine(stats) {
-  return card(
-    'Server',
-    facts([
-      ['Host', stats.hostname],
-      ['Uptime', format.duration(stats.run_time)],
-      ['CPU', `${Number(stats.cpu_usage).toFixed(0)}%`],
-      ['Memory', `${format.size(stats.memory_usage)} of ${format.size(stats.total_memory)}`],
-      ['Active clients', format.count(stats.clients_count)],
-      ['Operating system', `${stats.os_name} ${stats.os_version ?? ''}`],
     ]),
   );
 }

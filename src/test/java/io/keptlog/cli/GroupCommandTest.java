@@ -71,7 +71,8 @@ class GroupCommandTest {
                 .containsPattern("0/0 +a\\\\x1b\\\\x0a +1 +no such customer")
                 .containsPattern("WAITING\n0/0 +\\S+ +2");
         assertThat(user.run("status").out())
-                .containsPattern("critical +blocked +group billing of \\S+ +blocked by 1 dead letter");
+                .containsPattern("critical +blocked +group billing of \\S+ +blocked by 1 dead letter, with 2 jobs held")
+                .contains("What to do:", "\nblocked: Retry or skip each dead letter.");
         assertThat(done("retry", "0/0 -o json")).isEqualTo("{\"retried\":\"0/0\"}\n");
         group.rejectNext();
         done("skip", "0/0");

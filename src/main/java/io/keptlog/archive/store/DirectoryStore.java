@@ -298,7 +298,7 @@ final class DirectoryStore implements ObjectStore {
 
     private String reason(IOException e) {
         return switch (e) {
-            case AccessDeniedException ignored -> "this user has no permission";
+            case AccessDeniedException ignored -> "the system user has no permission";
             case NoSuchFileException ignored -> "its directory is missing; is the file system mounted?";
             case FileSystemException system -> String.valueOf(system.getReason());
             default -> String.valueOf(e.getMessage()).replace(root.toString(), "");

@@ -18,7 +18,7 @@ import tools.jackson.databind.node.StringNode;
 @Command(
         name = "status",
         description =
-                "Lists what needs attention in the storage, the archive, the cluster and the groups. Findings do not change the exit code.",
+                "Lists what needs attention in the storage, the archive, the cluster and the groups, and says what to do. Findings do not change the exit code.",
         footer = ServerCommand.EXIT_CODES)
 public final class StatusCommand extends ServerCommand {
     private static final Table FINDINGS = new Table("SEVERITY", "REASON", "WHERE", "WHAT");
@@ -33,7 +33,7 @@ public final class StatusCommand extends ServerCommand {
                 findings,
                 findings.isEmpty()
                         ? "Nothing needs attention."
-                        : FINDINGS.text(findings, StatusCommand::row) + stacks(findings));
+                        : FINDINGS.text(findings, StatusCommand::row) + advice(findings) + stacks(findings));
     }
 
     /** In the finding of a stall, a stack follows the first line. */
@@ -45,6 +45,16 @@ public final class StatusCommand extends ServerCommand {
                         .map(line -> safe(StringNode.valueOf(line)))
                         .toList()
                 : List.of(safe(text));
+    }
+
+    /** Many findings have the same advice, which is printed once. */
+    private static String advice(JsonNode findings) {
+        String lines = findings.valueStream()
+                .filter(finding -> finding.has("advice"))
+                .map(finding -> "\n" + safe(finding.path("reason")) + ": " + safe(finding.path("advice")))
+                .distinct()
+                .collect(Collectors.joining());
+        return lines.isEmpty() ? "" : "\n\nWhat to do:" + lines;
     }
 
     private static String stacks(JsonNode findings) {

@@ -29,6 +29,8 @@ class ArchiveController {
             @Nullable ArchiveReply archive,
             @Schema(description = "The directory or the bucket.", example = "s3://backups/keptlog/") @Nullable
                     String location,
+            @Schema(description = "For a directory, the user of the operating system as whom this server writes to it.", example = "keptlog") @Nullable
+                    String systemUser,
             @Schema(description = "How far back a restore is meant to go: keptlog.archive.keep.") @Nullable
                     Long keepSeconds,
             @Schema(description = "The oldest moment that can be restored. The newest is last_commit.") @Nullable
@@ -44,12 +46,14 @@ class ArchiveController {
         access.readServers();
         ArchiveOverview.Summary found = archive.summary();
         if (found == null) {
-            return new OverviewReply(null, null, null, null, null);
+            return new OverviewReply(null, null, null, null, null, null);
         }
         Duration keep = found.keep();
+        ArchiveOverview.Place place = found.place();
         return new OverviewReply(
                 ArchiveReply.of(found.status()),
-                found.location(),
+                place == null ? null : place.location(),
+                place == null ? null : place.systemUser(),
                 keep == null ? null : Long.valueOf(keep.toSeconds()),
                 found.oldest(),
                 found.unread());

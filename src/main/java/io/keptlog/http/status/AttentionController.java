@@ -4,8 +4,10 @@ package io.keptlog.http.status;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.keptlog.access.AccessControl;
+import io.keptlog.domain.Finding;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.http.FindingReply;
+import io.keptlog.http.WireValues;
 import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.status.AttentionService;
@@ -45,15 +47,29 @@ class AttentionController {
     record AttentionReply(
             @Schema(description = "The worst first. Empty if all is well.") List<AttentionItem> findings) {}
 
-    @Schema(description = "A finding, with the group or the bookie that it is about, if any.")
+    @Schema(description = "A finding, with the group, the bookie or the other subject that it is about, if any.")
     @JsonInclude(JsonInclude.Include.NON_NULL)
-    record AttentionItem(@JsonUnwrapped FindingReply finding, @Nullable AffectedGroup group, @Nullable String bookie) {
+    record AttentionItem(@JsonUnwrapped FindingReply finding, @Nullable AffectedGroup group, @Nullable String bookie, @Nullable FindingSubject subject) {
         static AttentionItem of(AttentionService.Item item) {
             GroupView group = item.group();
+            Finding.Subject subject = item.finding().subject();
             return new AttentionItem(
                     FindingReply.of(item.finding()),
                     group == null ? null : AffectedGroup.of(group),
-                    item.finding().bookie());
+                    item.finding().bookie(),
+                    subject == null ? null : FindingSubject.of(subject));
+        }
+    }
+
+    @Schema(description = "The kind of thing that a finding is about, and the stream, the topic or the user that has it.")
+    @JsonInclude(JsonInclude.Include.NON_NULL)
+    record FindingSubject(
+            @Schema(description = "inbox, schedule, group, sns_topic, token or access_key. Later releases may add kinds.", example = "schedule") String kind,
+            @Nullable Integer streamId,
+            @Nullable Integer topicId,
+            @Nullable Integer userId) {
+        static FindingSubject of(Finding.Subject subject) {
+            return new FindingSubject(WireValues.word(subject.kind()), subject.streamId(), subject.topicId(), subject.userId());
         }
     }
 

@@ -19,10 +19,23 @@ public final class ArchiveOverview {
         this.history = history;
     }
 
+    /** Where the archive is. Only callers with read_servers may see this, so no {@link ArchiveStatus} has it. */
+    public record Place(String location, @Nullable String systemUser) {}
+
+    /** Does not ask the store. Null if this server has no settings for an archive. */
+    public @Nullable Place place() {
+        return history == null ? null : new Place(history.location(), history.systemUser());
+    }
+
+    /** Does not ask the store. Null without an archive. */
+    public @Nullable ArchiveStatus status() {
+        return archive.status();
+    }
+
     /** @param unread why {@code oldest} is not known */
     public record Summary(
             ArchiveStatus status,
-            @Nullable String location,
+            @Nullable Place place,
             @Nullable Duration keep,
             @Nullable Instant oldest,
             @Nullable String unread) {}
@@ -37,10 +50,10 @@ public final class ArchiveOverview {
             return new Summary(status, null, null, null, "This broker has no keptlog.archive.url.");
         }
         try {
-            return new Summary(status, history.location(), history.keep(), history.oldestRestorable(), null);
+            return new Summary(status, place(), history.keep(), history.oldestRestorable(), null);
         } catch (IOException e) {
             return new Summary(
-                    status, history.location(), history.keep(), null, "The archive cannot be read. " + e.getMessage());
+                    status, place(), history.keep(), null, "The archive cannot be read. " + e.getMessage());
         }
     }
 }

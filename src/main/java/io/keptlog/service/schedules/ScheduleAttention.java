@@ -66,12 +66,13 @@ public final class ScheduleAttention {
                 // The metrics call this every few seconds, so look for a reason only if something has failed.
                 boolean mayFail =
                         !reasons.byName.isEmpty() || topic.partitions().isEmpty();
+                var place = Finding.Subject.inTopic(Finding.Subject.Kind.SCHEDULE, stream.id(), topic.id());
                 for (ScheduleEntry schedule : topic.schedules().values()) {
                     String reason = mayFail ? reasons.of(topic, schedule) : null;
                     if (reason != null && failing.size() < LISTED_MAX) {
                         failing.add(Finding.warning(
                                 Finding.Reason.SCHEDULE_FAILING,
-                                subject(stream, topic, schedule) + " cannot store its job. " + reason));
+                                subject(stream, topic, schedule) + " cannot store its job. " + reason).about(place));
                     }
                     if (schedule.dropped() && dropped.size() < LISTED_MAX) {
                         dropped.add(Finding.warning(
@@ -80,7 +81,7 @@ public final class ScheduleAttention {
                                         + (schedule.declarer() == Declarer.FILE
                                                 ? "a definitions file"
                                                 : "a worker's code")
-                                        + " has stopped declaring it. Delete it, resume it, or declare it again."));
+                                        + " has stopped declaring it.").about(place));
                     }
                 }
             }

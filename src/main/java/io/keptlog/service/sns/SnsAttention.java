@@ -71,18 +71,19 @@ public final class SnsAttention {
         for (StreamEntry stream : streams) {
             for (SnsTopicEntry topic : stream.snsTopics().values()) {
                 String name = stream.name() + "/" + topic.name();
+                var subject = Finding.Subject.inStream(Finding.Subject.Kind.SNS_TOPIC, stream.id());
                 for (String queue : topic.subscriptions().keySet()) {
                     String reason = reasons.get(stream.id() + "/" + queue);
                     if (!stream.queues().containsKey(queue)) {
                         broken.add(Finding.warning(
                                 Finding.Reason.SUBSCRIPTION_BROKEN,
                                 "The SNS topic " + name + " drops the copies for the queue " + queue
-                                        + ", which does not exist. Create the queue, or unsubscribe it."));
+                                        + ", which does not exist.").about(subject));
                     } else if (reason != null) {
                         failed.add(Finding.critical(
                                 Finding.Reason.PUBLISH_FAILING,
                                 "Publishing to the SNS topic " + name + " fails because of the queue " + queue + ": "
-                                        + reason));
+                                        + reason).about(subject));
                     }
                 }
             }

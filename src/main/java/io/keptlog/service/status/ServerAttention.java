@@ -4,6 +4,7 @@ package io.keptlog.service.status;
 import static io.keptlog.domain.Finding.critical;
 import static io.keptlog.domain.Finding.warning;
 import static io.keptlog.service.status.Wording.count;
+import static io.keptlog.service.status.Wording.sentence;
 import static io.keptlog.service.status.Wording.span;
 
 import io.keptlog.domain.ArchiveStatus;
@@ -16,7 +17,8 @@ import io.keptlog.domain.Finding;
 import io.keptlog.domain.Finding.Reason;
 import io.keptlog.domain.HeapBudget;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.service.archive.ArchiveOverview;
+import io.keptlog.service.archive.ArchiveOverview.Place;
 import io.keptlog.service.definitions.StartupDefinitions;
 import io.keptlog.service.status.StatsService.HostProbe;
 import java.time.Duration;
@@ -24,6 +26,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Decides what needs attention in the storage, the archive, the disk and the cluster. {@link GroupAttention} does the same for groups. Thread-safe. */
 public final class ServerAttention {
@@ -33,7 +36,7 @@ public final class ServerAttention {
 
     private final HealthService health;
     private final RecoveryService recovery;
-    private final ArchiveService archive;
+    private final ArchiveOverview archive;
     private final DiskProbeCache disk;
     private final HostProbe host;
     private final StartupDefinitions definitions;
@@ -43,7 +46,7 @@ public final class ServerAttention {
     public ServerAttention(
             HealthService health,
             RecoveryService recovery,
-            ArchiveService archive,
+            ArchiveOverview archive,
             DiskProbeCache disk,
             HostProbe host,
             StartupDefinitions definitions,
@@ -66,7 +69,7 @@ public final class ServerAttention {
         found.addAll(definitions.findings());
         ArchiveStatus status = archive.status();
         if (status != null) {
-            found.addAll(ofArchive(status));
+            found.addAll(ofArchive(status, archive.place()));
         }
         disk.last().ifPresent(probe -> found.addAll(ofDisk(probe, host.snapshot())));
         if (cluster.isCluster()) {
@@ -149,8 +152,7 @@ public final class ServerAttention {
                 : List.of(warning(
                         Reason.METADATA_LARGE,
                         "The cluster's ledgers and partitions have " + count(znodes, "znode")
-                                + ", and this node's heap is sized for " + count(znodesMax, "znode")
-                                + ". Give the nodes more heap, or delete old messages or topics."));
+                                + ", and this node's heap is sized for " + count(znodesMax, "znode") + "."));
     }
 
     private List<Finding> ofSpareBookies() {
@@ -175,22 +177,17 @@ public final class ServerAttention {
                         critical(Reason.NO_OWNER, count(ownerless, "partition") + " without a broker cannot be used."));
     }
 
-    static List<Finding> ofArchive(ArchiveStatus archive) {
+    static List<Finding> ofArchive(ArchiveStatus archive, @Nullable Place place) {
         var found = new ArrayList<Finding>();
         if (archive.isStuck()) {
-            // The first problem is the cause.
-            found.add(critical(
-                    Reason.ARCHIVE_FAILING,
-                    (archive.state() == ArchiveStatus.State.REFUSED
-                                    ? "The archive refuses this server. "
-                                    : "The archive is failing. ")
-                            + archive.problems().stream().findFirst().orElse("")));
+            found.add(ofStuckArchive(archive, place));
         }
         archive.problems().stream()
                 .skip(archive.isStuck() ? 1 : 0)
                 .forEach(problem -> found.add(warning(Reason.ARCHIVE_PROBLEM, problem)));
         if (archive.state() == ArchiveStatus.State.STARTING) {
-            found.add(warning(Reason.ARCHIVE_PROBLEM, "The first upload to the archive is not complete."));
+            found.add(warning(Reason.ARCHIVE_PROBLEM, "The first upload to the archive is not complete.")
+                    .advising("Wait for it, because the archive cannot be restored before then."));
         }
         if (archive.behind().ageMillis() > ARCHIVE_BEHIND_MAX.toMillis()) {
             found.add(warning(
@@ -199,6 +196,23 @@ public final class ServerAttention {
                             + count(archive.behind().messages(), "message") + "."));
         }
         return found;
+    }
+
+    /** The first problem is the cause. */
+    private static Finding ofStuckArchive(ArchiveStatus archive, @Nullable Place place) {
+        String cause = archive.problems().stream().findFirst().map(Wording::sentence).orElse("");
+        String where = place == null ? "" : " Its location is " + place.location();
+        if (archive.state() == ArchiveStatus.State.REFUSED) {
+            return critical(Reason.ARCHIVE_FAILING, sentence("The archive refuses this server. " + cause + where))
+                    .advising("Find out which server the archive belongs to. Stop the other server, or give it a new archive.");
+        }
+        String text = "The archive is failing. " + cause + where;
+        String user = place == null ? null : place.systemUser();
+        return user == null
+                ? critical(Reason.ARCHIVE_FAILING, sentence(text))
+                : critical(Reason.ARCHIVE_FAILING, text + ", and this server runs as the system user " + user + ".")
+                        .advising("Check that the directory is mounted and has room, and that " + user
+                                + " may write to it and to all that is in it. The server then catches up by itself.");
     }
 
     private static List<Finding> ofDisk(DiskProbeResult probe, HostProbe.Host host) {

@@ -3,6 +3,8 @@ package io.keptlog.service.status;
 
 import io.keptlog.domain.Finding;
 import io.keptlog.domain.Finding.Reason;
+import io.keptlog.domain.Finding.Subject;
+import io.keptlog.domain.Finding.Subject.Kind;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.UserEntry;
@@ -43,7 +45,7 @@ public final class UserAttention {
         CatalogState state = catalog.state();
         UserEntry caller = state.users().get(userId);
         Permissions held = caller == null ? Permissions.NONE : caller.effectivePermissions();
-        Stream<String> stopped = Senders.stopped(state).stream()
+        Stream<Finding> stopped = Senders.stopped(state).stream()
                 .filter(one -> held.on(one.streamId(), one.topicId()).readTopic())
                 .map(UserAttention::ofSender);
         Predicate<UserEntry> visible = user -> user.id() == userId
@@ -67,26 +69,39 @@ public final class UserAttention {
                 .map(end -> Duration.between(clock.instant(), end));
     }
 
-    private static Stream<Finding> findings(Reason reason, Stream<String> texts) {
-        List<String> all = texts.toList();
-        Stream<String> rest = all.size() > LISTED_MAX
-                ? Stream.of("There are " + (all.size() - LISTED_MAX) + " more of this kind.")
+    private static Stream<Finding> findings(Reason reason, Stream<Finding> found) {
+        List<Finding> all = found.toList();
+        Stream<Finding> rest = all.size() > LISTED_MAX
+                ? Stream.of(Finding.warning(reason, "There are " + (all.size() - LISTED_MAX) + " more of this kind."))
                 : Stream.empty();
-        return Stream.concat(all.stream().limit(LISTED_MAX), rest).map(text -> Finding.warning(reason, text));
+        return Stream.concat(all.stream().limit(LISTED_MAX), rest);
     }
 
-    private static String ofSender(Senders.Stopped one) {
-        return "The " + one + " cannot send, because its user was deleted, deactivated or restricted. Apply its"
-                + " definitions file, or "
-                + switch (one.kind()) {
-                    case "inbox" -> "create it";
-                    case "schedule" -> "set it";
-                    default -> "set its dead_letter_topic";
-                }
-                + " again.";
+    private static Finding ofSender(Senders.Stopped one) {
+        return switch (one.kind()) {
+            case "inbox" -> ofSender(one, Kind.INBOX, "create it");
+            case "schedule" -> ofSender(one, Kind.SCHEDULE, "set it");
+            default -> ofSender(one, Kind.GROUP, "set its dead_letter_topic");
+        };
     }
 
-    private record Credential(String kind, UserEntry user, String name, long endMicros) {
+    private static Finding ofSender(Senders.Stopped one, Kind kind, String step) {
+        return Finding.warning(
+                        Reason.SENDER_STOPPED,
+                        "The " + one + " cannot send, because its user was deleted, deactivated or restricted.")
+                .about(Subject.inTopic(kind, one.streamId(), one.topicId()))
+                .advising("Apply its definitions file, or " + step + " again.");
+    }
+
+    private record Credential(Kind kind, UserEntry user, String name, long endMicros) {
+        Finding finding(Instant now) {
+            return Finding.warning(
+                            Reason.CREDENTIAL_EXPIRES,
+                            "The " + (kind == Kind.TOKEN ? "token " : "access key ") + user.username() + "/" + name
+                                    + (end().isAfter(now) ? " expires at " : " expired at ") + end() + ".")
+                    .about(Subject.ofUser(kind, user.id()));
+        }
+
         Instant end() {
             return Instant.ofEpochSecond(TimeUnit.MICROSECONDS.toSeconds(endMicros));
         }
@@ -102,10 +117,10 @@ public final class UserAttention {
                 .flatMap(user -> Stream.concat(
                         user.accessKeys().values().stream()
                                 .filter(key -> state.streams().containsKey(key.streamId()))
-                                .map(key -> new Credential("access key", user, key.name(), key.expiryAtMicros())),
+                                .map(key -> new Credential(Kind.ACCESS_KEY, user, key.name(), key.expiryAtMicros())),
                         user.tokens().values().stream()
                                 .filter(token -> !token.isExpired(longAgo) || declared.test(token))
-                                .map(token -> new Credential("token", user, token.name(), token.expiryAtMicros()))))
+                                .map(token -> new Credential(Kind.TOKEN, user, token.name(), token.expiryAtMicros()))))
                 .filter(one -> one.endMicros >= 0);
     }
 
@@ -115,8 +130,6 @@ public final class UserAttention {
                 Reason.CREDENTIAL_EXPIRES,
                 credentials(users)
                         .filter(one -> !one.end().isAfter(now.plus(EXPIRY_NOTICE)))
-                        .map(one -> "The " + one.kind + " " + one.user.username() + "/" + one.name
-                                + (one.end().isAfter(now) ? " expires at " : " expired at ") + one.end()
-                                + ". Renew or delete it."));
+                        .map(one -> one.finding(now)));
     }
 }

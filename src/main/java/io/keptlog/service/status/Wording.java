@@ -11,6 +11,11 @@ final class Wording {
         return number + " " + noun + (number == 1 ? "" : "s");
     }
 
+    /** Ends the text with a full stop, unless it already ends a sentence. */
+    static String sentence(String text) {
+        return text.endsWith(".") || text.endsWith("?") ? text : text + ".";
+    }
+
     /** For a minute or more. */
     static String span(long millis) {
         Duration time = Duration.ofMillis(millis);

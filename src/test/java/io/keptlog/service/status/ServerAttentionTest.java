@@ -10,6 +10,7 @@ import io.keptlog.domain.ClusterView.ZooKeeperView;
 import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.Finding;
 import io.keptlog.domain.Finding.Reason;
+import io.keptlog.service.archive.ArchiveOverview.Place;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -17,7 +18,7 @@ import org.junit.jupiter.api.Test;
 class ServerAttentionTest {
     private static List<Finding> ofArchive(ArchiveStatus.State state, long behindMillis, String... problems) {
         return ServerAttention.ofArchive(new ArchiveStatus(
-                state, new AtRisk(2, 20, behindMillis), null, null, false, false, 0, 0, List.of(problems)));
+                state, new AtRisk(2, 20, behindMillis), null, null, false, false, 0, 0, List.of(problems)), null);
     }
 
     private static List<Finding> ofBookie(BookieSignals.Status status, double diskUsed) {
@@ -53,6 +54,22 @@ class ServerAttentionTest {
                         "The archive is failing. No access.",
                         "A hole.",
                         "The archive is 6 min behind, and lacks 2 messages.");
+    }
+
+    @Test
+    void aFailingArchiveNamesItsPlaceAndForADirectoryTheSystemUser() {
+        var status = new ArchiveStatus(
+                ArchiveStatus.State.FAILING, AtRisk.NOTHING, null, null, false, false, 0, 0, List.of("It cannot write"));
+
+        Finding directory = ServerAttention.ofArchive(status, new Place("file:///mnt/nas", "keptlog")).getFirst();
+        Finding bucket = ServerAttention.ofArchive(status, new Place("s3://backups/", null)).getFirst();
+
+        assertThat(directory.text())
+                .isEqualTo("The archive is failing. It cannot write. Its location is file:///mnt/nas, and this server"
+                        + " runs as the system user keptlog.");
+        assertThat(Advice.of(directory)).contains("keptlog may write to it");
+        assertThat(bucket.text()).endsWith("Its location is s3://backups/.");
+        assertThat(Advice.of(bucket)).contains("the credentials");
     }
 
     @Test

@@ -110,6 +110,7 @@ abstract class ConsoleFixture {
                 topic + "/replication",
                 "/jobs?id=nothing",
                 "/schedules",
+                "/server",
                 "/recovery",
                 "/archive",
                 "/users",

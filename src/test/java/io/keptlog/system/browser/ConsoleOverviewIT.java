@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 class ConsoleOverviewIT extends ConsoleFixture {
     @Test
-    void aFailingArchiveAndABlockedGroupAreListedUntilTheyAreRepaired(@TempDir Path directory) throws IOException {
+    void aFailingArchiveAndADeadLetterAreListedUntilTheyAreRepaired(@TempDir Path directory) throws IOException {
         Path archive = Files.createDirectory(directory.resolve("archive"));
         try (ServerProcess troubled = ServerProcess.start(
                 directory.resolve("data"),
@@ -37,7 +37,13 @@ class ConsoleOverviewIT extends ConsoleFixture {
             try {
                 logIn();
                 browser.awaitText(".findings .bad", "The archive is failing. The place is not an archive.");
-                browser.awaitText(".findings .bad", "blocked by 1 dead letter");
+                String user = System.getProperty("user.name");
+                browser.awaitText(".findings .bad", archive + ", and this server runs as the system user " + user);
+                assertThat(root.get(topic + "/durability").text())
+                        .as("what the reader of a topic is told")
+                        .contains("not an archive")
+                        .doesNotContain(archive.toString(), "system user");
+                browser.awaitText(".findings .warn", "1 dead letter to decide");
                 browser.find(".findings a", "billing");
                 new Axe(browser).requireNoSeriousFault("findings");
                 browser.screenshot("wide-light-attention");
@@ -46,7 +52,8 @@ class ConsoleOverviewIT extends ConsoleFixture {
                 browser.awaitTrue(
                         "return document.querySelector('.findings')?.textContent.includes('billing') === false");
 
-                browser.click(".side a", "Archive");
+                browser.click("[data-reason=archive_failing] a", "Show the archive");
+                browser.awaitText(".facts", "Written as the system user");
                 browser.awaitText(".tile", "failing");
                 browser.awaitText(".reason", "The place is not an archive.");
                 browser.screenshot("wide-light-archive-failing");
