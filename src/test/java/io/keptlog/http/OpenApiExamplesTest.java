@@ -114,7 +114,11 @@ class OpenApiExamplesTest {
                     wrong.add(operation.name() + " answered " + reply);
                 }
                 if (operation.name().equals("pollMessages")) {
-                    assertThat(reply.at("/messages")).as("the poll has all that was sent").hasSize(SENDS * api.at("/components/schemas/SendMessages/example/messages").size());
+                    assertThat(reply.at("/messages"))
+                            .as("the poll has all that was sent")
+                            .hasSize(SENDS
+                                    * api.at("/components/schemas/SendMessages/example/messages")
+                                            .size());
                 }
             }
         }

@@ -36,7 +36,8 @@ public record JobCounts(
 
     /** Returns the counts of a consumer that has never claimed, and has so many messages left to read. */
     public static JobCounts ofUnread(long messages) {
-        return new JobCounts(0, 0, 0, 0, 0, 0, false, new Balance(messages, 0, 0, 0, 0, 0, messages), 0, 0L, null, 0L, 0L);
+        return new JobCounts(
+                0, 0, 0, 0, 0, 0, false, new Balance(messages, 0, 0, 0, 0, 0, messages), 0, 0L, null, 0L, 0L);
     }
 
     /** Returns how many of the held jobs wait behind a dead or retrying job of their key. */

@@ -29,7 +29,11 @@ class ArchiveController {
             @Nullable ArchiveReply archive,
             @Schema(description = "The directory or the bucket.", example = "s3://backups/keptlog/") @Nullable
                     String location,
-            @Schema(description = "For a directory, the user of the operating system as whom this server writes to it.", example = "keptlog") @Nullable
+            @Schema(
+                            description =
+                                    "For a directory, the user of the operating system as whom this server writes to it.",
+                            example = "keptlog")
+                    @Nullable
                     String systemUser,
             @Schema(description = "How far back a restore is meant to go: keptlog.archive.keep.") @Nullable
                     Long keepSeconds,

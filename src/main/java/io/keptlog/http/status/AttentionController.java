@@ -49,7 +49,11 @@ class AttentionController {
 
     @Schema(description = "A finding, with the group, the bookie or the other subject that it is about, if any.")
     @JsonInclude(JsonInclude.Include.NON_NULL)
-    record AttentionItem(@JsonUnwrapped FindingReply finding, @Nullable AffectedGroup group, @Nullable String bookie, @Nullable FindingSubject subject) {
+    record AttentionItem(
+            @JsonUnwrapped FindingReply finding,
+            @Nullable AffectedGroup group,
+            @Nullable String bookie,
+            @Nullable FindingSubject subject) {
         static AttentionItem of(AttentionService.Item item) {
             GroupView group = item.group();
             Finding.Subject subject = item.finding().subject();
@@ -61,15 +65,22 @@ class AttentionController {
         }
     }
 
-    @Schema(description = "The kind of thing that a finding is about, and the stream, the topic or the user that has it.")
+    @Schema(
+            description =
+                    "The kind of thing that a finding is about, and the stream, the topic or the user that has it.")
     @JsonInclude(JsonInclude.Include.NON_NULL)
     record FindingSubject(
-            @Schema(description = "inbox, schedule, group, sns_topic, token or access_key. Later releases may add kinds.", example = "schedule") String kind,
+            @Schema(
+                            description =
+                                    "inbox, schedule, group, sns_topic, token or access_key. Later releases may add kinds.",
+                            example = "schedule")
+                    String kind,
             @Nullable Integer streamId,
             @Nullable Integer topicId,
             @Nullable Integer userId) {
         static FindingSubject of(Finding.Subject subject) {
-            return new FindingSubject(WireValues.word(subject.kind()), subject.streamId(), subject.topicId(), subject.userId());
+            return new FindingSubject(
+                    WireValues.word(subject.kind()), subject.streamId(), subject.topicId(), subject.userId());
         }
     }
 

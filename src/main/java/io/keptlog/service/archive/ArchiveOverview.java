@@ -52,8 +52,7 @@ public final class ArchiveOverview {
         try {
             return new Summary(status, place(), history.keep(), history.oldestRestorable(), null);
         } catch (IOException e) {
-            return new Summary(
-                    status, place(), history.keep(), null, "The archive cannot be read. " + e.getMessage());
+            return new Summary(status, place(), history.keep(), null, "The archive cannot be read. " + e.getMessage());
         }
     }
 }

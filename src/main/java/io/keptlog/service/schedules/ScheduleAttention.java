@@ -71,17 +71,19 @@ public final class ScheduleAttention {
                     String reason = mayFail ? reasons.of(topic, schedule) : null;
                     if (reason != null && failing.size() < LISTED_MAX) {
                         failing.add(Finding.warning(
-                                Finding.Reason.SCHEDULE_FAILING,
-                                subject(stream, topic, schedule) + " cannot store its job. " + reason).about(place));
+                                        Finding.Reason.SCHEDULE_FAILING,
+                                        subject(stream, topic, schedule) + " cannot store its job. " + reason)
+                                .about(place));
                     }
                     if (schedule.dropped() && dropped.size() < LISTED_MAX) {
                         dropped.add(Finding.warning(
-                                Finding.Reason.SCHEDULE_DROPPED,
-                                subject(stream, topic, schedule) + " is paused, because "
-                                        + (schedule.declarer() == Declarer.FILE
-                                                ? "a definitions file"
-                                                : "a worker's code")
-                                        + " has stopped declaring it.").about(place));
+                                        Finding.Reason.SCHEDULE_DROPPED,
+                                        subject(stream, topic, schedule) + " is paused, because "
+                                                + (schedule.declarer() == Declarer.FILE
+                                                        ? "a definitions file"
+                                                        : "a worker's code")
+                                                + " has stopped declaring it.")
+                                .about(place));
                     }
                 }
             }

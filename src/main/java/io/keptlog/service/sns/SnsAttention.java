@@ -76,14 +76,16 @@ public final class SnsAttention {
                     String reason = reasons.get(stream.id() + "/" + queue);
                     if (!stream.queues().containsKey(queue)) {
                         broken.add(Finding.warning(
-                                Finding.Reason.SUBSCRIPTION_BROKEN,
-                                "The SNS topic " + name + " drops the copies for the queue " + queue
-                                        + ", which does not exist.").about(subject));
+                                        Finding.Reason.SUBSCRIPTION_BROKEN,
+                                        "The SNS topic " + name + " drops the copies for the queue " + queue
+                                                + ", which does not exist.")
+                                .about(subject));
                     } else if (reason != null) {
                         failed.add(Finding.critical(
-                                Finding.Reason.PUBLISH_FAILING,
-                                "Publishing to the SNS topic " + name + " fails because of the queue " + queue + ": "
-                                        + reason).about(subject));
+                                        Finding.Reason.PUBLISH_FAILING,
+                                        "Publishing to the SNS topic " + name + " fails because of the queue " + queue
+                                                + ": " + reason)
+                                .about(subject));
                     }
                 }
             }

@@ -44,13 +44,13 @@ public final class Advice {
             case DEFINITIONS_WARNING ->
                 "Correct the definitions file, and check it with keptlog apply --dry-run. The finding ends with the next"
                         + " start.";
-            case SENDER_STOPPED -> "Give the user its permissions back, or let another user take over what has stopped.";
+            case SENDER_STOPPED ->
+                "Give the user its permissions back, or let another user take over what has stopped.";
             case SCHEDULE_FAILING -> "Remove the cause. The schedule keeps trying.";
             case SCHEDULE_DROPPED -> "Delete the schedule, resume it, or declare it again.";
             case SUBSCRIPTION_BROKEN -> "Create the queue, or unsubscribe it.";
             case PUBLISH_FAILING -> "Remove the cause in that queue, or unsubscribe it. Then publish again.";
-            case CREDENTIAL_EXPIRES ->
-                "Create a new one for the programs that still need it, and delete the old one.";
+            case CREDENTIAL_EXPIRES -> "Create a new one for the programs that still need it, and delete the old one.";
             case ACCESS_KEYS_UNPROTECTED ->
                 "To replace a key, create a new one for its user, give it to the programs, and delete the old one.";
             case CERTIFICATE_EXPIRES, CERTIFICATE_INVALID ->
@@ -63,7 +63,8 @@ public final class Advice {
                         + " keptlog cluster status.";
             case ZOOKEEPER_DOWN -> "Start that server, or repair its network. Stop no other one until it is back.";
             case NO_SPARE_BOOKIE -> "Start the bookies that are down, or add a bookie.";
-            case NOT_REDUNDANT -> "Remove these causes. Stop no healthy node until keptlog cluster status exits with 0.";
+            case NOT_REDUNDANT ->
+                "Remove these causes. Stop no healthy node until keptlog cluster status exits with 0.";
             case METADATA_LARGE -> "Give the nodes more heap, or delete old messages or topics.";
             case BOOKIE_DOWN -> "Start the bookie. If its disk is lost, replace the bookie.";
             case BOOKIE_READ_ONLY -> "Read the bookie's log for the cause. Usually its disk needs more room.";
@@ -80,7 +81,8 @@ public final class Advice {
             case NO_WORKER -> "Start its workers, and check that they use its name.";
             case BEHIND -> "Add workers, or find the workers that hang and the jobs that keep failing.";
             case HOLDS_BACK_RETENTION -> "Let it catch up, or delete it if nobody needs its messages.";
-            case INCOMPLETE -> "Look again in a moment. If this stays, deal with the other findings, and in a cluster follow keptlog cluster status.";
+            case INCOMPLETE ->
+                "Look again in a moment. If this stays, deal with the other findings, and in a cluster follow keptlog cluster status.";
         };
     }
 }

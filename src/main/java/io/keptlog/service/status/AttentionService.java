@@ -109,7 +109,10 @@ public final class AttentionService {
         }
         if (readable.size() > GROUPS_MAX) {
             items.add(new Item(
-                    warning(Reason.INCOMPLETE, "Only the first " + GROUPS_MAX + " groups were checked.").advising("Watch the other groups with keptlog group list, or as a user who may read fewer topics."), null));
+                    warning(Reason.INCOMPLETE, "Only the first " + GROUPS_MAX + " groups were checked.")
+                            .advising(
+                                    "Watch the other groups with keptlog group list, or as a user who may read fewer topics."),
+                    null));
         }
         return items;
     }

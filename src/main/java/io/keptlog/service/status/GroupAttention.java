@@ -229,7 +229,10 @@ public final class GroupAttention {
     /** A job that fails again and again holds up its key, in a queue without a limit of deliveries for ever. */
     private static Optional<Finding> ofHeld(Lag lag) {
         long held = lag.jobs().heldByKey();
-        return held == 0 || blockingLetters(lag) > 0 || lag.jobs().atLimit() || lag.heldAgeMillis() < WAIT_MAX.toMillis()
+        return held == 0
+                        || blockingLetters(lag) > 0
+                        || lag.jobs().atLimit()
+                        || lag.heldAgeMillis() < WAIT_MAX.toMillis()
                 ? Optional.empty()
                 : Optional.of(warning(
                         Reason.BEHIND,

@@ -200,11 +200,13 @@ public final class ServerAttention {
 
     /** The first problem is the cause. */
     private static Finding ofStuckArchive(ArchiveStatus archive, @Nullable Place place) {
-        String cause = archive.problems().stream().findFirst().map(Wording::sentence).orElse("");
+        String cause =
+                archive.problems().stream().findFirst().map(Wording::sentence).orElse("");
         String where = place == null ? "" : " Its location is " + place.location();
         if (archive.state() == ArchiveStatus.State.REFUSED) {
             return critical(Reason.ARCHIVE_FAILING, sentence("The archive refuses this server. " + cause + where))
-                    .advising("Find out which server the archive belongs to. Stop the other server, or give it a new archive.");
+                    .advising(
+                            "Find out which server the archive belongs to. Stop the other server, or give it a new archive.");
         }
         String text = "The archive is failing. " + cause + where;
         String user = place == null ? null : place.systemUser();

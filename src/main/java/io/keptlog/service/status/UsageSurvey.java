@@ -197,7 +197,9 @@ public final class UsageSurvey {
                 .map(one -> {
                     GroupEntry group = group(one.share.topic, one.consumer);
                     List<Lag> byPartition = one.views.stream()
-                            .map(view -> deadline.passed() ? Lag.UNKNOWN : view.of(one.consumer, group).lag())
+                            .map(view -> deadline.passed()
+                                    ? Lag.UNKNOWN
+                                    : view.of(one.consumer, group).lag())
                             .toList();
                     Lag lag = byPartition.stream().reduce(Lag.NONE, Lag::plus);
                     JobTotals.Gain gain = group == null ? JobTotals.Gain.NONE : gain(group, one.share.own, byPartition);

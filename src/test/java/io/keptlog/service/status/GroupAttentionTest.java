@@ -150,7 +150,9 @@ class GroupAttentionTest {
     }
 
     private List<Finding> findings() {
-        return new GroupAttention(server.catalogStore, lags, workers::count).check().of(standing());
+        return new GroupAttention(server.catalogStore, lags, workers::count)
+                .check()
+                .of(standing());
     }
 
     @Test
@@ -168,7 +170,8 @@ class GroupAttentionTest {
         produceWithKeys("a", "a", "a");
         reject();
         assertThat(findings())
-                .containsExactly(Finding.critical(Finding.Reason.BLOCKED, "blocked by 1 dead letter, with 2 jobs held"));
+                .containsExactly(
+                        Finding.critical(Finding.Reason.BLOCKED, "blocked by 1 dead letter, with 2 jobs held"));
     }
 
     @Test

@@ -63,14 +63,20 @@ class JobTotalsTest {
                 server.offsetStore::claims,
                 new ClaimCoordinator(environment, (partition, group, millis) -> {}, Ending.Listener.NONE));
         var lags = new PartitionLags(
-                server.catalogStore, server.openLogs, server.offsetStore, router, server.retention, Now.of(server.clock));
+                server.catalogStore,
+                server.openLogs,
+                server.offsetStore,
+                router,
+                server.retention,
+                Now.of(server.clock));
         var attention = new GroupAttention(
                 server.catalogStore,
                 new LagService(server.catalogStore, server.openLogs, lags, LONG),
                 () -> new WorkerCounts(Map.of(), true));
         var rates = new GroupRates(Optional.empty(), server.clock);
         claims = new ClaimService(server.catalogStore, server.openLogs, router, server.starts, readers, LONG);
-        survey = new UsageSurvey(server.catalogStore, server.logs, server.offsetStore, lags, attention, rates, server.clock);
+        survey = new UsageSurvey(
+                server.catalogStore, server.logs, server.offsetStore, lags, attention, rates, server.clock);
         server.aTopic(1, Map.of());
         server.groups.create(id(0), id(0), "billing", Map.of("order", "none"), 0);
     }
@@ -103,7 +109,10 @@ class JobTotalsTest {
     private void finishOneJob() {
         server.produce("job");
         var request = new ClaimRequest(GROUP, 0, 1, null, 1 << 20, Duration.ZERO, null, null, null);
-        claims.settle(GROUP, claims.claim(request, Runnable::run).claimId(), token -> new ClaimCall.Acknowledge(0, token, null));
+        claims.settle(
+                GROUP,
+                claims.claim(request, Runnable::run).claimId(),
+                token -> new ClaimCall.Acknowledge(0, token, null));
     }
 
     private long doneInRoundAfter(int seconds) {

@@ -17,8 +17,10 @@ import org.junit.jupiter.api.Test;
 
 class ServerAttentionTest {
     private static List<Finding> ofArchive(ArchiveStatus.State state, long behindMillis, String... problems) {
-        return ServerAttention.ofArchive(new ArchiveStatus(
-                state, new AtRisk(2, 20, behindMillis), null, null, false, false, 0, 0, List.of(problems)), null);
+        return ServerAttention.ofArchive(
+                new ArchiveStatus(
+                        state, new AtRisk(2, 20, behindMillis), null, null, false, false, 0, 0, List.of(problems)),
+                null);
     }
 
     private static List<Finding> ofBookie(BookieSignals.Status status, double diskUsed) {
@@ -59,10 +61,20 @@ class ServerAttentionTest {
     @Test
     void aFailingArchiveNamesItsPlaceAndForADirectoryTheSystemUser() {
         var status = new ArchiveStatus(
-                ArchiveStatus.State.FAILING, AtRisk.NOTHING, null, null, false, false, 0, 0, List.of("It cannot write"));
+                ArchiveStatus.State.FAILING,
+                AtRisk.NOTHING,
+                null,
+                null,
+                false,
+                false,
+                0,
+                0,
+                List.of("It cannot write"));
 
-        Finding directory = ServerAttention.ofArchive(status, new Place("file:///mnt/nas", "keptlog")).getFirst();
-        Finding bucket = ServerAttention.ofArchive(status, new Place("s3://backups/", null)).getFirst();
+        Finding directory = ServerAttention.ofArchive(status, new Place("file:///mnt/nas", "keptlog"))
+                .getFirst();
+        Finding bucket = ServerAttention.ofArchive(status, new Place("s3://backups/", null))
+                .getFirst();
 
         assertThat(directory.text())
                 .isEqualTo("The archive is failing. It cannot write. Its location is file:///mnt/nas, and this server"

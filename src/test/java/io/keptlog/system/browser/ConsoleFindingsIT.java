@@ -30,15 +30,32 @@ class ConsoleFindingsIT extends ConsoleFixture {
         return switch (reason) {
             case REPORT_OPEN -> "#/recovery";
             case ARCHIVE_FAILING, ARCHIVE_PROBLEM, ARCHIVE_BEHIND -> "#/archive";
-            case FAULT, DISK_DOUBTFUL, DISK_NEARLY_FULL, DISK_STALLED, THREAD_STALLED, LOG_BLOCKED,
-                    DEFINITIONS_NOT_APPLIED, DEFINITIONS_WARNING, CERTIFICATE_EXPIRES, CERTIFICATE_INVALID,
-                    ISSUER_UNREACHABLE, INCOMPLETE -> "#/server";
+            case FAULT,
+                    DISK_DOUBTFUL,
+                    DISK_NEARLY_FULL,
+                    DISK_STALLED,
+                    THREAD_STALLED,
+                    LOG_BLOCKED,
+                    DEFINITIONS_NOT_APPLIED,
+                    DEFINITIONS_WARNING,
+                    CERTIFICATE_EXPIRES,
+                    CERTIFICATE_INVALID,
+                    ISSUER_UNREACHABLE,
+                    INCOMPLETE -> "#/server";
             case SENDER_STOPPED, CREDENTIAL_EXPIRES, ACCESS_KEYS_UNPROTECTED -> "#/users";
             case SCHEDULE_FAILING, SCHEDULE_DROPPED -> "#/streams/1/topics/2/schedules";
             case SUBSCRIPTION_BROKEN, PUBLISH_FAILING -> "#/streams/1";
-            case NO_OWNER, ZOOKEEPER_DOWN, NO_SPARE_BOOKIE, NOT_REDUNDANT, METADATA_LARGE, BOOKIE_DOWN,
-                    BOOKIE_READ_ONLY, BOOKIE_SILENT, BOOKIE_WITHOUT_FSYNC, BOOKIE_NEARLY_FULL, COPIES_MISSING ->
-                "#/cluster";
+            case NO_OWNER,
+                    ZOOKEEPER_DOWN,
+                    NO_SPARE_BOOKIE,
+                    NOT_REDUNDANT,
+                    METADATA_LARGE,
+                    BOOKIE_DOWN,
+                    BOOKIE_READ_ONLY,
+                    BOOKIE_SILENT,
+                    BOOKIE_WITHOUT_FSYNC,
+                    BOOKIE_NEARLY_FULL,
+                    COPIES_MISSING -> "#/cluster";
             case PAUSED, BLOCKED, DEAD_LETTERS, LOST, RESULTS_LOST, HINDERED, NO_WORKER, BEHIND, HOLDS_BACK_RETENTION ->
                 BOARD;
         };
@@ -74,7 +91,8 @@ class ConsoleFindingsIT extends ConsoleFixture {
     }
 
     private static List<String> ofEachFinding(String expression) {
-        return ((List<?>) browser.run("return [...document.querySelectorAll('.findings li')].map((li) => " + expression + ")"))
+        return ((List<?>) browser.run(
+                        "return [...document.querySelectorAll('.findings li')].map((li) => " + expression + ")"))
                 .stream().map(String::valueOf).toList();
     }
 
@@ -86,16 +104,21 @@ class ConsoleFindingsIT extends ConsoleFixture {
     void everyReasonHasAdviceAndALinkToItsPage() {
         // The overview lists the findings of groups only among its first 20.
         List<Reason> reasons = new ArrayList<>(List.of(Reason.values()));
-        reasons.sort((a, b) -> Boolean.compare(pageOf(b).equals(BOARD), pageOf(a).equals(BOARD)));
-        List<ObjectNode> findings = reasons.stream().map(ConsoleFindingsIT::findingOf).toList();
+        reasons.sort(
+                (a, b) -> Boolean.compare(pageOf(b).equals(BOARD), pageOf(a).equals(BOARD)));
+        List<ObjectNode> findings =
+                reasons.stream().map(ConsoleFindingsIT::findingOf).toList();
         logIn();
 
         answerWith(findings);
 
-        assertThat(links()).isEqualTo(reasons.stream().map(ConsoleFindingsIT::pageOf).toList());
+        assertThat(links())
+                .isEqualTo(reasons.stream().map(ConsoleFindingsIT::pageOf).toList());
         assertThat(ofEachFinding("li.querySelector('.advice').firstChild.textContent"))
                 .allMatch(advice -> advice.matches("[A-Z].* .*\\."))
-                .isEqualTo(findings.stream().map(one -> one.path("advice").asString()).toList());
+                .isEqualTo(findings.stream()
+                        .map(one -> one.path("advice").asString())
+                        .toList());
         new Browser.Axe(browser).requireNoSeriousFault("all findings");
         browser.screenshotsAtBothWidths("findings");
 
@@ -103,7 +126,10 @@ class ConsoleFindingsIT extends ConsoleFixture {
         browser.find("h1", "Server");
         browser.awaitText(".findings pre", "at Some.frame");
         assertThat(ofEachFinding("li.dataset.reason"))
-                .isEqualTo(reasons.stream().filter(one -> pageOf(one).equals("#/server")).map(Reason::wireName).toList());
+                .isEqualTo(reasons.stream()
+                        .filter(one -> pageOf(one).equals("#/server"))
+                        .map(Reason::wireName)
+                        .toList());
         browser.awaitText(".facts", "Host");
         new Browser.Axe(browser).requireNoSeriousFault("the server's page");
         browser.screenshotsAtBothWidths("server");
@@ -115,7 +141,17 @@ class ConsoleFindingsIT extends ConsoleFixture {
 
         answerWith(Stream.of(Finding.Subject.Kind.values())
                 .map(kind -> findingOf(Reason.SENDER_STOPPED)
-                        .putPOJO("subject", Map.of("kind", kind.name().toLowerCase(Locale.ROOT), "stream_id", 1, "topic_id", 2, "user_id", 3)))
+                        .putPOJO(
+                                "subject",
+                                Map.of(
+                                        "kind",
+                                        kind.name().toLowerCase(Locale.ROOT),
+                                        "stream_id",
+                                        1,
+                                        "topic_id",
+                                        2,
+                                        "user_id",
+                                        3)))
                 .toList());
 
         assertThat(links())
@@ -133,7 +169,8 @@ class ConsoleFindingsIT extends ConsoleFixture {
         String topic = topicWith("orphaned", 0);
         String user = client.newUser("{'global': {'manage_topics': true}}");
         Client owner = client.as(user, "a word");
-        owner.put(topic + "/schedules/nightly", "{'cron': '0 6 1 7 *', 'payload': 'go'}").expect(200);
+        owner.put(topic + "/schedules/nightly", "{'cron': '0 6 1 7 *', 'payload': 'go'}")
+                .expect(200);
         client.put("/users/" + user, "{'status': 'inactive'}").expect(200, 204);
         client.post("/personal-access-tokens", "{'name': 'ending', 'expiry': %d}", TimeUnit.DAYS.toMicros(2))
                 .expect(200);

@@ -173,6 +173,7 @@ class ConsoleRepeatsIT extends ConsoleFixture {
 
         browser.button("Run now");
         browser.awaitText(".notice", "Your earlier try had already run schedule yearly.");
+        browser.find("h1", "Job 0:0");
         client.get(topic).has("/messages_count", 1);
 
         browser.page(topic + "/schedules");
