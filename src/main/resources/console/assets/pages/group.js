@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // One consumer group: its jobs, what holds them up, its figures, its workers and its options. The page refreshes itself.
 import * as format from '../format.js';
-import {get, path, post, put} from '../api.js';
+import {get, path, put} from '../api.js';
 import {deadLetterCard} from '../dead-letters.js';
 import {fill, h, update} from '../dom.js';
 import {optionsCard} from '../group-options.js';
 import {groupProblems} from '../group-problems.js';
+import {resetGroup} from '../group-reset.js';
 import {balance, FIGURES, hasJobs, lag, nameOf, nounOf, state} from '../groups.js';
 import {ICONS} from '../icons.js';
 import {jobBoard} from '../job-board.js';
@@ -13,38 +14,16 @@ import {skipBefore} from '../job-decisions.js';
 import {jobFigures} from '../job-figures.js';
 import {sendJob} from '../job-send.js';
 import {keyCards} from '../key-cards.js';
-import {isTypedName, withVisibleSpaces} from '../name-text.js';
+import {withVisibleSpaces} from '../name-text.js';
 import {deadLetterLink, queueCard, readQueue} from '../queue.js';
 import {schedulesCard} from '../schedules.js';
 import {feedersCard} from '../sns.js';
 import {repeat} from '../repeat.js';
 import {readTopic} from '../topic-frame.js';
-import {
-  attempt,
-  button,
-  card,
-  choice,
-  dialog,
-  errorBox,
-  field,
-  form,
-  heading,
-  input,
-  notice,
-  table,
-  tile,
-} from '../ui.js';
+import {attempt, button, card, dialog, errorBox, field, form, heading, input, table, tile} from '../ui.js';
 import {workersCard} from '../workers.js';
 
 const REFRESH_EVERY_MILLIS = 2_000;
-const RESETS = {
-  first: {title: 'The oldest message', text: 'The workers get all jobs again.'},
-  time: {title: 'A time', text: 'The workers get the jobs since then again. Older jobs stay as they are.'},
-};
-const SKIPPED = {
-  leave: {title: 'Leave them', text: 'They do not run.'},
-  run: {title: 'Run them too', text: 'This includes the jobs whose end the group has forgotten.'},
-};
 
 export async function groupPage({params, query, signal}) {
   const [frame, first] = await Promise.all([
@@ -81,7 +60,7 @@ export async function groupPage({params, query, signal}) {
       managesJobs &&
         !hasLetters() &&
         button('Skip backlog', () => skipBacklog(group, at, refresh), {kind: 'danger-quiet'}),
-      manages && button('Reset', () => reset(group, at, refresh), {kind: 'danger-quiet'}),
+      manages && button('Reset', () => resetGroup(frame.at, group, refresh), {kind: 'danger-quiet'}),
     );
     update(
       note,
@@ -202,44 +181,6 @@ function pauseButton(group, at, again) {
   });
 }
 
-function reset(group, at, again) {
-  const time = field('Time (UTC)', input('time', {placeholder: '2026-12-31 10:00 or 15m ago'}));
-  const to = choice('Repeat from', 'from', RESETS, 'first');
-  time.hidden = true;
-  to.addEventListener('change', ({target}) => {
-    time.hidden = target.value !== 'time';
-  });
-  dialog('Reset the group', (close) =>
-    form(
-      [
-        h('p', {}, 'This runs finished jobs again, and ends the group’s open claims. It cannot be undone.'),
-        to,
-        time,
-        choice('Skipped and cancelled jobs', 'skipped', SKIPPED, 'leave'),
-        field(
-          ['Type ', h('strong', {class: 'verbatim'}, withVisibleSpaces(group.name)), ' to confirm'],
-          input('confirm', {required: true}),
-        ),
-      ],
-      'Reset',
-      async (values) => {
-        if (!isTypedName(values.confirm, group.name)) {
-          throw new Error('The name doesn’t match.');
-        }
-        const body = {
-          to: values.from === 'time' ? rfc3339(values.time.trim()) : values.from,
-          include_skipped: values.skipped === 'run',
-        };
-        await post(`${at}/reset`, body);
-        close();
-        notice('The group was reset.');
-        again();
-      },
-      {kind: 'danger', extra: [button('Cancel', close)], label: 'Reset the group'},
-    ),
-  );
-}
-
 function skipBacklog(group, at, again) {
   dialog('Skip the backlog', (close) =>
     form(
@@ -250,19 +191,11 @@ function skipBacklog(group, at, again) {
       'Count the jobs',
       async (values) => {
         const typed = values.time.trim();
-        const before = /^(now)?$/i.test(typed) ? 'now' : rfc3339(typed);
+        const before = /^(now)?$/i.test(typed) ? 'now' : format.rfc3339(format.typedMicros(typed));
         close();
         await skipBefore(at, group, before, again);
       },
       {extra: [button('Cancel', close)], label: 'Skip the backlog'},
     ),
   );
-}
-
-function rfc3339(typed) {
-  const micros = format.microsOf(typed);
-  if (micros === null) {
-    throw new Error(`"${typed}" is not a date and time. Examples: 2026-12-31 10:00:00, 15m ago, 2h ago.`);
-  }
-  return format.rfc3339(micros);
 }

@@ -70,6 +70,7 @@ class ConsoleGroupsIT extends ConsoleFixture {
         browser.button("Reset");
         browser.click("dialog input[value=time]");
         browser.type("time", "1h ago");
+        browser.button("dialog", "Count the jobs");
         browser.type("confirm", MARKUP + " billing");
         axe.requireNoSeriousFault("reset");
         browser.screenshot("wide-light-group-reset");
