@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Shows what the server says needs attention, what to do about it, and on which page.
-import * as format from './format.js';
 import {get} from './api.js';
+import {cutNote} from './cut-note.js';
 import {h, icon} from './dom.js';
 import {pageOf, partitionOf} from './finding-pages.js';
 import {ICONS} from './icons.js';
@@ -92,14 +92,11 @@ export async function attention(signal) {
     const withName = named(finding, topicName, inSeveralStreams);
     return withName ? item(finding, withName) : item(finding, linesOf(finding)[0], link(href, `Show ${what}`));
   };
-  const more =
-    findings.length > shown.length &&
-    h(
-      'p',
-      {},
-      `And ${format.count(findings.length - shown.length)} more about `,
-      link('#/groups', 'queues and groups'),
-      '.',
-    );
+  const more = cutNote(
+    {noun: 'finding', shown: shown.length, total: findings.length},
+    'The others are about ',
+    link('#/groups', 'queues and groups'),
+    '.',
+  );
   return card('Needs attention', h('ul', {class: 'problems findings'}, shown.map(linked)), more, limited);
 }

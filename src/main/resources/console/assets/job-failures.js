@@ -2,8 +2,22 @@
 // What workers have said about the failures of one job, such as a stack trace.
 import * as format from './format.js';
 import {get} from './api.js';
+import {cutNote} from './cut-note.js';
 import {fill, h} from './dom.js';
 import {errorBox} from './ui.js';
+
+/** The server keeps so many failures of a job. */
+const FAILURES_KEPT = 10;
+
+/**
+ * Returns a note if the server may have dropped older failures.
+ * @param {object[]} failures
+ */
+export const olderFailuresNote = (failures) =>
+  cutNote(
+    {noun: 'failure', shown: failures.length, maybeMore: failures.length >= FAILURES_KEPT},
+    'The server keeps only the newest.',
+  );
 
 /** Only the newest is open, and only if it is about the job's present reason. */
 function failure({time, reason, detail}, isOpen) {
@@ -23,6 +37,7 @@ export function jobFailures(at, job) {
       fill(
         place,
         failures.map((one, i) => failure(one, i === 0 && (!job.reason || !one.reason || one.reason === job.reason))),
+        olderFailuresNote(failures),
         !complete && h('p', {class: 'hint'}, 'A broker did not answer, so some details may be missing.'),
       ),
     (e) => fill(place, errorBox(e)),

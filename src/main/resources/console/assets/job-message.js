@@ -5,7 +5,7 @@ import * as format from './format.js';
 import {h} from './dom.js';
 import {headersOf, jobOptionFacts, valueText} from './event.js';
 import {idOf, numberOf} from './job-names.js';
-import {payloadView, userHeaders} from './message.js';
+import {downloadButton, payloadView, userHeaders} from './message.js';
 import {copyButton, facts} from './ui.js';
 
 /** @param {[string, string | undefined][]} pairs */
@@ -40,6 +40,7 @@ export function jobMessage(topic, job, ...links) {
             {class: 'actions'},
             links,
             copyButton('payload', () => bytes.textOf(content) ?? bytes.hex(content), 'small'),
+            downloadButton(`job-${job.partition_id}-${job.offset}`, content),
             h('a', {class: 'button small', href: message}, 'Show in the topic'),
           ),
         ],

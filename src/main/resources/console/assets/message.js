@@ -2,6 +2,7 @@
 // Everything about one message: its payload as JSON, text or hex, its headers, and what can be done with it.
 import * as bytes from './bytes.js';
 import * as format from './format.js';
+import {cutNote} from './cut-note.js';
 import {envelopeOf} from './envelope.js';
 import {headersOf, jobOptionFacts, valueText} from './event.js';
 import {h} from './dom.js';
@@ -23,7 +24,7 @@ export function messageDetails(frame, message, content) {
       'div',
       {class: 'actions'},
       copyButton('payload', () => bytes.textOf(content) ?? bytes.hex(content), 'small'),
-      button('Download', () => download(`${frame.topic.name}-${partition}-${offset}.${extension(content)}`, content), {kind: 'small', picture: ICONS.download}),
+      downloadButton(`${frame.topic.name}-${partition}-${offset}`, content),
       frame.allows('send_messages') && h('a', {class: 'button small', href: `#${frame.at}/produce?copy=${partition}:${offset}`}, 'Produce a copy'),
     ),
     facts([
@@ -40,8 +41,10 @@ export function messageDetails(frame, message, content) {
   );
 }
 
-function extension(content) {
-  return {json: 'json', text: 'txt', hex: 'bin'}[bytes.kindOf(content)];
+/** Saves a whole payload. The file's ending follows from the content. */
+export function downloadButton(name, content) {
+  const ending = () => ({json: 'json', text: 'txt', hex: 'bin'})[bytes.kindOf(content)];
+  return button('Download', () => download(`${name}.${ending()}`, content), {kind: 'small', picture: ICONS.download});
 }
 
 /** The payload as what it is; it can also be looked at in the other ways. An envelope of SNS opens on its message. */
@@ -62,7 +65,7 @@ export function payloadView(content) {
   return [
     h('div', {class: 'segments', role: 'group', 'aria-label': 'Show the payload as'}, choices),
     text,
-    short !== content && h('p', {class: 'hint'}, `The first ${format.bytes(SHOWN_BYTES)} of ${format.bytes(content.length)}. Download the message to see all of it.`),
+    cutNote({subject: 'This view', noun: 'byte', shown: short.length, total: content.length}, '“Download” saves the whole payload.'),
   ];
 }
 

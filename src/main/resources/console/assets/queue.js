@@ -2,6 +2,7 @@
 // SQS queues: their list, their addresses, and the dialogs that create and delete them.
 import {call, get, path, remove, warningsOf} from './api.js';
 import {confirmDanger} from './confirmation.js';
+import {cutNote} from './cut-note.js';
 import {effectsOnQueue} from './deletion-effects.js';
 import {h} from './dom.js';
 import {groupsTable} from './groups.js';
@@ -40,7 +41,7 @@ export function queuesCard(streamId, {queues, more}) {
     card(
       'Queues',
       groupsTable('Queues', groups),
-      more && h('p', {class: 'hint'}, 'There are more queues. “keptlog queue list” shows them all.'),
+      cutNote({noun: 'queue', shown: queues.length, more}, '“keptlog queue list” shows them all.'),
     )
   );
 }

@@ -50,10 +50,10 @@ export class MessageReader {
    * @param goOn called now and then; false ends the search early
    */
   async next(count, matches, signal, goOn = () => true) {
-    const found = this.#found;
+    let matched = 0;
     const perLane = (matches === null ? 2 * count : BUFFERED_MAX) / Math.max(1, this.#lanes.length);
     const chunk = BigInt(Math.round(Math.min(CHUNK_MAX, Math.max(CHUNK_MIN, perLane))));
-    while (found.length < count && goOn()) {
+    while (matched < count && goOn()) {
       await Promise.all(this.#lanes.filter((l) => l.ready.length === 0).map((l) => this.#fill(l, chunk, signal)));
       this.#lanes = this.#lanes.filter((l) => l.ready.length > 0);
       if (this.#lanes.length === 0) {
@@ -67,14 +67,15 @@ export class MessageReader {
         this.looked += 1n;
         this.reached = message.time;
         if (matches === null || matches(message)) {
-          found.push(message);
+          this.#found.push(message);
+          matched += 1;
         }
-      } while (found.length < count && lane.ready.length > 0);
+      } while (matched < count && lane.ready.length > 0);
     }
     return this.takeFound();
   }
 
-  /** After `next` has failed, returns the messages that it had found until then. */
+  /** While `next` runs, or after it has failed, takes the messages that it has found so far. `next` does not return them again. */
   takeFound() {
     return this.#found.splice(0);
   }

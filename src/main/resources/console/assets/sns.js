@@ -3,6 +3,7 @@
 import * as format from './format.js';
 import {get, path, post, remove} from './api.js';
 import {confirmDanger, listed} from './confirmation.js';
+import {cutNote} from './cut-note.js';
 import {h} from './dom.js';
 import {createOnly} from './edits.js';
 import {may} from './permissions.js';
@@ -45,9 +46,9 @@ async function withTopics(streamId, query, signal, show) {
       {class: 'hint'},
       'The counts begin again when a server restarts.',
       topics.some((topic) => !topic.complete) && ' Some brokers have not reported theirs.',
-      more && ' There are more topics. “keptlog sns list” shows them all.',
     );
-    return topics.length > 0 ? show(topics, hint) : null;
+    const cut = cutNote({noun: 'SNS topic', shown: topics.length, more}, '“keptlog sns list” shows them all.');
+    return topics.length > 0 ? show(topics, [cut, hint]) : null;
   } catch (e) {
     return errorBox({message: `Could not list the SNS topics. ${e.message}`, code: e.code});
   }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The parts that pages are made of.
+import {cutNote} from './cut-note.js';
 import {fill, h, icon, uniqueId} from './dom.js';
 import {adviceFor, labelOf, withLabels} from './error-text.js';
 import {ICONS} from './icons.js';
@@ -117,7 +118,7 @@ export const WITH_UNIT = {pattern: '.*[A-Za-z].*', title: 'Add a unit, for examp
 
 /** A warning for the top of a page; nothing if there are no problems. */
 export function problemBox(problems, ...more) {
-  return problems?.length > 0 && h('div', {class: 'error problems'}, icon(ICONS.warn), h('div', {}, problems.slice(0, 3).map((problem) => h('p', {}, problem)), problems.length > 3 && h('p', {}, `And ${problems.length - 3} more.`), more));
+  return problems?.length > 0 && h('div', {class: 'error problems'}, icon(ICONS.warn), h('div', {}, problems.slice(0, 3).map((problem) => h('p', {}, problem)), cutNote({noun: 'problem', shown: 3, total: problems.length}), more));
 }
 
 export function select(name, options, value, properties = {}) {

@@ -2,6 +2,7 @@
 // The workers of a group: who holds jobs, and who waits for some.
 import * as format from './format.js';
 import {get} from './api.js';
+import {cutNote} from './cut-note.js';
 import {h, update} from './dom.js';
 import {jobAddress, numberOf} from './job-names.js';
 import {repeat} from './repeat.js';
@@ -43,13 +44,11 @@ function list(at, {workers, complete}) {
     workers.length === 0
       ? h('p', {class: 'no-jobs'}, 'No worker has asked for a job in the last 90 seconds.')
       : table('Workers', columns, workers.slice(0, WORKERS_SHOWN_MAX)),
-    workers.length > WORKERS_SHOWN_MAX &&
-      h(
-        'p',
-        {class: 'hint'},
-        `And ${format.plural(workers.length - WORKERS_SHOWN_MAX, 'more worker')}, which hold no more jobs than these.`,
-      ),
-    !complete && h('p', {class: 'reason'}, 'This list may lack some: a broker did not answer, or there are too many.'),
+    cutNote(
+      {noun: 'worker', shown: Math.min(workers.length, WORKERS_SHOWN_MAX), total: workers.length, maybeMore: !complete},
+      workers.length > WORKERS_SHOWN_MAX && 'These hold the most jobs. ',
+      !complete && 'A broker did not answer, or there are too many workers to count.',
+    ),
   ];
 }
 

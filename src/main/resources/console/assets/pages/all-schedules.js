@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The schedules of all topics that the user may manage.
 import {get, path} from '../api.js';
+import {cutNote} from '../cut-note.js';
 import {h, update} from '../dom.js';
 import {repeat} from '../repeat.js';
 import {schedulesTable} from '../schedule-table.js';
@@ -31,8 +32,10 @@ export async function allSchedulesPage({signal}) {
     filter.hidden = all.length <= UNFILTERED_MAX && wanted.value === '';
     update(
       list,
-      reply.more &&
-        h('p', {class: 'reason'}, 'There are more than can be listed. Each topic lists its own on the tab Schedules.'),
+      cutNote(
+        {noun: 'schedule', shown: all.length, more: reply.more},
+        'Each topic lists its own on the tab Schedules.',
+      ),
       all.length === 0
         ? empty(
             'No schedules yet',

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The brokers, which serve requests, and the bookies, which store messages. The page refreshes itself.
 import {get} from '../api.js';
+import {cutNote} from '../cut-note.js';
 import {h} from '../dom.js';
 import {bytes, count, plural, span} from '../format.js';
 import {loadNames} from '../names.js';
@@ -96,6 +97,7 @@ function ownerlessCard({without_owner: missing, partitions}, name) {
       ],
       partitions,
     ),
+    cutNote({noun: 'partition', shown: partitions.length, total: missing}),
   );
 }
 
@@ -113,7 +115,7 @@ function ownerCard({partitions, owned, without_owner: missing}, name) {
   return card(
     'Owners of partitions',
     table('Owners of partitions', columns, [...Map.groupBy(partitions, (p) => `${p.stream_id}/${p.topic_id}/${p.broker}`).values()]),
-    all > partitions.length ? h('p', {class: 'hint'}, `These are the first ${count(partitions.length)} of ${plural(all, 'partition')}.`) : null,
+    cutNote({noun: 'partition', shown: partitions.length, total: all}),
   );
 }
 

@@ -2,6 +2,7 @@
 // Who reads the topic, how far each consumer has come, and how far it is behind.
 import * as format from '../format.js';
 import {get, path} from '../api.js';
+import {cutNote} from '../cut-note.js';
 import {h} from '../dom.js';
 import {groupsTable, nounOf} from '../groups.js';
 import {withVisibleSpaces} from '../name-text.js';
@@ -26,7 +27,7 @@ export async function consumersPage({params, signal, again}) {
   const content =
     consumers.length === 0
       ? groups.length === 0 && empty('No consumers yet', 'A consumer appears here once it stores its offset.')
-      : [h('p', {class: 'hint'}, more && 'There are more consumers than can be listed. ', OFFSET_POLICIES[policy]?.text ?? ''), consumers.map((c) => consumer(frame, c, consumers.length <= OPEN_MAX, groups, again))];
+      : [cutNote({noun: 'stored offset', shown: positions.length, more}), h('p', {class: 'hint'}, OFFSET_POLICIES[policy]?.text ?? ''), consumers.map((c) => consumer(frame, c, consumers.length <= OPEN_MAX, groups, again))];
   return {title: `Consumers of ${frame.topic.name}`, node: topicFrame(frame, '/consumers', [groups.length > 0 && card('Groups', groupsTable('Groups', ofTopic)), content])};
 }
 

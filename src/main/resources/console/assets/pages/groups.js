@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The queues and other consumer groups of all topics that the user may see, and how far each is behind.
 import {get} from '../api.js';
+import {cutNote} from '../cut-note.js';
 import {h} from '../dom.js';
 import {groupColumns, nameOf, PLACE, placeOf} from '../groups.js';
 import {ICONS} from '../icons.js';
@@ -15,8 +16,7 @@ export async function groupsPage({signal, again}) {
       actions: [button('Refresh', again, {picture: ICONS.refresh})],
       note: 'SQS queues and other consumer groups. Lag is the sum of the ready, running, retrying, held and dead jobs.',
     }),
-    more &&
-      h('p', {class: 'reason'}, 'There are more than can be listed. Each topic lists its own on the Consumers tab.'),
+    cutNote({noun: 'queue', shown: groups.length, more}, 'Each topic lists its own on the tab Consumers.'),
     groups.length === 0
       ? empty(
           'No queues yet',

@@ -3,8 +3,9 @@
 import * as bytes from '../bytes.js';
 import * as format from '../format.js';
 import {stringify} from '../json.js';
-import {fill, h, icon, refill} from '../dom.js';
-import {download} from '../download.js';
+import {cutNote} from '../cut-note.js';
+import {fill, h, icon, refill, update} from '../dom.js';
+import {downloadList} from '../download.js';
 import {asEvent, headersOf, valueText} from '../event.js';
 import {ICONS} from '../icons.js';
 import {messageDetails, messageJson} from '../message.js';
@@ -138,9 +139,13 @@ async function results(place, frame, wish, live, signal) {
   const shown = [];
   const status = h('p', {class: 'hint', role: 'status', tabindex: '-1'});
   const notes = h('div', {});
+  const cut = h('div', {});
   const matches = matcher(wish.search);
   let reader;
   let stopped = false;
+  /** The messages that were found but have left the list, and those that Live had no time to look at. */
+  let dropped = 0;
+  let skipped = 0n;
   const more = button('Load more', () => load());
   const stop = button('Stop', () => {
     stopped = true;
@@ -149,11 +154,17 @@ async function results(place, frame, wish, live, signal) {
   stop.hidden = true;
 
   const add = (messages, atTop) => {
+    if (dropped > 0 && !atTop) {
+      // These would follow rows that are gone.
+      dropped += messages.length;
+      return;
+    }
     const elements = messages.map((m) => messageRows(frame, m));
     shown[atTop ? 'unshift' : 'push'](...messages);
     if (atTop) {
       rows.prepend(...elements.flat());
       if (shown.length > ROWS_MAX) {
+        dropped += shown.length - ROWS_MAX;
         shown.length = ROWS_MAX;
         Array.from(rows.children).slice(2 * ROWS_MAX).forEach((row) => row.remove());
         // It would continue behind the rows that are gone.
@@ -164,19 +175,22 @@ async function results(place, frame, wish, live, signal) {
     }
     table.hidden = shown.length === 0;
   };
+  const extent = () =>
+    matches === null
+      ? {noun: 'message', shown: shown.length, total: reader.total}
+      : {noun: 'matching message', shown: shown.length, total: shown.length + dropped, maybeMore: !reader.done || skipped > 0n};
   const tell = () => {
-    status.textContent = progress(reader, shown.length, matches !== null, newestFirst);
+    status.textContent = progress(reader, matches === null ? shown.length : shown.length + dropped, matches !== null, newestFirst, skipped);
+    const causes = [dropped > 0 && `Live keeps the newest ${ROWS_MAX}. `, skipped > 0n && `Live has skipped ${format.plural(skipped, 'message')} that arrived too fast. `];
+    update(cut, causes.some(Boolean) && cutNote(extent(), causes, 'Turn off Live and search again to see the others.'));
   };
   const arrived = (messages, latest) => {
     add(messages, true);
     reader.total += latest.total;
     reader.looked += latest.looked;
     latest.ends.forEach((end, id) => reader.ends.set(id, end));
+    skipped += latest.total - latest.looked;
     tell();
-    const skipped = latest.total - latest.looked;
-    if (skipped > 0n) {
-      fill(notes, h('p', {class: 'reason'}, `New messages arrive faster than they can be shown; ${format.count(skipped)} were skipped just now. Turn off Live and search again to see all of them.`));
-    }
   };
   const load = async () => {
     const pressed = document.activeElement === more;
@@ -189,6 +203,7 @@ async function results(place, frame, wish, live, signal) {
     }
     try {
       const goOn = () => {
+        add(reader.takeFound(), false);
         tell();
         return !stopped;
       };
@@ -203,7 +218,7 @@ async function results(place, frame, wish, live, signal) {
       }
     }
     stop.hidden = true;
-    more.hidden = reader.done;
+    more.hidden = reader.done || dropped > 0;
     more.textContent = matches === null ? 'Load more' : 'Continue search';
     // The keyboard continues with the first new message, unless it has moved elsewhere in the meantime.
     if (pressed && [document.body, more, stop].includes(document.activeElement)) {
@@ -221,7 +236,7 @@ async function results(place, frame, wish, live, signal) {
   const ranges = await wantedRanges(frame, wish, signal);
   reader = new MessageReader(frame.at, ranges, {backwards: newestFirst, persisted: wish.persisted});
   const following = newestFirst && liveSwitch(frame, wish, {live, reader, ranges, matches, show: arrived, notes, left: signal});
-  refill(place, card(null, h('div', {class: 'list-head'}, status, h('div', {class: 'actions'}, following, downloads(frame, shown, newestFirst))), notes, table, h('div', {class: 'actions centred'}, more, stop)));
+  refill(place, card(null, h('div', {class: 'list-head'}, status, h('div', {class: 'actions'}, following, downloads(frame, shown, newestFirst, extent))), cut, notes, table, h('div', {class: 'actions centred'}, more, stop)));
   table.hidden = true;
   if (matches === null) {
     await load();
@@ -232,9 +247,9 @@ async function results(place, frame, wish, live, signal) {
 }
 
 /** Buttons that save the messages in the list. Events are saved oldest first, so that they keep their order when they are sent again. */
-function downloads(frame, shown, newestFirst) {
+function downloads(frame, shown, newestFirst, extent) {
   const saver = (text, title, ending, content) =>
-    button(text, () => (shown.length === 0 ? notice('There are no messages to download.', 'bad') : download(`${frame.topic.name}.${ending}`, content())), {kind: 'quiet-button', picture: ICONS.download, title});
+    button(text, () => (shown.length === 0 ? notice('There are no messages to download.', 'bad') : downloadList({name: frame.topic.name, ending, content: content()}, extent())), {kind: 'quiet-button', picture: ICONS.download, title});
   const events = () => (newestFirst ? shown.toReversed() : shown).map((m) => stringify(asEvent(m)));
   return [
     saver('Download', 'Download the messages below as events that can be sent again', 'events.json', () => `{"events":[\n${events().join(',\n')}\n]}\n`),
@@ -285,7 +300,7 @@ function matcher(search) {
     headersOf(message).some(({key, value}) => has(bytes.headerText(key)) || has(bytes.headerText(value)));
 }
 
-function progress(reader, found, searched, backwards) {
+function progress(reader, found, searched, backwards, skipped) {
   const total = format.count(reader.total);
   if (reader.total === 0n) {
     return 'No messages.';
@@ -294,6 +309,9 @@ function progress(reader, found, searched, backwards) {
     return `${format.count(found)} of ${format.plural(reader.total, 'message')}`;
   }
   const matching = `${format.count(found)} found.`;
+  if (skipped > 0n) {
+    return `${matching} Searched ${format.count(reader.looked)} of ${total} messages.`;
+  }
   return reader.done
     ? `${matching} Searched ${reader.total === 1n ? 'the only message' : `all ${total} messages`}.`
     : `${matching} Searched ${format.count(reader.looked)} of ${total} messages${reader.reached === null ? '' : `, ${backwards ? 'back' : 'up'} to ${format.time(reader.reached).slice(0, 19)} UTC`}.`;

@@ -3,6 +3,7 @@
 import * as format from '../format.js';
 import {get} from '../api.js';
 import {attention} from '../attention.js';
+import {cutNote} from '../cut-note.js';
 import {fill, h, refill, update} from '../dom.js';
 import {boardOf, groupsTable, nameOf, PLACE} from '../groups.js';
 import {samples, watch} from '../history.js';
@@ -45,7 +46,7 @@ async function showJobs(place, signal) {
       const {groups, more} = await get('/consumer-groups', {signal});
       // The letters of a dead letter queue wait for no worker.
       const working = groups.filter((group) => !group.gets_dead_letters).toSorted((a, b) => b.ready_age_seconds - a.ready_age_seconds || b.lag_messages - a.lag_messages || b.done - a.done);
-      const link = working.length > QUEUES_SHOWN_MAX && h('p', {class: 'hint'}, 'These have the longest waits. ', h('a', {href: '#/groups'}, 'Show all queues'));
+      const link = cutNote({noun: 'queue', shown: Math.min(working.length, QUEUES_SHOWN_MAX), total: working.length, more}, 'These have the longest waits. ', h('a', {href: '#/groups'}, 'Show all queues'));
       update(figures.more, waitingTiles(working, !more && working.every((group) => group.complete)));
       update(busiest, working.length > 0 && card(null, groupsTable('Queues', working.slice(0, QUEUES_SHOWN_MAX), PLACE), link));
     } catch (e) {
