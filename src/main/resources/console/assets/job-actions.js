@@ -19,7 +19,7 @@ const CANCELLING_WAITING =
 /**
  * Returns the buttons that apply to the job's state, as far as the user may press them.
  * @param {() => object} current returns the job with its `stream`, `topic_id` and `group_id`. Buttons can outlast a change of its state
- * @param {() => unknown} changed is called when the job may have changed
+ * @param {(outcome?: {cancelled: boolean}) => unknown} changed is called when the job may have changed
  */
 export function jobActions(current, changed) {
   const job = current();
@@ -70,7 +70,7 @@ function sourceLink({stream, headers = {}, message_id: id, source_queue: name}) 
 /**
  * @param {string} at the group's path
  * @param {object} job
- * @param {() => unknown} changed
+ * @param {(outcome: {cancelled: boolean}) => unknown} changed
  */
 function cancel(at, job, changed) {
   const own = `${at}/jobs/${job.partition_id}/${job.offset}/cancel${job.message_id ? `?id=${job.message_id}` : ''}`;
@@ -80,7 +80,7 @@ function cancel(at, job, changed) {
       'Cancel job',
       async () => {
         const now = await post(own);
-        const isCancelled = now.cancelled || now.state === 'skipped';
+        const isCancelled = now.cancelled || (now.state === 'skipped' && now.skip_reason === undefined);
         close();
         notice(
           isCancelled
@@ -88,7 +88,7 @@ function cancel(at, job, changed) {
             : `The job was not cancelled, because it is already ${now.state.replace('_', ' ')}.`,
           isCancelled ? 'good' : 'bad',
         );
-        changed();
+        changed({cancelled: isCancelled});
       },
       {kind: 'danger', extra: [button('Keep it', close)], label: 'Cancel the job'},
     ),

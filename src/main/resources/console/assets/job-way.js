@@ -2,16 +2,20 @@
 // One job's way through one group, from the send to its end.
 import * as bytes from './bytes.js';
 import * as format from './format.js';
+import {get} from './api.js';
 import {ABOUT_TRIES, isCelery, tryMark} from './celery.js';
 import {h, refill, update} from './dom.js';
 import {envelopeOf} from './envelope.js';
 import {jobActions} from './job-actions.js';
+import {olderFailuresNote} from './job-failures.js';
+import {isWaiting, meaningOf, relativesOf} from './job-meaning.js';
 import {jobMessage} from './job-message.js';
-import {boardAddress, jobAddress, numberOf, searchAddress, titleOf} from './job-names.js';
+import {boardAddress, jobAddress, searchAddress, titleOf} from './job-names.js';
 import {progressOf, resultOf} from './job-output.js';
 import {groupPathOf, readJob} from './job-reading.js';
 import {leaseAdvice} from './job-reasons.js';
 import {hasEnded, STATES} from './job-states.js';
+import {may} from './permissions.js';
 import {errorBox, pill} from './ui.js';
 import {spaced} from './words.js';
 
@@ -79,58 +83,19 @@ function failure({time, reason, detail}, job) {
   );
 }
 
-/** Returns a sentence about the other jobs of a last job's batch. */
-function batchOf({total, done, failed, open}) {
-  const counts = `${format.count(done)} done, ${format.count(failed)} failed, ${format.count(open)} open`;
-  return `It is the last job of a batch with ${format.plural(total, 'other job')}: ${counts}.`;
-}
-
-const SKIP_REASONS = {
-  gave_way: 'The job gave way to another job of the same name, so it did not run.',
-  expired: 'The job expired before it began, so it did not run.',
-};
-
-function meaningOf(job) {
-  const known = STATES[job.state] ?? {title: spaced(job.state)};
-  if (job.skip_reason in SKIP_REASONS) {
-    return {...known, one: SKIP_REASONS[job.skip_reason]};
-  }
-  if (job.state === 'ready' && job.source_queue !== undefined) {
-    return {
-      ...known,
-      one: 'The letter stays here until you send it back or skip it, or a worker of this queue takes it.',
-    };
-  }
-  return job.state === 'dead' && job.moved
-    ? {
-        ...known,
-        one: `The job was moved to its dead letter ${job.queue ? 'queue' : 'topic'}. It runs again if you retry it.`,
-      }
-    : known;
-}
-
-function present(job, at) {
-  const {title, tone = 'plain', one} = meaningOf(job);
+function present(job, group, at) {
+  const {title, tone, sentences} = meaningOf(job, group);
   const worker = [job.user, job.user_agent, job.address].filter(Boolean).join(', ');
-  const holder = job.held_by !== undefined && {partition_id: job.partition_id, offset: job.held_by};
-  const survivor = job.gave_way_to !== undefined && {partition_id: job.partition_id, offset: job.gave_way_to};
-  const sentences = [
-    job.state === 'held' && job.batch?.open > 0 ? 'The job waits for the other jobs of its batch.' : one,
-    job.delivery_count > 0 &&
-      `It was delivered ${job.delivery_count === 1 ? 'once' : format.plural(job.delivery_count, 'time')}.`,
+  const times = [
     job.ended && job.started && `It ran for ${lengthOf(Math.max(0, secondsBetween(job.started, job.ended)))}.`,
-    job.cancelled && 'It was cancelled, so it is not handed out again.',
     job.due && `It is due at ${format.isoTime(job.due)}.`,
   ];
   return step(
     hasEnded(job.state) ? tone : `${tone} open`,
-    job.state === 'finished' ? 'Finished' : title,
+    title,
     when(job.ended ?? job.started, job.time),
-    h('p', {}, sentences.filter(Boolean).join(' ')),
-    job.batch && h('p', {}, batchOf(job.batch)),
-    holder && h('p', {}, 'It is held by the ', h('a', {href: jobAddress(at, holder)}, `job ${numberOf(holder)}`), '.'),
-    survivor &&
-      h('p', {}, 'It gave way to the ', h('a', {href: jobAddress(at, survivor)}, `job ${numberOf(survivor)}`), '.'),
+    h('p', {}, [...sentences, ...times].filter(Boolean).join(' ')),
+    relativesOf(job, at),
     progressOf(job),
     job.reason !== job.failures?.[0]?.reason && reasonOf(job.reason),
     job.queue && job.lease_expired && leaseAdvice(job),
@@ -139,12 +104,34 @@ function present(job, at) {
 }
 
 /**
+ * Returns the group of a waiting job, because a pause or a limit may hold the job up. Returns null if the user may not read the group.
+ * @param {object} found
+ * @param {AbortSignal} signal
+ */
+async function readGroup(found, signal) {
+  const mayRead = ['read_topics', 'manage_jobs'].some((name) => may(name, found.stream.id, found.topic_id));
+  return mayRead ? get(groupPathOf(found), {signal}) : null;
+}
+
+/**
+ * Returns what the card knows of a job and the server has forgotten: the start of its last delivery, and that it was cancelled.
+ * @param {object} before
+ * @param {object} now
+ */
+const remembered = (before, now) => ({
+  started:
+    now.started ?? (now.state === 'done' && now.delivery_count === before.delivery_count ? before.started : undefined),
+  cancelled: now.cancelled ?? (hasEnded(now.state) && before.cancelled),
+});
+
+/**
  * @param found a job with its `stream`, and the members `topic`, `topic_id`, `group`, `group_id` and `queue` of a search's find
  * @param options.isOwnPage whether the card is on the job's own page, whose heading names the job
+ * @param options.firstGroup the job's group, if the page has read it
  * @param options.others the other finds of the same search
  * @returns the card, and a function that brings it up to date while the job has not ended. It does not throw
  */
-export function jobWay(found, {isOwnPage = false, others = []}, signal) {
+export function jobWay(found, {isOwnPage = false, firstGroup = null, others = []}, signal) {
   const {stream, topic, topic_id: topicId, group, group_id: groupId, queue} = found;
   const at = groupPathOf(found);
   const [stale, head, way, result, actions] = [
@@ -155,6 +142,7 @@ export function jobWay(found, {isOwnPage = false, others = []}, signal) {
     h('div', {class: 'actions job-actions'}),
   ];
   let job = found;
+  let groupNow = firstGroup;
   let shownPast = '';
   let newest = 0;
   /** A search leaves out results, so its finds are read once more even if they have ended. */
@@ -168,11 +156,17 @@ export function jobWay(found, {isOwnPage = false, others = []}, signal) {
     update(
       head,
       h('h2', {}, name),
-      h('span', {class: 'actions'}, tryMark(found, others), pill(spaced(job.state), STATES[job.state]?.tone)),
+      h(
+        'span',
+        {class: 'actions'},
+        tryMark(found, others),
+        job.cancelled && job.state !== 'done' && pill('cancelled', 'warn'),
+        pill(spaced(job.state), STATES[job.state]?.tone),
+      ),
     );
     // Only the last step is replaced while the earlier ones are the same, so that progress does not close an open stack trace.
     const past = JSON.stringify((job.failures ?? []).map((one) => one.time));
-    const now = present(job, at);
+    const now = present(job, groupNow, at);
     if (past !== shownPast) {
       shownPast = past;
       refill(
@@ -189,25 +183,34 @@ export function jobWay(found, {isOwnPage = false, others = []}, signal) {
       job.state === 'done' &&
       isCelery(job) &&
       h('p', {class: 'hint tries'}, ABOUT_TRIES, ' ', h('a', {href: searchAddress(job.task_id)}, 'Show all tries'));
-    update(result, resultOf(job), tries);
+    update(result, olderFailuresNote(job.failures ?? []), resultOf(job), tries);
     update(
       actions,
-      jobActions(() => job, refresh),
+      jobActions(() => job, changed),
     );
   }
 
+  /** @param {{cancelled: boolean}} [outcome] of a cancellation */
+  function changed(outcome) {
+    if (outcome?.cancelled) {
+      job = {...job, cancelled: true};
+      show();
+    }
+    return refresh();
+  }
+
   async function refresh() {
-    if (hasEnded(job.state) && isWhole) {
+    // The batch of a last job that was skipped goes on.
+    if (hasEnded(job.state) && isWhole && !(job.batch?.open > 0)) {
       return;
     }
     const turn = ++newest;
     try {
       const now = await readJob(at, found, signal);
+      const itsGroup = isWaiting(now) ? await readGroup(found, signal) : null;
       if (turn === newest) {
-        // The server forgets the start when a job ends, so it is known only if this card has seen the last delivery running.
-        const started =
-          now.started ?? (now.state === 'done' && now.delivery_count === job.delivery_count ? job.started : undefined);
-        job = {...now, started, stream, topic_id: topicId, group_id: groupId, queue};
+        job = {...now, ...remembered(job, now), stream, topic_id: topicId, group_id: groupId, queue};
+        groupNow = itsGroup;
         isWhole = true;
         refill(stale);
         show();

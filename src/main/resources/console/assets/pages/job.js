@@ -28,7 +28,7 @@ export async function jobPage({params, query, signal}) {
     group_id: group.id,
     queue: group.options.queue?.value,
   };
-  const way = jobWay(found, {isOwnPage: true}, signal);
+  const way = jobWay(found, {isOwnPage: true, firstGroup: group}, signal);
   repeat(signal, REFRESH_EVERY_MILLIS, way.refresh);
   const title = titleOf(job);
   const crumbs = [
