@@ -113,26 +113,38 @@ export async function decideAll(at, group, verb, choice, after) {
   if (counted === undefined) {
     return;
   }
-  if (counted.count === 0 && !counted.more) {
-    notice('There are no such jobs.', 'bad');
+  // The bound limits the calls to the counted jobs. A backlog that is too long to count is limited by its time instead.
+  const isOpenEnded = counted.more && choice.before !== undefined;
+  const bound = isOpenEnded ? undefined : counted.bound;
+  if (counted.count === 0 && !isOpenEnded) {
+    notice(
+      counted.more ? 'The count has stopped before it found such a job. Narrow the search.' : 'There are no such jobs.',
+      'bad',
+    );
     return;
   }
-  // The bound leaves out the jobs that arrive while the dialog is open. That of an incomplete count would leave out more.
-  const bound = counted.more ? undefined : counted.bound;
   const typed = input('confirm', {required: true});
   const progress = h('p', {role: 'status'});
   const filters = [
+    choice.task !== undefined && `the task “${choice.task}”`,
     choice.key !== undefined && `the key “${choice.key}”`,
     choice.reason !== undefined && `“${choice.reason}” in their reason`,
   ].filter(Boolean);
   const fields = [
     filters.length > 0 && h('p', {}, `These are the ${choice.state} jobs with ${filters.join(' and ')}.`),
+    counted.more &&
+      !isOpenEnded &&
+      h(
+        'p',
+        {},
+        'The count has stopped before the last job. Any further jobs stay as they are, so repeat this step for them.',
+      ),
     verb.danger &&
       field(['Type ', h('strong', {class: 'verbatim'}, withVisibleSpaces(group.name)), ' to confirm'], typed),
     progress,
   ];
   confirm(
-    `${verb.text} ${counted.more ? 'at least ' : ''}${format.plural(counted.count, choice.state ? `${choice.state} job` : 'job')}`,
+    `${verb.text} ${isOpenEnded ? 'at least ' : ''}${format.plural(counted.count, choice.state ? `${choice.state} job` : 'job')}`,
     verb,
     fields,
     async () => {
@@ -143,7 +155,7 @@ export async function decideAll(at, group, verb, choice, after) {
         await decide(at, verb, {...choice, before: counted.before, bound}, (sum) => {
           progress.textContent = `${format.plural(sum, 'job')} so far. Cancel stops here.`;
           // Jobs that fail again as fast as they are retried must not keep this going.
-          return progress.isConnected && (counted.more || sum < counted.count);
+          return progress.isConnected && (isOpenEnded || sum < counted.count);
         });
       } finally {
         after();

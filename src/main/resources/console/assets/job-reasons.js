@@ -30,7 +30,7 @@ export const hasOutlivedLease = (job) =>
  * @param {boolean} isQueue whether SQS clients use the job's group
  */
 export function reasonCell(job, isQueue) {
-  const reason = h('span', {class: 'cut reason-text', title: reasonOf(job)}, reasonOf(job) ?? '');
+  const reason = h('span', {class: 'clamped reason-text', title: reasonOf(job)}, reasonOf(job) ?? '');
   return isQueue && hasOutlivedLease(job)
     ? h('div', {class: 'reason-cell'}, reason, h('span', {class: 'hint'}, 'The code has probably thrown an error.'))
     : reason;

@@ -11,6 +11,7 @@ import {jobFailures} from './job-failures.js';
 import {jobMessage} from './job-message.js';
 import {idOf, jobAddress, numberOf} from './job-names.js';
 import {progressOf} from './job-output.js';
+import {awaitsBatch} from './job-meaning.js';
 import {hasOutlivedLease, leaseAdvice, reasonCell, reasonOf} from './job-reasons.js';
 import {pill, table} from './ui.js';
 
@@ -53,10 +54,11 @@ const OF_STATE = {
  * @param options.at the group's path
  * @param options.isQueue whether SQS clients use the group
  * @param options.keyLink gives the address of the jobs with a key
+ * @param options.taskLink gives the address of the jobs of a task
  * @param options.selectable whether the jobs have check boxes
  * @returns the table, the selected jobs, and whether the user has selected or opened any
  */
-export function jobRows(frame, state, jobs, {at, isQueue, keyLink, selectable}) {
+export function jobRows(frame, state, jobs, {at, isQueue, keyLink, taskLink, selectable}) {
   const boxes = new Map(
     jobs.map((job) => [job, h('input', {type: 'checkbox', 'aria-label': `Select job ${numberOf(job)}`})]),
   );
@@ -71,17 +73,14 @@ export function jobRows(frame, state, jobs, {at, isQueue, keyLink, selectable}) 
       ? h('a', {class: 'cut verbatim', href: keyLink(value)}, value)
       : h('span', {class: 'cut verbatim'}, valueText(value ?? ''));
   const task = (job) =>
-    job.task &&
-    h(
-      'span',
-      {class: 'job-name'},
-      h('a', {class: 'cut strong', title: job.task, href: jobAddress(at, job)}, job.task),
-      tryMark(job, jobs),
-    );
-  const holder = ({partition_id: partition, held_by: offset}) =>
-    offset === undefined
-      ? '–'
-      : h('a', {href: jobAddress(at, {partition_id: partition, offset})}, `${partition}:${offset}`);
+    job.task && h('span', {class: 'job-name'}, taskName(job.task, jobAddress(at, job)), tryMark(job, jobs));
+  const holder = (job) => {
+    const other = {partition_id: job.partition_id, offset: job.held_by};
+    if (job.held_by !== undefined) {
+      return h('a', {href: jobAddress(at, other)}, numberOf(other));
+    }
+    return awaitsBatch(job) ? 'its batch' : '–';
+  };
   const columns = [
     [
       'Job',
@@ -90,7 +89,7 @@ export function jobRows(frame, state, jobs, {at, isQueue, keyLink, selectable}) 
           'span',
           {class: 'job-name'},
           selectable && boxes.get(job),
-          opener(job, () => details(frame, at, job, isQueue)),
+          opener(job, () => details(frame, job, {at, isQueue, taskLink})),
         ),
     ],
     jobs.some((job) => job.task !== undefined) && ['Task', task],
@@ -129,6 +128,18 @@ export function jobRows(frame, state, jobs, {at, isQueue, keyLink, selectable}) 
   };
 }
 
+/**
+ * Returns a link with a task's whole name. A long name breaks behind its dots, because names often differ only at their ends.
+ * @param {string} name
+ * @param {string} href
+ */
+export const taskName = (name, href) =>
+  h(
+    'a',
+    {class: 'task-name strong', href},
+    name.split(/(?<=[.:/\\_])/).map((part) => [part, h('wbr', {})]),
+  );
+
 /** Decodes only the beginning, because a payload can have megabytes. */
 export const previewOf = (base64) => preview(bytes.fromBase64(base64.slice(0, 8_000)));
 
@@ -158,13 +169,19 @@ function opener(job, content) {
   );
 }
 
-function details(frame, at, job, isQueue) {
+function details(frame, job, {at, isQueue, taskLink}) {
+  const link = (href, text) => h('a', {class: 'button small', href}, text);
   return h(
     'div',
     {class: 'message-body'},
     job.reason && h('p', {class: 'whole-reason verbatim'}, job.reason),
     isQueue && hasOutlivedLease(job) && leaseAdvice(job),
     (job.reason || job.delivery_count > 0) && jobFailures(at, job),
-    jobMessage(frame.at, job, h('a', {class: 'button small', href: jobAddress(at, job)}, 'Open the job’s page')),
+    jobMessage(
+      frame.at,
+      job,
+      link(jobAddress(at, job), 'Open the job’s page'),
+      job.task !== undefined && link(taskLink(job.task), 'Show only this task'),
+    ),
   );
 }

@@ -93,3 +93,12 @@ export function router(routes, place) {
 export function go(hash) {
   location.hash = hash;
 }
+
+/** Like go, but it also loads the page that is already shown again. */
+export function goAgain(hash) {
+  if (location.hash === hash) {
+    dispatchEvent(new HashChangeEvent('hashchange'));
+  } else {
+    go(hash);
+  }
+}

@@ -163,7 +163,7 @@ class ConsoleDeadLettersIT extends ConsoleFixture {
         browser.awaitTrue("return document.querySelectorAll('.job-table .opener').length === 4");
         browser.awaitText(".job-table", "(53,) {'currency': 'EUR'}");
         assertThat(browser.all("main img")).isEmpty();
-        // These would ignore the task.
+        // The server cannot skip by a part of a task's name.
         assertThat(browser.find(".board-head").getText()).doesNotContain("Skip all");
 
         browser.type("message", CeleryTasks.id(107));
