@@ -20,12 +20,12 @@ import {valueText} from './event.js';
 export const numberOf = (job) => `${job.partition_id}:${job.offset}`;
 
 /**
- * Reads a job's number as the console writes it. Returns null for any other text.
+ * Reads a job's number as the console writes it. Returns null for any other text, such as 09:05.
  * @param {string} text
  * @returns {?Job}
  */
 export function parseNumber(text) {
-  const parts = /^(?:job\s*)?#?(\d{1,9}):(\d{1,19})$/i.exec(text.trim());
+  const parts = /^(?:job\s*)?#?(0|[1-9]\d{0,8}):(0|[1-9]\d{0,18})$/i.exec(text.trim());
   return parts && {partition_id: Number(parts[1]), offset: parts[2]};
 }
 

@@ -3,10 +3,10 @@
 import {get, path} from './api.js';
 import {h, icon} from './dom.js';
 import {ICONS} from './icons.js';
-import {parseNumber, searchAddress} from './job-names.js';
+import {numberOf, parseNumber, searchAddress} from './job-names.js';
 import {groupPathOf} from './job-reading.js';
 import {currentUser, may} from './permissions.js';
-import {go} from './router.js';
+import {goAgain} from './router.js';
 
 const STREAMS_AT_ONCE = 4;
 /** After so many pages of each stream, the user decides whether to go on. */
@@ -19,11 +19,16 @@ const FAILED_JOBS_PER_LIST = 25;
 const HAS_UUID = /[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}|\d{25}/i;
 const ID_MAX_CHARS = 255;
 
-/** A job's number leads to that job while a board or one of its jobs is shown. */
+/** On a board, "job 0:224" leads straight to that job. A bare 0:224 can also be a key, so the search gets the board and tries both. */
 function addressFor(text) {
-  const [board] = /^#\/groups(\/[^/?]+){3}/.exec(location.hash) ?? [];
+  const [, board] = /^#\/groups\/((?:[^/?]+\/){2}[^/?]+)/.exec(location.hash) ?? [];
   const job = parseNumber(text);
-  return board && job ? `${board}/jobs/${job.partition_id}/${job.offset}` : searchAddress(text, 'q');
+  if (!board || !job) {
+    return searchAddress(text, 'q');
+  }
+  return text === numberOf(job)
+    ? `${searchAddress(text, 'q')}&${new URLSearchParams({board})}`
+    : `#/groups/${board}/jobs/${job.partition_id}/${job.offset}`;
 }
 
 /** The box at the top of every page. */
@@ -40,10 +45,8 @@ export function searchBox() {
     event.preventDefault();
     const text = box.value.trim();
     box.value = '';
-    if (text !== '' && location.hash === addressFor(text)) {
-      dispatchEvent(new HashChangeEvent('hashchange'));
-    } else if (text !== '') {
-      go(addressFor(text));
+    if (text !== '') {
+      goAgain(addressFor(text));
     }
   };
   return h('form', {class: 'job-search', role: 'search', on: {submit}}, icon(ICONS.search), box);

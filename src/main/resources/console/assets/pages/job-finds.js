@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 // This page shows the matches of a search: the way of each job that has an ID, or a table of the jobs that have a key.
 import * as format from '../format.js';
-import {get} from '../api.js';
 import {ABOUT_TRIES, hasOtherTries} from '../celery.js';
+import {cutNote} from '../cut-note.js';
 import {fill, h, refill, update} from '../dom.js';
-import {boardOf, nameOf, placeOf} from '../groups.js';
-import {numberOf, parseNumber, searchAddress} from '../job-names.js';
+import {ICONS} from '../icons.js';
+import {parseNumber, searchAddress} from '../job-names.js';
+import {meaningsOfNumber} from '../job-number.js';
 import {beginSearch, JOBS_MAX, kindsOf} from '../job-search.js';
 import {jobWay, REFRESH_EVERY_MILLIS} from '../job-way.js';
-import {keyJobsCard} from '../key-jobs.js';
+import {keyJobsCard, refreshStates} from '../key-jobs.js';
 import {repeat} from '../repeat.js';
-import {button, empty, errorBox, heading, listByName, problemBox} from '../ui.js';
+import {button, empty, errorBox, heading, problemBox} from '../ui.js';
 
 const JOBS_REFRESHED_MAX = 20;
 const NOUNS = {id: 'ID', key: 'key'};
 
-/** @param {{query: URLSearchParams, signal: AbortSignal}} page */
-export async function jobSearchPage({query, signal}) {
+/** @param {{query: URLSearchParams, signal: AbortSignal, again: () => Promise<void>}} page */
+export async function jobSearchPage({query, signal, again}) {
   const parameter = ['id', 'key', 'q'].find((name) => query.get(name)?.trim());
   if (parameter === undefined) {
     return {
@@ -35,9 +36,13 @@ export async function jobSearchPage({query, signal}) {
   const text = parameter === 'key' ? query.get('key') : query.get(parameter).trim();
   const kinds = parameter === 'q' ? kindsOf(text) : [parameter];
   const number = parameter === 'q' && parseNumber(text);
-  const [search, boards] = await Promise.all([beginSearch(text, kinds, signal), number && boardChoice(number, signal)]);
-  const [note, tries, cards, status] = [
+  const [search, asNumber] = await Promise.all([
+    beginSearch(text, kinds, signal),
+    number && meaningsOfNumber(number, query.get('board'), signal),
+  ]);
+  const [note, stale, tries, cards, status] = [
     h('span', {}),
+    h('div', {}),
     h('div', {}),
     h('div', {}),
     h('div', {class: 'search-status', role: 'status'}),
@@ -55,17 +60,21 @@ export async function jobSearchPage({query, signal}) {
       ways.sort((a, b) => Date.parse(a.job.time ?? 0) - Date.parse(b.job.time ?? 0) || a.job.offset - b.job.offset);
       refill(
         cards,
+        ways.length > JOBS_REFRESHED_MAX &&
+          h('p', {class: 'hint'}, `Only the first ${JOBS_REFRESHED_MAX} cards refresh themselves.`),
         ways.map((way) => way.node),
       );
     }
   }
+
+  const showTable = () => update(cards, search.jobs.length > 0 && keyJobsCard(search.jobs));
 
   function showProgress() {
     if (search.kind === 'id') {
       showWays();
     } else {
       ways = [];
-      update(cards, search.jobs.length > 0 && keyJobsCard(search.jobs));
+      showTable();
     }
     const other = search.jobs.length > 0 && kinds.find((kind) => kind !== search.kind);
     update(
@@ -86,6 +95,9 @@ export async function jobSearchPage({query, signal}) {
       showProgress();
       await search.goOn(showProgress);
       fill(status, outcome(search, noun(), goOn));
+      if (asNumber?.address && search.jobs.length === 0 && isComplete(search) && !signal.aborted) {
+        location.replace(asNumber.address);
+      }
     } catch (e) {
       if (!signal.aborted) {
         fill(status, errorBox(e));
@@ -93,41 +105,34 @@ export async function jobSearchPage({query, signal}) {
     }
   }
 
+  async function refresh() {
+    if (search.kind === 'id') {
+      await Promise.all(ways.slice(0, JOBS_REFRESHED_MAX).map((way) => way.refresh()));
+      return;
+    }
+    try {
+      await refreshStates(search.jobs, signal);
+      fill(stale);
+    } catch (e) {
+      update(stale, errorBox({message: `Some states are out of date. ${e.message}`, code: e.code}));
+    }
+    if (search.kind === 'key') {
+      showTable();
+    }
+  }
+
   goOn();
-  repeat(signal, REFRESH_EVERY_MILLIS, () =>
-    Promise.all(ways.slice(0, JOBS_REFRESHED_MAX).map((way) => way.refresh())),
-  );
-  return {
-    title: `Jobs ${text}`,
-    node: h('div', {}, heading('Jobs', {crumbs: [['Queues', '#/groups']], note}), boards, tries, cards, status),
-  };
+  repeat(signal, REFRESH_EVERY_MILLIS, refresh);
+  const head = heading('Jobs', {
+    crumbs: [['Queues', '#/groups']],
+    note,
+    actions: [button('Search again', again, {picture: ICONS.refresh})],
+  });
+  return {title: `Jobs ${text}`, node: h('div', {}, head, stale, tries, cards, asNumber?.node, status)};
 }
 
-/**
- * Every topic counts its own offsets, so a job's number needs a queue.
- * @param {import('../job-names.js').Job} job
- * @param {AbortSignal} signal
- */
-async function boardChoice(job, signal) {
-  const {groups} = await get('/consumer-groups', {signal});
-  const link = (group) =>
-    h('a', {class: 'strong', href: `${boardOf(group)}/jobs/${job.partition_id}/${job.offset}`}, nameOf(group));
-  return (
-    groups.length > 0 && [
-      h('p', {class: 'hint'}, `Each queue can have a job ${numberOf(job)}. Which queue do you mean?`),
-      listByName(
-        'Queues',
-        [
-          ['Name', link],
-          ['In', placeOf],
-        ],
-        groups,
-        nameOf,
-        {compact: true},
-      ),
-    ]
-  );
-}
+/** @param {{open: object[], gaps: Set<string>}} search */
+const isComplete = ({open, gaps}) => open.length === 0 && gaps.size === 0;
 
 /**
  * Says how far back every stream has been searched, if all of them have told.
@@ -150,15 +155,15 @@ function reach({open}) {
 function outcome(search, noun, goOn) {
   const {jobs, open, gaps} = search;
   if (jobs.length >= JOBS_MAX && (search.kind === 'id' || open.length > 0)) {
-    return h(
-      'p',
-      {class: 'reason'},
-      `The search stops at ${JOBS_MAX} jobs with this ${noun}. `,
+    const shown = search.kind === 'id' ? JOBS_MAX : jobs.length;
+    return cutNote(
+      {noun: 'job', shown, total: jobs.length, maybeMore: !isComplete(search)},
+      `A search stops once it has ${JOBS_MAX} jobs. `,
       reach(search),
       search.kind === 'key' && ' For older jobs, search for the key on their queue’s board.',
     );
   }
-  if (open.length === 0 && gaps.size === 0) {
+  if (isComplete(search)) {
     return jobs.length === 0
       ? empty(
           `No job has this ${noun}`,
