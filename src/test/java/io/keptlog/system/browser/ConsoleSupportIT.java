@@ -287,7 +287,7 @@ class ConsoleSupportIT extends ConsoleFixture {
 
         browser.page(boardOf(group));
         search("0:0");
-        browser.awaitText(".way", "gave way to another job of the same name");
+        browser.awaitText(".way", "A newer job of the same name has replaced this one");
         browser.awaitText(".way a", "job 0:1");
     }
 
