@@ -38,7 +38,7 @@ export function saveChanges({at, to, fieldsOf, labelOf, bodyOf}, shown, edited) 
     if (conflicts.length > 0) {
       const labels = conflicts.map((name) => `“${labelOf(name)}”`).join(', ');
       throw new Error(
-        `Somebody else has changed ${labels} since you opened this form. Nothing was saved. Open the form again to see that change.`,
+        `Nothing was saved, because there was a change to ${labels} after you opened this form. Reload the page to see it.`,
       );
     }
     return bodyOf(Object.fromEntries(changed.map((name) => [name, edited[name]])), latest);

@@ -5,7 +5,8 @@ import {h, icon} from './dom.js';
 import {ICONS} from './icons.js';
 import {numberOf, parseNumber, searchAddress} from './job-names.js';
 import {groupPathOf} from './job-reading.js';
-import {currentUser, may} from './permissions.js';
+import {ownStreams} from './names.js';
+import {may} from './permissions.js';
 import {goAgain} from './router.js';
 
 const STREAMS_AT_ONCE = 4;
@@ -65,13 +66,8 @@ async function visibleStreams(signal) {
   if (may('read_streams')) {
     return {streams: await get('/streams', {signal}), all: true};
   }
-  const {groups, more} = await get('/consumer-groups', {signal});
-  const names = new Map(Object.keys(currentUser().permissions?.streams ?? {}).map((id) => [id, `ID ${id}`]));
-  groups.forEach((group) => names.set(String(group.stream_id), group.stream_name));
-  return {
-    streams: [...names].map(([id, name]) => ({id, name})),
-    all: may('read_topics') || may('manage_jobs') ? !more : !may('poll_messages'),
-  };
+  const [streams, {more}] = await Promise.all([ownStreams(signal), get('/consumer-groups', {signal})]);
+  return {streams, all: may('read_topics') || may('manage_jobs') ? !more : !may('poll_messages')};
 }
 
 /**

@@ -110,7 +110,7 @@ function grantedRow(name, place, label, held) {
     present.key,
   );
   return {
-    fields: [field(label, role)],
+    fields: [field(`Role on ${label}`, role)],
     place: () => place,
     label: () => label,
     permissions: () => offered.find(({key}) => key === role.value).permissions,

@@ -77,7 +77,7 @@ class ConsoleEditsIT extends ConsoleFixture {
         client.put(user + "/permissions", REVOKE_ALL).expect(204);
         browser.choose("grant.1.role", "sender_and_worker");
         browser.button("Save permissions");
-        browser.awaitText(ALERT, "Somebody else has changed “stream-");
+        browser.awaitText(ALERT, "a change to “stream-");
         client.get(user).has("/permissions/streams", null);
     }
 
@@ -102,12 +102,15 @@ class ConsoleEditsIT extends ConsoleFixture {
         browser.type("name", "mine");
         client.put(topic, "{'name': 'theirs'}").expect(204);
         browser.button("dialog", "Save");
-        browser.awaitText(ALERT, "Somebody else has changed “Name”");
+        browser.awaitText(ALERT, "a change to “Name”");
         client.get(topic).has("/name", "theirs");
 
         browser.button("dialog", "Cancel");
         browser.button("Edit");
         assertThat(browser.find("dialog [name=name]").getDomProperty("value")).isEqualTo("theirs");
+        browser.type("name", "mine");
+        browser.button("dialog", "Save");
+        browser.find("h1", "mine");
     }
 
     @Test
@@ -128,7 +131,7 @@ class ConsoleEditsIT extends ConsoleFixture {
         browser.type("payload", "mine");
         client.put(daily, "{'cron': '@monthly', 'payload': 'third'}").expect(200);
         browser.button("dialog", "Save");
-        browser.awaitText(ALERT, "Somebody else has changed “Payload”");
+        browser.awaitText(ALERT, "a change to “Payload”");
         client.get(daily).has("/payload", "third");
         browser.screenshot("edit-conflict");
 
@@ -181,7 +184,7 @@ class ConsoleEditsIT extends ConsoleFixture {
         browser.type("max_in_flight", "5");
         group.set("'max_in_flight': 7, 'max_deliveries': 4").expect(204);
         browser.button("dialog", "Save");
-        browser.awaitText(ALERT, "Somebody else has changed “Most jobs in flight”");
+        browser.awaitText(ALERT, "a change to “Most jobs in flight”");
 
         browser.type("max_in_flight", "7");
         browser.type("pause_after", "9");

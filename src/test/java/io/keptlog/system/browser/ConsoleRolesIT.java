@@ -64,7 +64,10 @@ class ConsoleRolesIT extends ConsoleFixture {
             Reply claim = own.claim("");
             return claim.status() == 403 ? claim : own.say(claim, "ack", "{}");
         });
-        calls.put("retry", () -> own.post("/jobs/retry", "{'state': 'dead'}"));
+        calls.put("retry", () -> {
+            queue.fill(Client.freshName("key")).rejectNext();
+            return own.post("/jobs/retry", "{'state': 'dead'}");
+        });
         calls.put("cancel", () -> {
             long offset = client.send("POST", queue.topic() + "/events", "a job")
                     .expect(201)
