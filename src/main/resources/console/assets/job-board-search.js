@@ -108,7 +108,7 @@ function aboutOneTask(filter, {count, more}) {
 function aboutSeveralTasks(filter, jobs) {
   const link = (name, i) => [
     i > 0 && ', ',
-    h('a', {class: 'verbatim', href: filteredAddress(filter, {exact_task: name, task: undefined})}, name),
+    h('a', {class: 'strong', href: filteredAddress(filter, {exact_task: name, task: undefined})}, name),
   ];
   const names = [...new Set(jobs.map((job) => job.task))].toSorted();
   return (

@@ -81,6 +81,8 @@ export function jobRows(frame, state, jobs, {at, isQueue, keyLink, taskLink, sel
     }
     return awaitsBatch(job) ? 'its batch' : '–';
   };
+  const hasTasks = jobs.some((job) => job.task !== undefined);
+  const hasReasons = state !== 'running' && jobs.some(reasonOf);
   const columns = [
     [
       'Job',
@@ -92,8 +94,9 @@ export function jobRows(frame, state, jobs, {at, isQueue, keyLink, taskLink, sel
           opener(job, () => details(frame, job, {at, isQueue, taskLink})),
         ),
     ],
-    jobs.some((job) => job.task !== undefined) && ['Task', task],
-    isQueue && ID,
+    hasTasks && ['Task', task],
+    // Tasks and reasons leave no room for an ID, which an open row has.
+    isQueue && !(hasTasks && hasReasons) && ID,
     jobs.some((job) => job.source_queue !== undefined) && SOURCE,
     (!isQueue || jobs.some((job) => job.key !== undefined)) && ['Key', key],
     jobs.some((job) => job.task_args !== undefined) && ARGUMENTS,
@@ -105,7 +108,7 @@ export function jobRows(frame, state, jobs, {at, isQueue, keyLink, taskLink, sel
           ? h('span', {class: 'quiet'}, 'deleted')
           : h('span', {class: 'cut verbatim'}, previewOf(job.base64)),
     ],
-    state !== 'running' && jobs.some(reasonOf) && ['Reason', (job) => reasonCell(job, isQueue)],
+    hasReasons && ['Reason', (job) => reasonCell(job, isQueue)],
     jobs.some((job) => job.progress !== undefined || job.cancelled) && PROGRESS,
     state === 'held' && ['Held by', holder],
     ...(OF_STATE[state] ?? FINISHED),
@@ -137,7 +140,7 @@ export const taskName = (name, href) =>
   h(
     'a',
     {class: 'task-name strong', href},
-    name.split(/(?<=[.:/\\_])/).map((part) => [part, h('wbr', {})]),
+    name.split(/(?<=[.:/\\])/).map((part) => [part, h('wbr', {})]),
   );
 
 /** Decodes only the beginning, because a payload can have megabytes. */
