@@ -44,9 +44,10 @@ export function balance({balance: counts}) {
   );
 }
 
-export function lag({lag_messages: messages, complete}) {
-  return `${complete ? '' : '≥ '}${format.count(messages)}`;
-}
+/** While a partition does not answer, a count of the group's jobs may be too low. */
+const counted = ({complete}, jobs) => `${complete ? '' : '≥ '}${format.count(jobs)}`;
+
+export const lag = (row) => counted(row, row.lag_messages);
 
 /** The age of the oldest unfinished message. */
 export function age({lag_messages: messages, lag_seconds: seconds}) {
@@ -68,12 +69,12 @@ const figure = (text) => (text === '0' || text === '–' ? h('span', {class: 'ze
 /** Columns for a group, or for one of its partitions. The letters of a row with `gets_dead_letters` count as dead, and not as waiting. */
 export const FIGURES = [
   ['Lag', (row) => (row.gets_dead_letters && hasJobs(row) ? '–' : lag(row))],
-  ['Ready', (row) => (row.gets_dead_letters ? '–' : format.count(row.ready))],
-  ['Running', (row) => format.count(row.claimed)],
-  ['Retrying', (row) => format.count(row.retrying)],
-  ['Held', (row) => format.count(row.held)],
-  ['Dead', (row) => format.count(row.gets_dead_letters ? Number(row.ready) + Number(row.dead) : row.dead)],
-  ['Scheduled', (row) => format.count(row.scheduled)],
+  ['Ready', (row) => (row.gets_dead_letters ? '–' : counted(row, row.ready))],
+  ['Running', (row) => counted(row, row.claimed)],
+  ['Retrying', (row) => counted(row, row.retrying)],
+  ['Held', (row) => counted(row, row.held)],
+  ['Dead', (row) => counted(row, row.gets_dead_letters ? Number(row.ready) + Number(row.dead) : row.dead)],
+  ['Scheduled', (row) => counted(row, row.scheduled)],
   ['Oldest', age],
 ].map(([title, text]) => [title, (row) => figure(text(row)), {number: true}]);
 

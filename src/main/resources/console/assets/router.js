@@ -4,11 +4,12 @@ import {errorBox} from './ui.js';
 import {fill, h, refill} from './dom.js';
 import {loadCurrentUser} from './permissions.js';
 
+const RETRY_MILLIS = 3_000;
 const NOUNS = {stream_id: 'Stream', topic_id: 'Topic', user_id: 'User', partition_id: 'Partition', group_id: 'Group', message: 'Message', offset: 'Job'};
 
 /** A short title for an error. The box below has the details. */
 function headline({status, field}) {
-  return {undefined: 'Something went wrong', 0: 'Server not reachable', 403: 'Permission denied', 404: `${NOUNS[field] ?? 'Page'} not found`, 412: 'Not available on this server'}[status] ?? 'The server reported an error';
+  return {undefined: 'Something went wrong', 0: 'Server not reachable', 403: 'Permission denied', 404: `${NOUNS[field] ?? 'Page'} not found`, 412: 'Not available on this server', 503: 'Not available right now'}[status] ?? 'The server reported an error';
 }
 
 /**
@@ -59,7 +60,12 @@ export function router(routes, place) {
     } catch (e) {
       if (!stopped.signal.aborted) {
         const title = headline(e);
-        fill(place, h('h1', {tabindex: '-1'}, title), errorBox(e), h('p', {}, h('a', {href: '#/'}, 'Back to the start page')));
+        // A failover or a restart ends by itself.
+        const passes = [0, 503, 504].includes(e.status);
+        fill(place, h('h1', {tabindex: '-1'}, title), errorBox(passes ? {message: e.message, code: e.code} : e), passes && h('p', {}, 'This page keeps trying.'), h('p', {}, h('a', {href: '#/'}, 'Back to the start page')));
+        if (passes) {
+          setTimeout(() => stopped.signal.aborted || show({keepFocus: true}), RETRY_MILLIS);
+        }
         document.title = `${title} · Keptlog`;
         shown = path;
       }

@@ -42,7 +42,7 @@ function content(overview) {
       tile(
         'Last commit',
         archive.last_commit ? ago(archive.last_commit) : '–',
-        archive.last_commit ? 'An idle server makes none.' : 'There is none yet.',
+        archive.last_commit ? isCurrent && 'An idle server makes none.' : 'There is none yet.',
       ),
       tile(
         'Lag',

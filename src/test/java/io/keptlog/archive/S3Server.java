@@ -27,7 +27,7 @@ import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.services.s3.S3Client;
 
 /** MinIO or Garage on 127.0.0.1, with one bucket. The programs are in target/s3/bin, where .ci/run puts them, or on the PATH. */
-final class S3Server implements AutoCloseable {
+public final class S3Server implements AutoCloseable {
     static final String BUCKET = "archives";
 
     /** In the form that Garage demands. */
@@ -61,7 +61,7 @@ final class S3Server implements AutoCloseable {
         return found.get().toString();
     }
 
-    static S3Server minio(Path directory) throws IOException {
+    public static S3Server minio(Path directory) throws IOException {
         try {
             return startMinio(directory);
         } catch (ConditionTimeoutException e) {
@@ -160,8 +160,21 @@ final class S3Server implements AutoCloseable {
     }
 
     static ArchiveUrl url(int port, String prefix) {
-        return ArchiveUrl.parse(
-                "s3://" + BUCKET + "/" + prefix + "?region=us-east-1&endpoint=http://127.0.0.1:" + port);
+        return ArchiveUrl.parse(urlText(port, prefix));
+    }
+
+    private static String urlText(int port, String prefix) {
+        return "s3://" + BUCKET + "/" + prefix + "?region=us-east-1&endpoint=http://127.0.0.1:" + port;
+    }
+
+    /** The archive's URL as a setting or an option takes it. */
+    public String urlText(String prefix) {
+        return urlText(port, prefix);
+    }
+
+    /** The variables with which another process uses the bucket, and never asks for the machine's role. */
+    public static Map<String, String> environment() {
+        return Map.of("AWS_ACCESS_KEY_ID", KEY, "AWS_SECRET_ACCESS_KEY", SECRET, "AWS_EC2_METADATA_DISABLED", "true");
     }
 
     @Override

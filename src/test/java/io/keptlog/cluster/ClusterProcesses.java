@@ -18,10 +18,14 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Runs the jar's {@code dev-cluster} command. */
 public final class ClusterProcesses implements AutoCloseable {
+    /** Followed by a duration, this argument sets how long the partitions of a dead broker stay without an owner. */
+    public static final String SESSION_TIMEOUT = "--broker-arg=--keptlog.cluster.session-timeout=";
+
     private static final Pattern PROCESS = Pattern.compile("(?m)^(\\S+) +pid (\\d+)(?: +(\\S+))?");
 
     private final Path directory;
@@ -41,7 +45,9 @@ public final class ClusterProcesses implements AutoCloseable {
                 List.of("dev-cluster", "--bookies=" + bookieCount, "--brokers=" + brokerCount, "--port=0"));
         arguments.add("--dir=" + directory);
         // All processes share one disk and a few cores with the test.
-        arguments.add("--broker-arg=--keptlog.cluster.session-timeout=8s");
+        if (Stream.of(more).noneMatch(argument -> argument.startsWith(SESSION_TIMEOUT))) {
+            arguments.add(SESSION_TIMEOUT + "8s");
+        }
         arguments.addAll(List.of(more));
         command = start(64, arguments, directory.resolve("dev-cluster.log"));
         Await.until("dev-cluster is ready", Duration.ofMinutes(10), () -> {

@@ -18,26 +18,74 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
-/** The console of a real cluster, in Chromium: brokers, bookies, quorums, ledgers, and the copies that there really are. */
+/** The console of a real cluster, in Chromium: brokers, bookies, quorums, ledgers, the copies that there really are, and a failover. */
 @Tag("release")
 class ConsoleClusterIT {
+    /** Long enough to look at three pages, each of which waits up to 10 s for the dead broker. */
+    private static final String FAILOVER = "50s";
+
+    private static final int PARTITIONS = 4;
+
     @TempDir
     Path directory;
 
     @Test
     void brokersBookiesLedgersAndCopiesAreShown() {
         Browser.requireChromium();
-        try (var cluster = new ClusterProcesses(directory, 3, 2);
+        try (var cluster = new ClusterProcesses(directory, 3, 2, ClusterProcesses.SESSION_TIMEOUT + FAILOVER);
                 Browser browser =
                         Browser.open(URI.create(cluster.addresses.getFirst()).getPort())) {
             shows(browser, cluster.brokers.getFirst());
             countsTheJobsOfAllBrokers(browser, cluster.brokers);
-
-            // Nobody reloads the page.
-            cluster.signal("broker-2", "TERM");
-            browser.awaitText("main", "There is no second broker.");
-            browser.awaitTrue("return document.querySelector('table.data').tBodies[0].rows.length === 1");
+            followsAFailover(browser, cluster);
         }
+    }
+
+    /** Nobody reloads a page. */
+    private static void followsAFailover(Browser browser, ClusterProcesses cluster) {
+        Client client = cluster.brokers.getFirst();
+        WorkGroup group = withADeadLetterOnEachBroker(client);
+        String board = "/groups/" + id(client, "/streams/copied") + "/" + id(client, group.topic()) + "/"
+                + id(client, group.path());
+        browser.page("/");
+        browser.awaitText(".findings", PARTITIONS + " dead letters to decide");
+
+        cluster.signal("broker-2", "KILL");
+        browser.awaitText("[data-reason=incomplete]", "a partition did not answer");
+        browser.awaitText(".job-figures .tile-value", "≥");
+        browser.screenshot("failover-overview");
+        browser.page("/cluster");
+        browser.awaitText("main", "A broker does not answer.");
+        assertThat(browser.find("main").getText()).contains("broker-2").doesNotContain("healthy");
+        browser.screenshot("failover-cluster");
+        browser.page(board);
+        browser.find("h1", "Not available right now");
+        browser.screenshot("failover-board");
+
+        browser.find(".tabs a", "Dead " + PARTITIONS);
+        browser.page("/cluster");
+        browser.awaitText("main", "There is no second broker.");
+        browser.awaitTrue("return document.querySelector('table.data').tBodies[0].rows.length === 1");
+        browser.page("/");
+        browser.awaitText(".findings", PARTITIONS + " dead letters to decide");
+        browser.awaitGone("[data-reason=incomplete]");
+    }
+
+    private static WorkGroup withADeadLetterOnEachBroker(Client client) {
+        client.createTopic("copied", "spread", PARTITIONS, "persisted");
+        WorkGroup group = WorkGroup.create(client, Client.topic("copied", "spread"), "");
+        for (int partition = 0; partition < PARTITIONS; partition++) {
+            group.fillWith("partition_id=" + partition, 1);
+            group.say(group.claim("wait=30s&partition_id=" + partition), "release", "{'outcome': 'reject'}")
+                    .expect(200);
+        }
+        long topicId = id(client, group.topic());
+        Await.until("the second broker owns a partition", Duration.ofMinutes(1), () -> client.get("/cluster/partitions")
+                .at("/partitions")
+                .valueStream()
+                .anyMatch(one -> one.path("topic_id").asLong() == topicId
+                        && one.path("broker").asString("").equals("broker-2")));
+        return group;
     }
 
     /** Only one of the brokers owns the partition, but both have its counts. */

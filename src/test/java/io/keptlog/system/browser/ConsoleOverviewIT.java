@@ -7,6 +7,7 @@ import io.keptlog.archive.format.ArchiveMarker;
 import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.system.browser.Browser.Axe;
 import io.keptlog.system.harness.ServerProcess;
+import io.keptlog.system.harness.WorkGroup;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,6 +18,39 @@ import org.junit.jupiter.api.io.TempDir;
 /** The overview lists what is wrong now, and the archive's page says more about it. */
 @Tag("long")
 class ConsoleOverviewIT extends ConsoleFixture {
+    /** The replies are those of a cluster that has lost a broker. ConsoleClusterIT has the real one. */
+    @Test
+    void pagesSayWhatTheyCannotKnowAndRecoverByThemselves() {
+        String topic = topicWith("failing-over", 0);
+        WorkGroup.create(client, topic, "");
+        logIn();
+        browser.run(
+                """
+                const real = window.fetch;
+                window.isFailingOver = true;
+                window.fetch = async (url, options) => {
+                  if (window.isFailingOver && /(stats|topics\\/\\d+)$/.test(url)) {
+                    return Response.json({code: 'not_primary', reason: 'No owner.'}, {status: 503});
+                  }
+                  const reply = await real(url, options);
+                  return /consumer-groups$/.test(url)
+                    ? new Response((await reply.text()).replaceAll('"complete":true', '"complete":false')) : reply;
+                };
+                """);
+
+        browser.page("/streams");
+        browser.page("/");
+        browser.awaitText("main .error", "No owner.");
+        browser.find(".findings, .all-well");
+        browser.awaitText("td[data-label=Dead]", "≥");
+
+        browser.page(topic);
+        browser.find("h1", "Not available right now");
+        assertThat(browser.find("main").getText()).contains("keeps trying").doesNotContain("Nothing was stored");
+        browser.run("window.isFailingOver = false");
+        browser.find("h1", "failing-over");
+    }
+
     @Test
     void aFailingArchiveAndADeadLetterAreListedUntilTheyAreRepaired(@TempDir Path directory) throws IOException {
         Path archive = Files.createDirectory(directory.resolve("archive"));
