@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The fields for a user's permissions, in the forms that create and edit a user.
 import {h} from './dom.js';
 import {saveChanges} from './edits.js';
