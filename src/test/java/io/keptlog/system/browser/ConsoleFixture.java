@@ -7,6 +7,7 @@ import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.PartitionFiles;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
+import io.keptlog.system.harness.TestIssuer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,6 +21,9 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 /** A server, a browser, and a stranger before each test. Skipped where there is no Chromium. */
 @ResourceLock("browser")
 abstract class ConsoleFixture {
+    /** An issuer of the shared server, which the login page does not offer. */
+    static final String ISSUER = "company";
+
     static ServerProcess server;
     static Browser browser;
     static Client client;
@@ -42,12 +46,15 @@ abstract class ConsoleFixture {
         Path segment = new PartitionFiles(data, 0, 0, 0).newestSegment();
         long cut = PartitionFiles.frames(segment).getLast().position() + 40;
         PartitionFiles.damage(segment, file -> file.setLength(cut));
-        server = ServerProcess.start(data);
+        var issuer = new TestIssuer();
+        String setting = "--keptlog.issuers." + ISSUER;
+        server = ServerProcess.start(data, setting + ".url=" + issuer.url(), setting + ".audience=keptlog");
         client = server.client();
         browser = Browser.open(server.port());
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
             browser.close();
             server.close();
+            issuer.close();
             Shell.run("rm", "-r", data.toString());
         }));
     }

@@ -58,7 +58,7 @@ class ConsoleGroupsIT extends ConsoleFixture {
         browser.button("Edit");
         browser.type("max_deliveries", "many");
         browser.button("dialog", "Save");
-        browser.awaitText("dialog [role=alert]", "max_deliveries");
+        browser.awaitText("dialog [role=alert]", "“Deliveries”");
         axe.requireNoSeriousFault("options");
         browser.screenshot("wide-light-group-options");
         browser.type("max_deliveries", "3");

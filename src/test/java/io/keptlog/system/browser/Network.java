@@ -8,7 +8,17 @@ final class Network {
     private static final String INSTALL =
             """
             const real = window.fetch;
-            const network = window.network = {writes: [], pending: 0, held: null, lose: null};
+            const network = window.network = {writes: [], pending: 0, inFlight: 0, held: null, lose: null};
+            const send = async (url, options) => {
+              network.inFlight += 1;
+              try {
+                const reply = await real(url, options);
+                await reply.clone().arrayBuffer();
+                return reply;
+              } finally {
+                network.inFlight -= 1;
+              }
+            };
             window.fetch = async (url, options) => {
               const path = new URL(url).pathname;
               const writes = options.method !== 'GET' && !/"dry_run":true/.test(options.body) && !path.endsWith('/lookup');
@@ -19,7 +29,7 @@ final class Network {
               }
               try {
                 await network.held?.promise;
-                const reply = lose === 'request' ? null : await real(url, options);
+                const reply = lose === 'request' ? null : await send(url, options);
                 if (writes) {
                   network.writes.push(`${options.method} ${path} ${reply?.status ?? 'lost'}`);
                 }
@@ -49,19 +59,24 @@ final class Network {
         browser.run("network.lose = 'request'");
     }
 
-    /** Holds all requests back while the action runs. */
+    /** Holds all requests back while the action runs, so that no reply changes the page meanwhile. */
     void slowDuring(Runnable action) {
         browser.run("network.held = Promise.withResolvers()");
         try {
+            browser.awaitTrue("return network.inFlight === 0");
             action.run();
         } finally {
             browser.run("network.held.resolve(); network.held = null");
         }
     }
 
-    /** Waits until no button is busy and no write is under way. */
+    /** Waits until no button is busy, no page is loading and no request is under way. */
     void awaitRest() {
-        browser.awaitTrue("return network.pending === 0 && !document.querySelector('button[aria-disabled=true]')");
+        browser.awaitTrue("return network.pending + network.inFlight === 0 && !document.querySelector('button[aria-disabled=true], main[aria-busy]')");
+    }
+
+    void awaitWrite() {
+        browser.awaitTrue("return network.writes.length > 0");
     }
 
     /** Returns the writes since the last call, each as its method, its path and the status of its reply. */
