@@ -2,6 +2,7 @@
 import {get, path} from './api.js';
 import {fill, h} from './dom.js';
 import {ICONS} from './icons.js';
+import {withVisibleSpaces} from './name-text.js';
 import {ownStreams} from './names.js';
 import {may} from './permissions.js';
 import {ROLES, grantableRoles} from './roles.js';
@@ -123,7 +124,7 @@ function grantedRow(name, place, label, held) {
  * @returns {Row}
  */
 function emptyRow(name, streams) {
-  const streamOptions = streams.map((one) => [one.id, one.name]).toSorted(byText);
+  const streamOptions = streams.map((one) => [one.id, withVisibleSpaces(one.name)]).toSorted(byText);
   const stream = select(`${name}.stream`, [CHOOSE, ...streamOptions], '', {required: true});
   const place = select(`${name}.place`, [CHOOSE], '', {required: true});
   const role = select(`${name}.role`, [CHOOSE], '', {required: true});
@@ -164,7 +165,8 @@ async function placesIn({id, topics: ownTopics}) {
     if (names === topic.name) {
       return `Queue ${names}`;
     }
-    return names === '' ? `Topic ${topic.name}` : `Topic ${topic.name} (queues: ${names})`;
+    const name = withVisibleSpaces(topic.name);
+    return names === '' ? `Topic ${name}` : `Topic ${name} (queues: ${names})`;
   };
   const inside = topics.map((topic) => [`${id}/${topic.id}`, describe(topic)]).toSorted(byText);
   return [[String(id), 'The whole stream'], ...inside].filter(([place]) => rolesAt(place).length > 0);

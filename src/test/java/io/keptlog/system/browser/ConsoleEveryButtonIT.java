@@ -42,7 +42,8 @@ class ConsoleEveryButtonIT extends ConsoleFixture {
                 dynamicTest("users", this::users),
                 dynamicTest("tokens and access keys", this::tokensAndAccessKeys),
                 dynamicTest("recovery reports", this::recoveryReports),
-                dynamicTest("no write is left out", () -> assertThat(calls.notReached()).isEmpty()));
+                dynamicTest("no write is left out", () -> assertThat(calls.notReached())
+                        .isEmpty()));
     }
 
     private void logins() {
@@ -235,7 +236,8 @@ class ConsoleEveryButtonIT extends ConsoleFixture {
         String stream = client.newStream();
         client.post(stream + "/queues", "{'name': 'failed'}").expect(200);
         Reply source = client.post(stream + "/queues", "{'name': 'mails', 'options': {'dead_letter_queue': 'failed'}}");
-        var group = new WorkGroup(client, stream + "/topics/mails", source.expect(200).text("/group/name"));
+        var group = new WorkGroup(
+                client, stream + "/topics/mails", source.expect(200).text("/group/name"));
         for (int i = 0; i < letters; i++) {
             group.fill("key" + i).rejectNext();
         }
@@ -364,7 +366,8 @@ class ConsoleEveryButtonIT extends ConsoleFixture {
             Mouse mouse = Mouse.over(browser, button);
             mouse.click();
             mouse.secondClick();
-            browser.run("if (pressed.isConnected && pressed.closest('dialog') === document.querySelector('dialog[open]')) pressed.click()");
+            browser.run(
+                    "if (pressed.isConnected && pressed.closest('dialog') === document.querySelector('dialog[open]')) pressed.click()");
         });
     }
 }

@@ -72,7 +72,8 @@ final class Network {
 
     /** Waits until no button is busy, no page is loading and no request is under way. */
     void awaitRest() {
-        browser.awaitTrue("return network.pending + network.inFlight === 0 && !document.querySelector('button[aria-disabled=true], main[aria-busy]')");
+        browser.awaitTrue(
+                "return network.pending + network.inFlight === 0 && !document.querySelector('button[aria-disabled=true], main[aria-busy]')");
     }
 
     void awaitWrite() {

@@ -65,7 +65,8 @@ final class WritingCalls {
     private static boolean hasRun(JsonNode scripts, String name, int offset) {
         return scripts.valueStream()
                 .filter(script -> script.path("url").asString().endsWith("/assets/" + name))
-                .flatMap(script -> script.path("functions")
+                .flatMap(script -> script
+                        .path("functions")
                         .valueStream()
                         .flatMap(function -> function.path("ranges").valueStream())
                         .filter(range -> start(range) <= offset && offset < end(range))
