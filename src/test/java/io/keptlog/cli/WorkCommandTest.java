@@ -168,6 +168,16 @@ class WorkCommandTest {
     }
 
     @Test
+    void aDeadLetterDoesNotEndTheWorkWhileJobsWaitForARate() throws IOException {
+        WorkGroup group = WorkGroup.create(root, topic, "'rate_limit': '1/5s'").fill("bad", "a");
+
+        CommandRun run = work(group.name(), "-- " + script("[ $KEPTLOG_KEY != bad ] || exit 65"));
+
+        assertThat(run.exitCode()).as(run.err()).isOne();
+        assertThat(run.err()).contains("1 done, 0 failed, 1 rejected", "only 1 dead letter left");
+    }
+
+    @Test
     void aCommandThatCannotStartCostsNoDelivery() throws IOException {
         WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1").fill("a", "b");
 
@@ -195,7 +205,7 @@ class WorkCommandTest {
 
         CommandRun run = work(group.name(), "-- " + script("[ $KEPTLOG_KEY != bad ] || exit 127"));
 
-        assertThat(run.err()).contains("message 0/0 was given back", "2 done, 1 failed", "blocked by 1 dead letter");
+        assertThat(run.err()).contains("message 0/0 was given back", "2 done, 1 failed", "only 1 dead letter left");
         assertThat(group.get().text("/blocked_messages/0/reason")).startsWith("exit code 127");
     }
 

@@ -16,6 +16,7 @@ import tools.jackson.databind.JsonNode;
  */
 final class Backlog {
     private static final long MOVING = -1;
+    private static final String SEE_MORE = " 'keptlog group show' tells more.";
 
     private final ServerClient client;
     private final String groupPath;
@@ -80,12 +81,16 @@ final class Backlog {
             throw stuck(lag, "it is paused");
         }
         long blocked = group.path("blocked").asLong();
-        if (!quiet || blocked == 0 || group.path("retrying").asLong() > 0) {
+        // While jobs wait for a rate, empty claims do not mean that a dead letter holds them.
+        boolean paced = lag > blocked && group.path("at_limit").asBoolean(false);
+        if (!quiet || paced || blocked == 0 || group.path("retrying").asLong() > 0) {
             blockedLag = MOVING;
         } else if (lag != blockedLag) {
             blockedLag = lag;
             blockedAt = emptyClaims;
-        } else if (lag == blocked || emptyClaims - blockedAt > threads) {
+        } else if (lag == blocked) {
+            throw new Impossible("The group has only " + Output.count(blocked, "dead letter") + " left." + SEE_MORE);
+        } else if (emptyClaims - blockedAt > threads) {
             // Some thread has begun a claim since then and got nothing, so the group was not just between two claims.
             throw stuck(lag, "it is blocked by " + Output.count(blocked, "dead letter"));
         }
@@ -93,7 +98,6 @@ final class Backlog {
     }
 
     private static Impossible stuck(long lag, String why) {
-        return new Impossible("The group has " + Output.count(lag, "message") + " left, but " + why
-                + ". 'keptlog group show' tells more.");
+        return new Impossible("The group has " + Output.count(lag, "message") + " left, but " + why + "." + SEE_MORE);
     }
 }

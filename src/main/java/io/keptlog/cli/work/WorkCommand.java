@@ -80,7 +80,7 @@ public final class WorkCommand extends ServerCommand {
             names = "--until-empty",
             description =
                     "Exit when the group has finished all messages, also their retries; with code 1 if it is paused"
-                            + " or blocked. Default: wait for more."
+                            + ", or if only dead letters and the jobs behind them are left. Default: wait for more."
                             + " It also waits for the messages of other workers, and needs the permission read_topic.")
     private boolean untilEmpty;
 
