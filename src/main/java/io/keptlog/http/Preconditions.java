@@ -27,8 +27,12 @@ public record Preconditions(@Nullable String ifMatch, @Nullable String ifNoneMat
 
     /** @param settings a record whose maps are sorted. The tag is public, so the record must contain no secret */
     public static String entityTag(Record settings) {
+        return '"' + digest(settings) + '"';
+    }
+
+    private static String digest(Record settings) {
         byte[] json = JsonMapper.shared().writeValueAsBytes(settings);
-        return '"' + Hashing.sha256().hashBytes(json).toString().substring(0, TAG_CHARS) + '"';
+        return Hashing.sha256().hashBytes(json).toString().substring(0, TAG_CHARS);
     }
 
     /**
@@ -53,15 +57,18 @@ public record Preconditions(@Nullable String ifMatch, @Nullable String ifNoneMat
         }
     }
 
-    /** A weak tag counts too, because a proxy that compresses a reply marks its tag as weak. */
+    /**
+     * A proxy that compresses a reply changes its tag: it marks the tag as weak, or appends a suffix such as
+     * {@code -gzip}. Such tags count too.
+     */
     private static boolean matches(String header, @Nullable Record settings) {
         if (settings == null) {
             return false;
         }
-        String tag = entityTag(settings);
+        String start = '"' + digest(settings);
         return Splitter.on(',')
                 .trimResults()
                 .splitToStream(header)
-                .anyMatch(given -> given.equals("*") || given.equals(tag) || given.equals("W/" + tag));
+                .anyMatch(given -> given.equals("*") || given.startsWith(start) || given.startsWith("W/" + start));
     }
 }

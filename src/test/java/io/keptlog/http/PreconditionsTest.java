@@ -83,11 +83,12 @@ class PreconditionsTest {
     }
 
     @Test
-    void aTagCountsInAListAndWhenAProxyHasWeakenedIt() {
+    void aTagCountsInAListAndWhenAProxyHasChangedIt() {
         String daily = root.newTopic(1) + "/schedules/daily";
         root.put(daily, schedule("a")).expect(200);
         String tag = root.get(daily).header("ETag");
-        for (String matching : List.of("*", "W/" + tag, "\"other\", " + tag)) {
+        String compressed = tag.replaceFirst("\"$", "-gzip\"");
+        for (String matching : List.of("*", "W/" + tag, compressed, "\"other\", " + tag)) {
             put(root, daily, schedule("a"), "If-Match", matching).expect(200);
         }
         for (String other : List.of("\"other\"", tag.replace("\"", ""), ",")) {
