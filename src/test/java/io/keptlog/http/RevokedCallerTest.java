@@ -159,6 +159,7 @@ class RevokedCallerTest {
             new Route("listSchedules", "a place", t -> t.schedulesAwaitPlace(t.topic, 403)),
             new Route("listAllSchedules", "a place", t -> t.schedulesAwaitPlace("", 503)),
             new Route("listConsumerGroups", "a place", RevokedCallerTest::groupsAwaitPlace),
+            new Route("previewRetention", "a place", t -> t.awaitsPlace(() -> t.user.get(t.topic + "/retention"), 403)),
             new Route("sns:PUBLISH", "a place", RevokedCallerTest::publishAwaitsPlace));
 
     private enum Loss {

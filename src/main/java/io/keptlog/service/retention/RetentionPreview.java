@@ -6,6 +6,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
@@ -77,10 +78,15 @@ public final class RetentionPreview {
 
     /**
      * @param limits the topic's options, or those that it would have after a change
-     * @throws KeptlogException TRANSIENT_NOT_ACCEPTED if the count takes too long, or the error of a partition that
-     *     cannot be counted
+     * @throws KeptlogException TRANSIENT_NOT_ACCEPTED if the count takes too long, an error of {@link LongComputation},
+     *     or the error of a partition that cannot be counted
      */
     public Preview of(TopicEntry topic, TopicOptions limits) {
+        return LongComputation.run(() -> countInSlices(topic, limits));
+    }
+
+    private Preview countInSlices(TopicEntry topic, TopicOptions limits) {
+        LongComputation.awaitTimeSlice();
         var deadline = Deadline.inMillis(COUNTING_MAX_MILLIS);
         List<PartitionLog> logs = topic.specs().stream()
                 .map(spec -> openLogs.require(spec, deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED))
@@ -94,6 +100,7 @@ public final class RetentionPreview {
                         .toList());
         var partitions = new ArrayList<Partition>();
         for (int i = 0; i < logs.size(); i++) {
+            LongComputation.awaitTimeSlice();
             if (deadline.passed()) {
                 throw KeptlogException.retryable(
                         ErrorCode.TRANSIENT_NOT_ACCEPTED, "The partitions could not all be counted in time.", 1);
@@ -104,7 +111,10 @@ public final class RetentionPreview {
         return new Preview(partitions, unprotected(topic, logs, partitions));
     }
 
-    /** The plan leaves out the expired messages that share a segment with newer ones, but those go soon too. */
+    /**
+     * Returns the offset of the first message that has not expired. A {@link RetentionPlan} leaves out the expired
+     * messages that share a segment with newer ones, but the preview counts them, because they go soon too.
+     */
     private static long expiredEnd(PartitionLog log, TopicOptions limits, long nowMicros) {
         long expiry = limits.messageExpiryMicros();
         return Long.compareUnsigned(expiry, nowMicros) >= 0 ? 0 : log.offsetAt(nowMicros - expiry, Visibility.TOPIC);
@@ -132,6 +142,7 @@ public final class RetentionPreview {
             }
         }
         for (int i = 0; i < logs.size(); i++) {
+            LongComputation.awaitTimeSlice();
             Partition partition = partitions.get(i);
             for (ConsumerOffset stored : offsets.list(logs.get(i).spec())) {
                 ConsumerKey key = stored.consumer();
