@@ -24,7 +24,7 @@ import tools.jackson.databind.json.JsonMapper;
 class ModelCoverageTest {
     private static final Map<String, String> CALLS = Map.of(
             "They decide who may call, and touch no message.",
-            "changePassword resetPassword login logout refreshToken deleteAccessKey"
+            "changePassword logout refreshToken deleteAccessKey"
                     + " createPersonalAccessToken deletePersonalAccessToken loginWithPersonalAccessToken createReadLink"
                     + " rotateSigningKey",
             "They place copies on bookies, which the simulated machine does not have.",

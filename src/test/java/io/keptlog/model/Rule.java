@@ -29,6 +29,7 @@ enum Rule {
     ACCESS_FOLLOWS_IDENTITY(
             "An outside token and its temporary key work until they expire or their identity is removed."),
     CHANGES_HOLD_AT_ONCE("A change that was answered holds for the next request, on every broker."),
+    STALE_WRITE_IS_REFUSED("A write whose If-Match or If-None-Match does not hold is refused."),
     EACH_TIME_ONCE("Each time of a schedule makes exactly one job, or counts as missed."),
     DECLARED_RUNS("A schedule is paused only by a user, or while its declarer has dropped it."),
     SERVER_WORKS("A healthy server answers a valid request, and hands out only what was sent.");

@@ -68,9 +68,13 @@ final class Schedules {
             return !periods.isEmpty() && periods.getLast().interval == 0;
         }
 
+        boolean differsFrom(Map<String, ?> settings, boolean paused) {
+            return periods.isEmpty() || !periods.getLast().settings.equals(settings) || isPaused() != paused;
+        }
+
         /** Notes the settings that hold after a call, which was made between these two moments. */
         void has(Map<String, ?> settings, boolean paused, long earliest, long latest) {
-            if (periods.isEmpty() || !periods.getLast().settings.equals(settings) || isPaused() != paused) {
+            if (differsFrom(settings, paused)) {
                 Object when = settings.containsKey("cron") ? settings.get("cron") : settings.get("every");
                 periods.add(new Period(settings, paused ? 0 : INTERVALS.get((String) when), earliest, latest));
             }
@@ -183,11 +187,16 @@ final class Schedules {
             if (!declarer.isEmpty()) {
                 body.put("declared_by", declarer);
             }
+            String at = path() + "/schedules/" + name;
             if (schedule.isTakenFor(declarer)) {
-                requireTaken(model.api.http("PUT", path() + "/schedules/" + name, body));
+                requireTaken(model.api.http("PUT", at, body));
                 return;
             }
-            model.api.http("PUT", path() + "/schedules/" + name, body).insist();
+            if (schedule.periods.isEmpty()) {
+                ConditionalWrites.create(model, dice, at, body);
+            } else {
+                ConditionalWrites.replace(model, dice, at, at, body, schedule.differsFrom(settings, paused));
+            }
         }
         schedule.has(settings, paused, earliest, model.now());
         if (!declarer.isEmpty()) {

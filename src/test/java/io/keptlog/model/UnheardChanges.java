@@ -26,6 +26,8 @@ final class UnheardChanges {
     private enum Revoked {
         TOKEN,
         ACCESS_KEY,
+        /** A reset of the password ends it. The simulated server accepts any password, so that is not tried. */
+        SESSION,
         PERMISSIONS,
         USER
     }
@@ -66,6 +68,15 @@ final class UnheardChanges {
         return model.api.http("POST", topic.path + "/events", "{}").once(refusals);
     }
 
+    private static String logIn(Model model, String user) {
+        return model.api
+                .http("POST", "/users/login", Map.of("username", user, "password", Client.PASSWORD))
+                .insist()
+                .json()
+                .requiredAt("/access_token/token")
+                .asString();
+    }
+
     static void revoke(Model model, Dice dice) {
         Topic topic = dice.pick(model.topics());
         Revoked kind = Revoked.values()[dice.below(Revoked.values().length)];
@@ -86,11 +97,19 @@ final class UnheardChanges {
             // A crash has taken a reply.
             throw new Dice.NoChoice();
         }
+        String login =
+                switch (kind) {
+                    case TOKEN -> "Bearer " + token.path("token").asString();
+                    case SESSION -> "Bearer " + logIn(model, user);
+                    default -> Client.basic(user, Client.PASSWORD);
+                };
         model.server.changeUnheard(() -> {
             var call =
                     switch (kind) {
                         case TOKEN -> model.api.http("DELETE", path + "/personal-access-tokens/laptop", "");
                         case ACCESS_KEY -> model.api.http("DELETE", path + "/access-keys/web", "");
+                        case SESSION ->
+                            model.api.http("POST", path + "/password/reset", Map.of("new_password", "another word"));
                         case PERMISSIONS ->
                             model.api.http(
                                     "PUT", path + "/permissions", Map.of("permissions", Map.of("global", Map.of())));
@@ -99,9 +118,6 @@ final class UnheardChanges {
             call.insist();
         });
         model.users.remove(user);
-        String login = kind == Revoked.TOKEN
-                ? "Bearer " + token.path("token").asString()
-                : Client.basic(user, Client.PASSWORD);
         model.api.as(login, key, () -> {
             Reply reply = kind == Revoked.ACCESS_KEY
                     ? model.api.sqs("ListQueues", Map.of()).once(403)

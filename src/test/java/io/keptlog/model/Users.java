@@ -53,18 +53,13 @@ final class Users {
     static void leave(Model model, Dice dice) {
         String user = dice.pick(model.users.stream());
         model.aUserHasLeft = true;
+        String path = "/users/" + user;
+        // The user may have left in the same way before, so these writes may change nothing.
         switch (dice.below(4)) {
-            case 0 ->
-                model.api
-                        .http("PUT", "/users/" + user, Map.of("status", "inactive"))
-                        .insist();
+            case 0 -> ConditionalWrites.replace(model, dice, path, path, Map.of("status", "inactive"), false);
             case 1 ->
-                model.api
-                        .http(
-                                "PUT",
-                                "/users/" + user + "/permissions",
-                                Map.of("permissions", Map.of("global", Map.of())))
-                        .insist();
+                ConditionalWrites.replace(
+                        model, dice, path, path + "/permissions", Map.of("permissions", Map.of("global", Map.of())), false);
             default -> delete(model, user);
         }
     }
