@@ -108,6 +108,21 @@ class RetentionOverHttpTest {
         assertThat(output.getOut()).containsPattern(told(topic, "deleted offset 0, \\d+ bytes \\(on request\\)"));
     }
 
+    /** This is also what remains when a deletion that was already decided overtakes the move. */
+    @Test
+    void aConsumerThatMovesBackToDeletedMessagesIsToldWhatIsMissing() {
+        String topic = topicWithSealed(2);
+        root.storeOffset(topic, 0, "billing", 2).expect(204);
+        limit(topic, "message_expiry", 1);
+
+        root.storeOffset(topic, 0, "billing", 0).expect(204);
+
+        root.poll(topic, "kind=next&consumer_id=billing")
+                .has("/gap/from_offset", 1)
+                .has("/gap/to_offset", 3)
+                .has("/gap/reason", "retention");
+    }
+
     @Test
     void theSizeLimitKeepsTheNewestSealedSegments(CapturedOutput output) {
         String topic = topicWithSealed(4);
