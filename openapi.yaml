@@ -10112,7 +10112,9 @@ components:
           example: leader
         status:
           type: string
-          description: "healthy, starting, stopping, unreachable, maintenance or unknown."
+          description: "Always healthy, for Iggy's clients. A broker that has died\
+            \ stays in the list until its ZooKeeper session ends. GET /cluster/status\
+            \ tells whether the brokers answer."
           example: healthy
     ClusterReply:
       type: object

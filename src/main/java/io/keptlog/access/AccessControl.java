@@ -123,8 +123,8 @@ public class AccessControl {
     }
 
     /**
-     * Works like {@link #changing}, and refuses the caller's own user. Otherwise a stolen session or token would be
-     * enough to replace its user's password.
+     * Works like {@link #changing}, and refuses the caller's own user, because changing one's own password needs the
+     * current one.
      */
     public Consumer<CatalogState> resettingPassword(int userId) {
         if (userId == caller().userId()) {

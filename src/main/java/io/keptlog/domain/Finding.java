@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param text a sentence; for a group, a consumer or a bookie, a phrase that follows its name
  * @param bookie null unless it is about one
- * @param subject null unless it is about a part of a stream or of a user
- * @param ownAdvice what to do in this case; null if the general advice for its reason says that
+ * @param subject what the finding is about, such as a schedule or a token; null if no {@link Subject.Kind} fits
+ * @param ownAdvice what to do in this very case, or null to give the general advice for the reason
  */
 public record Finding(
         Reason reason,

@@ -59,7 +59,12 @@ final class Users {
             case 0 -> ConditionalWrites.replace(model, dice, path, path, Map.of("status", "inactive"), false);
             case 1 ->
                 ConditionalWrites.replace(
-                        model, dice, path, path + "/permissions", Map.of("permissions", Map.of("global", Map.of())), false);
+                        model,
+                        dice,
+                        path,
+                        path + "/permissions",
+                        Map.of("permissions", Map.of("global", Map.of())),
+                        false);
             default -> delete(model, user);
         }
     }

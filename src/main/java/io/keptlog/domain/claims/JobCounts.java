@@ -45,7 +45,7 @@ public record JobCounts(
         return held - Objects.requireNonNullElse(awaitingBatch, 0L);
     }
 
-    /** Returns how many of the held jobs wait behind a dead letter. If a broker has not said so, all of them may. */
+    /** Returns how many of the held jobs wait behind a dead letter. A broker before 0.9.0 does not count them. If it has a dead letter, every job that is held by its key counts. */
     public long heldByDead() {
         return Objects.requireNonNullElse(behindDead, dead == 0 ? 0 : heldByKey());
     }

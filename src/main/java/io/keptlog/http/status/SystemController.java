@@ -226,7 +226,8 @@ class SystemController {
                 Endpoints endpoints,
                 @Schema(description = "leader or follower.", example = "leader") String role,
                 @Schema(
-                                description = "healthy, starting, stopping, unreachable, maintenance or unknown.",
+                                description =
+                                        "Always healthy, for Iggy's clients. A broker that has died stays in the list until its ZooKeeper session ends. GET /cluster/status tells whether the brokers answer.",
                                 example = "healthy")
                         String status) {}
 

@@ -22,12 +22,12 @@ public final class ArchiveOverview {
     /** Where the archive is. Only callers with read_servers may see this, so no {@link ArchiveStatus} has it. */
     public record Place(String location, @Nullable String systemUser) {}
 
-    /** Does not ask the store. Null if this server has no settings for an archive. */
+    /** Returns where the archive is, or null if this server has no settings for one. It sends no request to the store. */
     public @Nullable Place place() {
         return history == null ? null : new Place(history.location(), history.systemUser());
     }
 
-    /** Does not ask the store. Null without an archive. */
+    /** Returns the last known status of the archive, or null if there is no archive. It sends no request to the store. */
     public @Nullable ArchiveStatus status() {
         return archive.status();
     }

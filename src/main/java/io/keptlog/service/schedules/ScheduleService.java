@@ -261,8 +261,9 @@ public final class ScheduleService {
     }
 
     /**
-     * No header contains a zero byte, so the prefix keeps these keys apart from those of sends. The job's content is
-     * not compared, because each try has another time in it.
+     * Returns the key under which the partition remembers an extra job. The key of a send comes from an HTTP header,
+     * which cannot contain a zero byte, so the prefix keeps the two kinds apart. The body's hash is 0, because each
+     * try of the call puts another time into the job.
      */
     private static IdempotencyKey storedKey(TopicEntry topic, String name, byte[] key) {
         byte[] prefix = ("\0\0run " + name + "\0").getBytes(UTF_8);

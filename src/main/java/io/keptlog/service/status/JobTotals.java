@@ -13,7 +13,10 @@ import java.util.Map;
  * partition that moves to this broker adds nothing. For one thread.
  */
 final class JobTotals {
-    /** Has only what never changes. A catalog entry would not do, because it changes when a partition gets a result log. */
+    /**
+     * Identifies a group in one partition, by values that never change. The partition's catalog entry would not do,
+     * because it changes when the partition gets a result log.
+     */
     private record Key(long incarnation, int groupId, long groupCreatedAtMicros) {}
 
     record Gain(long done, long failed) {
