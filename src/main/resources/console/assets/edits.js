@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Saves forms without undoing what somebody else has changed since they were opened.
 import {call, warningsOf} from './api.js';
 import {notice} from './ui.js';

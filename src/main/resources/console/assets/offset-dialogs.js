@@ -103,7 +103,7 @@ async function readPlace(at, position) {
     first,
     next: larger(first, BigInt(stored.stored_offset) + 1n),
     end: BigInt(stored.current_offset) + 1n,
-    /** Only this consumer may keep retention from deleting the messages before this offset. */
+    /** Without this consumer's stored offset, retention could delete the messages before this one. */
     freeEnd: BigInt(other?.offset ?? partition.due_end),
     limits: limitsInWords(preview),
     protectsJobs:

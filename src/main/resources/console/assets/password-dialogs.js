@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The dialogs that change one's own password, and reset that of another user.
 import {post, put} from './api.js';
 import {h} from './dom.js';

@@ -73,7 +73,10 @@ function asFields(permissions) {
   return {...Object.fromEntries(global), ...byPlace(permissions)};
 }
 
-/** The result names manage_jobs even if it is false. Otherwise the server would take it for Iggy's, and keep that permission. */
+/**
+ * The result names manage_jobs even if it is false. Iggy's clients do not know that permission, so the server keeps it after a
+ * request that leaves it out.
+ */
 function asPermissions(fields) {
   const streams = {};
   for (const [place, names] of Object.entries(fields).filter(([, value]) => Array.isArray(value))) {

@@ -76,7 +76,7 @@ function effectsOf(preview) {
           count: deletable,
           text: `Retention deletes up to ${format.plural(deletable, 'message')} now, and others as they pass the limit.`,
         },
-    // The kind is one that the dialog has always shown, because keeping more messages is no reason to ask again.
+    // This line shares the first line's kind, so that the dialog does not ask again when retention keeps more messages.
     held > 0 && {
       kind: 'limits',
       text: `It keeps ${format.plural(held, 'message')} past the limit for ${listed([...holders])}.`,

@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // The part of a user's form that gives roles on single streams, queues and topics.
 import {get, path} from './api.js';
 import {fill, h} from './dom.js';

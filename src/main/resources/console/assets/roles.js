@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 // Roles: the usual sets of permissions on a stream or a topic. The server stores only the permissions.
 import {may} from './permissions.js';
 
