@@ -16,7 +16,7 @@ const NAMES_SHOWN_MAX = 10;
  *
  * @typedef {object} Effect
  * @property {string} text whole sentences
- * @property {string} [kind] tells the same effect in two loads. The default is its text
+ * @property {string} [kind] is equal for two effects that are the same one, counted at different times. The default is the text
  * @property {number | string | bigint} [count] how much it affects. An effect with the count 0 is left out
  * @property {string[]} [names] what it affects. An effect with no names is left out
  */
@@ -31,10 +31,11 @@ const NAMES_SHOWN_MAX = 10;
  * @param {string} step.verb the text of the button
  * @param {string} [step.name] what the user must type, for a step that cannot be undone
  * @param {() => Promise<Effects>} step.load reads the effects from the server
- * @param {() => Promise<unknown>} step.act
+ * @param {HTMLElement[]} [step.fields] are shown below the effects
+ * @param {(values: Record<string, string>) => Promise<unknown>} step.act gets the values of the fields
  * @returns {Promise<void>}
  */
-export async function confirmDanger({title, text, verb, name, load, act}) {
+export async function confirmDanger({title, text, verb, name, load, fields = [], act}) {
   const body = h('div', {});
   const element = dialog(title, () => body);
   const close = () => element.close();
@@ -53,8 +54,8 @@ export async function confirmDanger({title, text, verb, name, load, act}) {
   };
 
   async function submit(values) {
-    if (name !== undefined && !isTypedName(values.confirm, name)) {
-      throw new Error('The name doesn’t match.');
+    if (name !== undefined) {
+      requireTypedName(values.confirm, name);
     }
     const effects = await read();
     if (!element.open) {
@@ -67,7 +68,7 @@ export async function confirmDanger({title, text, verb, name, load, act}) {
         `Nothing was done, because the lines in bold have changed. Check them, and press “${verb}” again.`,
       );
     }
-    await act();
+    await act(values);
     close();
   }
 
@@ -81,13 +82,28 @@ export async function confirmDanger({title, text, verb, name, load, act}) {
     return;
   }
   const typed = name === undefined ? null : input('confirm', {required: true});
-  const fields = [
-    h('p', {}, text),
-    list,
-    typed && field(['Type ', h('strong', {class: 'verbatim'}, withVisibleSpaces(name)), ' to confirm'], typed),
-  ];
-  fill(body, form(fields, verb, submit, {kind: 'danger', extra: [cancel], label: title}));
+  const content = [h('p', {}, text), list, fields, typed && nameField(name, typed)];
+  fill(body, form(content, verb, submit, {kind: 'danger', extra: [cancel], label: title}));
   (typed ?? cancel).focus();
+}
+
+/**
+ * The field in which the user types a name to confirm a step.
+ *
+ * @param {string} name
+ * @param {HTMLInputElement} control
+ */
+export const nameField = (name, control) =>
+  field(['Type ', h('strong', {class: 'verbatim'}, withVisibleSpaces(name)), ' to confirm'], control);
+
+/**
+ * @param {string} typed
+ * @param {string} name
+ */
+export function requireTypedName(typed, name) {
+  if (!isTypedName(typed, name)) {
+    throw new Error('The name doesn’t match.');
+  }
 }
 
 const withoutForm = (content, cancel) => h('div', {class: 'counting'}, content, h('div', {class: 'actions'}, cancel));

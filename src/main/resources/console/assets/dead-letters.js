@@ -2,8 +2,9 @@
 // What a dead letter queue is for, and sending its letters back to their sources.
 import * as format from './format.js';
 import {get, path, post} from './api.js';
+import {confirmDanger} from './confirmation.js';
 import {fill, h, update} from './dom.js';
-import {attempt, button, card, dialog, errorBox, field, form, input, notice, problemBox} from './ui.js';
+import {attempt, button, card, errorBox, field, input, problemBox} from './ui.js';
 
 const isActive = (task) => task?.status === 'running' || task?.status === 'cancelling';
 
@@ -34,57 +35,62 @@ function progress(task) {
 }
 
 /**
+ * @param {string} at the queue's path
+ * @returns {Promise<import('./confirmation.js').Effects>}
+ */
+async function effectsOfSendingBack(at) {
+  const {group} = await get(at);
+  const count = Number(group.lag_messages) + Number(group.scheduled);
+  if (count === 0 && group.complete) {
+    throw new Error('There are no letters to send back.');
+  }
+  return [
+    {kind: 'letters', count, text: `This sends ${format.plural(count, 'letter')} back.`},
+    !group.complete && {text: 'Some partitions did not answer, so there may be more letters.'},
+  ];
+}
+
+/**
  * @param queue a reply of GET …/queues/NAME with `gets_dead_letters`
  * @param changed is called when the user has started or cancelled a move task
- * @returns the card, and a function that brings it up to date with the group's newest figures. It does not throw
+ * @returns the card, and a function that reads the progress of its newest move task again. That function does not throw
  */
 export function deadLetterCard({streamId, queue, manages, signal}, changed) {
-  const at = path`/streams/${streamId}/queues/${queue.name}/move-tasks`;
+  const queueAt = path`/streams/${streamId}/queues/${queue.name}`;
+  const at = `${queueAt}/move-tasks`;
   const status = h('div', {class: 'move-task', role: 'status'});
   const actions = h('div', {class: 'actions'});
-  let letters = 0;
   let newestTask;
   let newest = 0;
 
-  function sendBack() {
-    dialog(`Send ${format.plural(letters, 'letter')} back`, (close) =>
-      form(
-        [
-          h(
-            'p',
-            {},
-            'Each letter returns to the queue that it came from, and runs again. If it fails as before, it comes back here. Sending goes on when you leave this page.',
-          ),
-          field(
-            'Letters a second',
-            input('messages_per_second', {type: 'number', min: 1, max: 500, placeholder: 'no limit'}),
-            'From 1 to 500. A limit spares your workers, and gives you time to cancel.',
-          ),
-        ],
-        'Send back',
-        async ({messages_per_second: rate}) => {
-          await post(at, rate === '' ? {} : {messages_per_second: Number(rate)});
-          close();
-          changed();
-        },
-        {extra: [button('Cancel', close)], label: 'Send letters back'},
-      ),
-    );
-  }
+  const sendBack = () =>
+    confirmDanger({
+      title: 'Send letters back',
+      text: 'Each letter returns to the queue that it came from, and runs again. If it fails as before, it comes back here. Sending goes on when you leave this page.',
+      verb: 'Send back',
+      load: () => effectsOfSendingBack(queueAt),
+      fields: [
+        field(
+          'Letters a second',
+          input('messages_per_second', {type: 'number', min: 1, max: 500, placeholder: 'no limit'}),
+          'From 1 to 500. A limit spares your workers, and gives you time to cancel.',
+        ),
+      ],
+      act: async ({messages_per_second: rate}) => {
+        await post(at, rate === '' ? {} : {messages_per_second: Number(rate)});
+        changed();
+      },
+    });
 
   async function cancel() {
     await attempt(() => post(`${at}/${newestTask.id}/cancel`, {}), 'The remaining letters stay in this queue.');
     changed();
   }
 
-  const sendButton = () =>
-    button('Send back', () => (letters > 0 ? sendBack() : notice('There are no letters to send back.', 'bad')), {
-      kind: 'primary',
-    });
+  const sendButton = () => button('Send back', sendBack, {kind: 'primary'});
 
-  async function refresh(group) {
+  async function refresh() {
     const turn = ++newest;
-    letters = Number(group.lag_messages);
     try {
       const {tasks} = await get(at, {signal});
       if (turn === newest) {

@@ -2,9 +2,9 @@
 // Retrying and skipping the jobs of a group: those that are selected, or all that a search finds.
 import * as format from './format.js';
 import {call, post} from './api.js';
+import {nameField, requireTypedName} from './confirmation.js';
 import {h} from './dom.js';
-import {isTypedName, withVisibleSpaces} from './name-text.js';
-import {attempt, button, dialog, field, form, input, notice} from './ui.js';
+import {attempt, button, dialog, form, input, notice} from './ui.js';
 
 const VERBS = {
   retry: {
@@ -109,8 +109,10 @@ export async function decideSelected(at, verb, jobs, after) {
 
 /** Counts the jobs of a choice, and asks. */
 export async function decideAll(at, group, verb, choice, after) {
+  const page = location.hash;
   const counted = await attempt(() => post(`${at}/jobs/${verb.route}`, {...choice, dry_run: true}));
-  if (counted === undefined) {
+  // A count can take seconds. Above another queue's page, the dialog would seem to be about that queue.
+  if (counted === undefined || location.hash !== page) {
     return;
   }
   // The bound limits the calls to the counted jobs. A backlog that is too long to count is limited by its time instead.
@@ -139,8 +141,7 @@ export async function decideAll(at, group, verb, choice, after) {
         {},
         'The count has stopped before the last job. Any further jobs stay as they are, so repeat this step for them.',
       ),
-    verb.danger &&
-      field(['Type ', h('strong', {class: 'verbatim'}, withVisibleSpaces(group.name)), ' to confirm'], typed),
+    verb.danger && nameField(group.name, typed),
     progress,
   ];
   confirm(
@@ -148,8 +149,8 @@ export async function decideAll(at, group, verb, choice, after) {
     verb,
     fields,
     async () => {
-      if (verb.danger && !isTypedName(typed.value, group.name)) {
-        throw new Error('The name doesn’t match.');
+      if (verb.danger) {
+        requireTypedName(typed.value, group.name);
       }
       try {
         await decide(at, verb, {...choice, before: counted.before, bound}, (sum) => {

@@ -6,6 +6,7 @@ import {cutNote} from './cut-note.js';
 import {effectsOnQueue} from './deletion-effects.js';
 import {h} from './dom.js';
 import {groupsTable} from './groups.js';
+import {may} from './permissions.js';
 import {go} from './router.js';
 import {button, card, copyButton, dialog, field, form, input, notice, select} from './ui.js';
 
@@ -163,7 +164,7 @@ function deleteQueue(streamId, name) {
     act: async () => {
       await remove(path`/streams/${streamId}/queues/${name}`);
       notice(`Queue ${name} was deleted.`);
-      go(`/streams/${streamId}`);
+      go(may('read_streams', streamId) ? `/streams/${streamId}` : '/groups');
     },
   });
 }

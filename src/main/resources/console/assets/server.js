@@ -3,36 +3,30 @@
 import {get} from './api.js';
 
 const SINGLE = 'single-node';
-let cluster = null;
-let topicOptions = null;
-let streamOptions = null;
+/** The promises of the replies, by their paths. */
+const replies = new Map();
 
-/** Its list of nodes is out of date as soon as one leaves. */
-function metadata() {
-  cluster ??= get('/cluster/metadata').catch((e) => {
-    cluster = null;
-    throw e;
-  });
-  return cluster;
+/** A failure is not remembered, so the next call asks again. */
+function getOnce(at) {
+  if (!replies.has(at)) {
+    const reply = get(at).catch((e) => {
+      replies.delete(at);
+      throw e;
+    });
+    replies.set(at, reply);
+  }
+  return replies.get(at);
 }
 
 /** Whether messages are kept by bookies. */
 export async function clustered() {
-  return (await metadata()).name !== SINGLE;
+  return (await getOnce('/cluster/metadata')).name !== SINGLE;
 }
 
-export function optionsOfTopics() {
-  topicOptions ??= get('/options/topic');
-  return topicOptions;
-}
+export const optionsOfTopics = () => getOnce('/options/topic');
 
-export function optionsOfStreams() {
-  streamOptions ??= get('/options/stream');
-  return streamOptions;
-}
+export const optionsOfStreams = () => getOnce('/options/stream');
 
 export function forget() {
-  cluster = null;
-  topicOptions = null;
-  streamOptions = null;
+  replies.clear();
 }

@@ -162,7 +162,7 @@ export function errorBox(error, sentFrom) {
 }
 
 /**
- * A form that sends once at a time and shows what went wrong above its buttons.
+ * A form that sends once at a time and shows what went wrong above its buttons, or in a notice if the user has left it meanwhile.
  *
  * @param submit gets the values by name; its promise says when it is over
  */
@@ -186,8 +186,12 @@ export function form(fields, submitText, submit, {extra = [], kind = 'primary', 
     try {
       await whileBusy(send, () => submit(Object.fromEntries(new FormData(element)), element));
     } catch (e) {
-      fill(problem, errorBox(e, element));
-      problem.scrollIntoView({block: 'nearest'});
+      if (element.isConnected) {
+        fill(problem, errorBox(e, element));
+        problem.scrollIntoView({block: 'nearest'});
+      } else if (e.name !== 'AbortError') {
+        errorNotice(e);
+      }
     }
   });
   return element;
@@ -224,6 +228,10 @@ export function notice(text, tone = 'good') {
   setTimeout(() => element.remove(), NOTICE_MILLIS);
 }
 
+function errorNotice(error) {
+  notice([error.message, adviceFor(error), error.code && `(${error.code})`].filter(Boolean).join(' '), 'bad');
+}
+
 /** @param what for the notice: payload, token */
 export function copyButton(what, text, kind = '') {
   const copy = async () => {
@@ -246,7 +254,7 @@ export async function attempt(action, done) {
     }
     return result;
   } catch (e) {
-    notice([e.message, adviceFor(e), e.code && `(${e.code})`].filter(Boolean).join(' '), 'bad');
+    errorNotice(e);
     return undefined;
   }
 }

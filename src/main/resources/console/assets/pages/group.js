@@ -93,7 +93,7 @@ export async function groupPage({params, query, signal}) {
       ),
     );
     update(options, optionsCard(group, queueReply, at, manages, refreshWithQueue));
-    await Promise.all([board.refresh(group), letterCard?.refresh(group), showFeeders()]);
+    await Promise.all([board.refresh(group), letterCard?.refresh(), showFeeders()]);
   }
 
   async function showFeeders() {

@@ -13,7 +13,7 @@ import {createSnsTopic, snsCards} from '../sns.js';
 import {limitsInWords} from '../retention.js';
 import {go} from '../router.js';
 import {clustered, optionsOfTopics} from '../server.js';
-import {NOT_AN_ID, WITH_UNIT, button, card, choice, dialog, empty, facts, field, form, heading, input, listByName, notice, pill, select} from '../ui.js';
+import {NOT_AN_ID, WITH_UNIT, attempt, button, card, choice, dialog, empty, facts, field, form, heading, input, listByName, notice, pill, select} from '../ui.js';
 import {OFFSET_POLICIES, POLICIES, STREAM_OPTIONS, TOPIC_OPTIONS, spaced} from '../words.js';
 
 const PARTITIONS_DEFAULT = 1;
@@ -29,7 +29,7 @@ export async function streamPage({params, signal, again}) {
   const addQueue = may('manage_topics', stream.id) && button('Create queue', () => createQueue(stream.id, queues?.queues ?? []), {picture: ICONS.plus});
   const sns = await snsCards(stream.id, queues?.queues ?? [], {signal, again});
   const addSnsTopic = addQueue && queues?.queues.length > 0 && button('Create SNS topic', () => createSnsTopic(stream.id, again), {picture: ICONS.plus});
-  const create = () => may('manage_topics', stream.id) && button('Create topic', () => createTopic(stream), {kind: 'primary', picture: ICONS.plus});
+  const create = () => may('manage_topics', stream.id) && button('Create topic', () => attempt(() => createTopic(stream)), {kind: 'primary', picture: ICONS.plus});
   const topics =
     stream.topics.length === 0
       ? empty('No topics yet', 'A topic stores messages in one or more partitions.', create())

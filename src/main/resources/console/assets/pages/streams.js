@@ -9,7 +9,7 @@ import {ownStreams} from '../names.js';
 import {currentUser, inWords, may, namesIn} from '../permissions.js';
 import {go} from '../router.js';
 import {clustered, optionsOfStreams} from '../server.js';
-import {NOT_AN_ID, button, dialog, empty, field, form, heading, input, listByName, notice, select} from '../ui.js';
+import {NOT_AN_ID, attempt, button, dialog, empty, field, form, heading, input, listByName, notice, select} from '../ui.js';
 import {STREAM_OPTIONS} from '../words.js';
 
 export async function streamsPage({signal}) {
@@ -29,7 +29,7 @@ export async function streamsPage({signal}) {
     const list = listByName('Streams and topics', [['Name', (p) => h('a', {class: 'strong', href: `#${p.at}`}, withVisibleSpaces(p.name))], ['Kind', (p) => p.kind]], own);
     return {title: 'Streams', node: h('div', {}, heading('Streams', {note: 'You may not list all streams. These are the streams and topics that you may see.'}), list)};
   }
-  const create = () => may('manage_streams') && button('Create stream', createStream, {kind: 'primary', picture: ICONS.plus});
+  const create = () => may('manage_streams') && button('Create stream', () => attempt(createStream), {kind: 'primary', picture: ICONS.plus});
   const list =
     streams.length === 0
       ? empty('No streams yet', 'A stream groups topics. Permissions can be granted for a whole stream.', create())

@@ -3,8 +3,10 @@ package io.keptlog.system.browser;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.WorkGroup;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Collections;
@@ -385,6 +387,94 @@ class ConsoleConfirmationIT extends ConsoleFixture {
         group.fillWith("deliver_after=1h", 2);
         confirm("Run");
         group.get().has("/scheduled", 2);
+    }
+
+    @Test
+    void aCountThatEndsAfterItsPageWasLeftOpensNoDialog() {
+        String topic = topicWith("abandoned", 0);
+        WorkGroup group = WorkGroup.create(client, topic, "'order': 'none'").fill("a");
+        group.rejectNext();
+        logIn();
+        browser.page(boardOf(topic, group.name()));
+        intercept("/jobs/retry", "new Promise((resolve) => { window.answer = () => resolve(real(url, init)); })");
+        browser.button("Retry all");
+        browser.awaitTrue("return window.answer !== undefined");
+        browser.run(
+                "window.pressed = document.querySelector('button[aria-disabled=true]'); location.hash = '#/groups'");
+        browser.find("h1", "Queues");
+
+        browser.run("window.answer()");
+        browser.awaitTrue("return window.pressed.ariaDisabled === null");
+        assertThat(browser.run("return document.querySelector('dialog') === null"))
+                .isEqualTo(true);
+    }
+
+    @Test
+    void aStepThatFailsAfterItsDialogWasClosedSaysSo() {
+        String topic = topicWith("unheard", 1);
+        logIn();
+        browser.page(topic + "/settings");
+        browser.button("Purge messages");
+        browser.type("confirm", "unheard");
+        intercept("/purge", "new Promise((_, reject) => { window.fail = () => reject(new TypeError('lost')); })");
+        browser.button("dialog", "Purge");
+        browser.awaitTrue("return window.fail !== undefined");
+        confirm("Cancel");
+
+        browser.run("window.fail()");
+        browser.awaitText("#notices", "It is not known whether the request succeeded.");
+    }
+
+    private static void makeLetters(WorkGroup source, String deadQueue, int count) {
+        long expected = client.get(deadQueue).number("/group/ready") + count;
+        IntStream.range(0, count).forEach(i -> source.fill("key" + i).rejectNext());
+        Await.until(
+                "the letters to arrive",
+                Duration.ofSeconds(30),
+                () -> client.get(deadQueue).number("/group/ready") == expected);
+    }
+
+    @Test
+    void sendingLettersBackCountsThemAgain() {
+        String stream = client.newStream();
+        String dead = stream + "/queues/dead";
+        client.post(stream + "/queues", "{'name': 'dead'}").expect(200, 201);
+        String name = client.post(stream + "/queues", "{'name': 'mail', 'options': {'dead_letter_queue': 'dead'}}")
+                .text("/group/name");
+        var source = new WorkGroup(client, stream + "/topics/mail", name);
+        logIn();
+        browser.page(boardOf(stream + "/topics/dead", "dead"));
+        browser.button(".dead-letters", "Send back");
+        browser.awaitText("dialog [role=alert]", "There are no letters to send back.");
+        confirm("Cancel");
+
+        makeLetters(source, dead, 1);
+        browser.button(".dead-letters", "Send back");
+        says("This sends 1 letter back.");
+        makeLetters(source, dead, 2);
+        asksAgain("Send back", "This sends 3 letters back.");
+        assertThat(client.get(dead + "/move-tasks").json().path("tasks")).isEmpty();
+        look("letters");
+
+        confirm("Send back");
+        client.get(dead + "/move-tasks").has("/tasks/0/to_move", 3);
+    }
+
+    @Test
+    void theManagerOfOneQueueGetsAPageThatTheyMaySeeAfterDeletingIt() {
+        String topic = topicWith("managed", 0);
+        WorkGroup group = WorkGroup.create(client, topic, "'queue': 'managed'");
+        String[] ids = topic.split("/");
+        String name = client.newUser("{'global': {}, 'streams': {'%s': {'topics': {'%s': {'manage_topic': true}}}}}"
+                .formatted(ids[2], ids[4]));
+        browser.logIn(name, "a word");
+        browser.find("main h1");
+        browser.awaitGone("form[aria-label='Log in']");
+        browser.page(boardOf(topic, group.name()));
+        browser.button("Delete queue");
+        browser.type("confirm", "managed");
+        confirm("Delete");
+        browser.find("h1", "Queues");
     }
 
     @Test

@@ -147,4 +147,19 @@ class ConsoleWordsIT extends ConsoleFixture {
 
         browser.awaitText("[role=alert]", "The server is not answering properly.");
     }
+
+    @Test
+    void aFormThatCannotBeLoadedSaysSoAndOpensOnceTheServerAnswers() {
+        String stream = client.newStream();
+        logIn();
+        browser.page(stream);
+        browser.find("button", "Create topic");
+        browser.run("window.real = window.fetch; window.fetch = () => Promise.reject(new TypeError('lost'))");
+        browser.button("Create topic");
+        browser.awaitText("#notices", "be reached");
+
+        browser.run("window.fetch = window.real");
+        browser.button("Create topic");
+        browser.find("dialog h2", "Create a topic");
+    }
 }
