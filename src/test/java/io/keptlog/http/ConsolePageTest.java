@@ -23,7 +23,7 @@ class ConsolePageTest {
     private static final Path SOURCES = Path.of("src/main/resources/console");
     private static final String BROWSER = "Accept: text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8";
     private static final Pattern REFERENCE = Pattern.compile("(?:href|src)=\"(assets/[^\"]+)\"");
-    private static final Pattern IMPORT = Pattern.compile("from '([^']+)'");
+    private static final Pattern IMPORT = Pattern.compile("from '([^']+)';");
 
     /** Ways by which text becomes markup or code. */
     private static final Pattern MARKUP =

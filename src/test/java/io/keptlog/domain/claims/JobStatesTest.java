@@ -60,7 +60,7 @@ class JobStatesTest {
         String name = state.wireName();
         assertThat(Files.readString(CONSOLE.resolve("job-states.js")))
                 .containsPattern(name + ": \\{\\s*title: [^}]* count: '" + state.countMember() + "'");
-        assertThat(Files.readString(CONSOLE.resolve("job-board.js")))
+        assertThat(Files.readString(CONSOLE.resolve("job-filter.js")))
                 .containsPattern("MOST_URGENT_FIRST = .*'" + name + "'");
         assertThat(Files.readString(CONSOLE.resolve("job-rows.js"))).contains(name + ": [");
         assertThat(Files.readString(CONSOLE.resolve("job-decisions.js"))).contains(name + ": [");
