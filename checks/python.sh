@@ -4,27 +4,19 @@
 #
 #   checks/python.sh [test] [ARGUMENT…]   runs its tests, with these arguments for pytest
 #   checks/python.sh types                runs mypy strictly on the library and its example
-#   checks/python.sh kills [OPTION…]      builds the wheel, and runs checks/task_kills.py with it on the machine's own python3
+#   checks/python.sh kills [OPTION…]      builds the wheel, and runs checks/task_kills.py with it
 #   checks/python.sh install              only installs the tools, in target/python
 #
-# Django needs Python 3.12, which micromamba fetches if python3 is older. PYTHON names another interpreter, and one before 3.12 leaves Django out.
-# The server is bin/keptlog, unless KEPTLOG_TEST_COMMAND names another launcher.
+# Needs Python 3.15. The server is bin/keptlog, unless KEPTLOG_TEST_COMMAND names another launcher.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 top=$PWD
 library=$top/clients/python
-tools=$top/target/python/tools${PYTHON:+-${PYTHON##*/}}
+tools=$top/target/python/tools
 pip=(-m pip --quiet --disable-pip-version-check)
 
 install() {
-    local python=${PYTHON:-python3}
-    if [ ! -x "$tools/bin/python" ]; then
-        if [ -z "${PYTHON:-}" ] && ! python3 -c 'import sys; sys.exit(sys.version_info < (3, 12))'; then
-            python=$top/target/python/3.12/bin/python
-            [ -x "$python" ] || micromamba create -y -q -p "$top/target/python/3.12" -c conda-forge python=3.12
-        fi
-        "$python" -m venv "$tools"
-    fi
+    [ -x "$tools/bin/python" ] || python3 -m venv "$tools"
     if [ ! "$tools/installed" -nt "$library/requirements.txt" ] || [ ! "$tools/installed" -nt "$library/pyproject.toml" ]; then
         "$tools/bin/python" "${pip[@]}" install --no-compile -r "$library/requirements.txt" -e "$library"
         touch "$tools/installed"

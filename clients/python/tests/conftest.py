@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-import importlib.util
 import os
 import weakref
 
@@ -9,10 +8,6 @@ from support import TOP, Api, Proxy
 import keptlog
 
 os.environ.setdefault("KEPTLOG_TEST_COMMAND", str(TOP / "bin/keptlog"))
-
-# Django 6 needs Python 3.12.
-if importlib.util.find_spec("django") is None:
-    collect_ignore = ["test_django.py"]
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from pathlib import Path, PurePosixPath
-from typing import Any, Generic, Literal, NamedTuple, NewType, TypeVar
+from typing import Any, Literal, NamedTuple, NewType
 from zoneinfo import ZoneInfo
 
 import dateutil.tz
@@ -26,7 +26,6 @@ from pydantic import BaseModel, Field
 from keptlog._signature import Signature
 
 VIENNA = datetime(2026, 10, 24, 9, tzinfo=ZoneInfo("Europe/Vienna"))
-T = TypeVar("T")
 UserId = NewType("UserId", int)
 
 
@@ -125,7 +124,7 @@ class Private(BaseModel):
     _owner: str = ""
 
 
-class Page(BaseModel, Generic[T]):
+class Page[T](BaseModel):
     items: set[T]
     number: int = 1
 

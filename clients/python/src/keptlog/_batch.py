@@ -4,7 +4,7 @@
 import contextlib
 import copy
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from . import _tracing
 from ._durations import Duration, seconds
@@ -17,11 +17,8 @@ from ._sends import NO_ID, Event, Receipt
 from ._status import JobStatus, status_of
 from ._steps import Steps, run, run_async
 
-R = TypeVar("R", covariant=True)  # noqa: PLC0105
-L = TypeVar("L", covariant=True)  # noqa: PLC0105
 
-
-class PreparedJob(Generic[R]):
+class PreparedJob[R]:
     """A job that is checked and encoded, but not sent. `prepare` returns it, and `Queue.send_many` takes it."""
 
     __slots__ = ("_decode", "_event", "_remote")
@@ -49,7 +46,7 @@ class PreparedJob(Generic[R]):
         return Job(receipt.id, self._remote, self._decode, receipt)
 
 
-class SentJobs(Generic[R, L]):
+class SentJobs[R, L]:
     """The jobs that `Queue.send_many` has stored."""
 
     def __init__(self, remote: Callable[[], RemoteQueue], jobs: list[Job[R]], last: L) -> None:
@@ -140,7 +137,7 @@ class Batch:
         return list(map(status_of, (yield from self._remote.lookups.statuses(self._places()))))
 
 
-def send_many(
+def send_many[R](
     queue: Callable[[], RemoteQueue], jobs: Iterable[PreparedJob[R]], last: PreparedJob[Any] | None, key: str | None
 ) -> Steps[SentJobs[R, Any]]:
     remote, key = queue(), _checked_key(key)

@@ -8,9 +8,7 @@ import math
 import threading
 import time
 from collections.abc import Callable, Sequence
-from typing import Any, Generic, TypeAlias, TypeVar
-
-S = TypeVar("S")
+from typing import Any
 
 UNSHARED_REQUESTS_MAX = 64
 _BYTES_MAX = 512 << 10
@@ -29,7 +27,7 @@ class Call:
         self.is_over = False
 
 
-class Question(Generic[S]):
+class Question[S]:
     """A part of a request, such as a job to store or to look up."""
 
     __slots__ = ("answer", "call", "subject")
@@ -40,7 +38,7 @@ class Question(Generic[S]):
         self.answer: Any = None
 
 
-Exchange: TypeAlias = Callable[[list[Question[S]], float], float | None]
+type Exchange[S] = Callable[[list[Question[S]], float], float | None]
 """Makes one request for these questions, whose last caller waits for this many seconds, and sets their answers.
 
 A question that gets no answer joins a later request, after the pause that the function returns. An exception is the
@@ -48,7 +46,7 @@ answer to all.
 """
 
 
-class Batcher(Generic[S]):
+class Batcher[S]:
     """A question goes out at once unless too many requests are open. Then it waits, and shares the next one.
 
     A lone thread makes its request itself, so it pays for no switch between threads. All other requests run in

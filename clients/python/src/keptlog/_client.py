@@ -60,7 +60,7 @@ class Client:
         if self.ssl_context:
             return self.ssl_context
         context = ssl.create_default_context(cafile=self.ca_file or variable("CA_FILE"))
-        # From Python 3.13 on, this flag refuses an authority from plain `openssl req -x509`, which curl accepts.
+        # This flag refuses an authority from plain `openssl req -x509`, which curl accepts.
         context.verify_flags &= ~ssl.VERIFY_X509_STRICT
         if self.cert_file:
             context.load_cert_chain(self.cert_file, self.key_file)

@@ -20,7 +20,7 @@ import typing
 import uuid
 from collections import abc
 from collections.abc import Callable, Iterator, Mapping
-from typing import Annotated, Any, NamedTuple, TypeAlias
+from typing import Annotated, Any, NamedTuple
 
 import pydantic
 import pydantic_core
@@ -28,7 +28,7 @@ import pydantic_core
 from . import _models, _times
 from ._hints import CONTAINERS, Hints, field_hints, fields, has_fields, is_named_tuple, origin
 
-Converter: TypeAlias = Callable[[Any], Any]
+type Converter = Callable[[Any], Any]
 """Converts a value in one direction, and raises TypeError or ValueError if it does not fit."""
 
 _JSON_SCALARS = frozenset((str, int, float, bool, types.NoneType))
@@ -52,7 +52,7 @@ class Change(NamedTuple):
     is_loss: bool
     """False if only a type changes, as from a set to a list."""
 
-    def within(self, name: str) -> "Change":
+    def within(self, name: str) -> Change:
         return Change(f"{name}: {self.text}", self.is_loss)
 
 
@@ -281,7 +281,7 @@ def _names_only_json(hint: Any) -> bool:
     kind, parameters = origin(hint), typing.get_args(hint)
     if kind is dict and parameters and parameters[0] not in (str, Any):
         return False
-    if kind in (list, dict, typing.Union, types.UnionType):
+    if kind in (list, dict, typing.Union):
         return all(map(_names_only_json, parameters))
     return hint in (Any, *_JSON_SCALARS)
 
@@ -291,9 +291,9 @@ def _checked_part(hint: Any) -> Any:
     kind, parameters = origin(hint), typing.get_args(hint)
     if hasattr(hint, "__supertype__"):  # A NewType.
         return _checked_part(hint.__supertype__)
-    if type(hint).__name__ == "TypeAliasType":
+    if isinstance(hint, typing.TypeAliasType):
         return _read_by(Codec(hint.__value__).load)
-    if kind in (typing.Union, types.UnionType):
+    if kind is typing.Union:
         return _union(parameters)
     if kind is typing.Literal:
         has_enum = any(isinstance(choice, enum.Enum) for choice in parameters)
@@ -325,7 +325,7 @@ def _parsed(kind: Any, hint: Any, text: str) -> Any:
     """Pydantic would take a text of digits for a Unix time and a number for a Decimal, and refuse an infinite one."""
     try:
         value: Any = kind(text) if kind is decimal.Decimal else _times.parse(kind, text)
-    except (ValueError, OverflowError, decimal.InvalidOperation):
+    except ValueError, OverflowError, decimal.InvalidOperation:
         zoned = _times.ZONED.fullmatch(text)
         unknown = f", or this machine does not know the zone {zoned[2]}" if zoned else ""
         raise ValueError(f"the text is not a valid {kind.__name__}{unknown}") from None

@@ -9,13 +9,12 @@ import threading
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeAlias
 
 from ._errors import RequestFailed
 from ._http import Reply, Request
 
-Secret: TypeAlias = str | Callable[[], str]
-Exchange: TypeAlias = Callable[[Request], Reply]
+type Secret = str | Callable[[], str]
+type Exchange = Callable[[Request], Reply]
 
 # A session lasts an hour.
 _SESSION_SECONDS = 1_800

@@ -4,9 +4,8 @@
 import math
 import re
 from datetime import timedelta
-from typing import TypeAlias
 
-Duration: TypeAlias = str | float | timedelta
+type Duration = str | float | timedelta
 """A text such as "2s" or "1h 30min", a number of seconds, or a timedelta."""
 
 _UNITS = {

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What annotations say about a value and its members."""
 
+import annotationlib
 import dataclasses
 import datetime
 import functools
@@ -38,18 +39,18 @@ class Hints:
         self.has_array = any(CONTAINERS.get(kind, dict) is not dict or is_named_tuple(kind) for kind in self.classes)
 
     @functools.cached_property
-    def keys(self) -> "Hints":
+    def keys(self) -> Hints:
         return Hints(*(parameters[0] for parameters in self._of_mappings()))
 
     @functools.cached_property
-    def values(self) -> "Hints":
+    def values(self) -> Hints:
         return Hints(*(parameters[-1] for parameters in self._of_mappings()))
 
-    def item(self, index: int) -> "Hints":
+    def item(self, index: int) -> Hints:
         return self._items[min(index, len(self._items) - 1)]
 
     @functools.cached_property
-    def _items(self) -> list["Hints"]:
+    def _items(self) -> list[Hints]:
         """Has an entry for each position of a tuple, and a last one for all further items."""
         rows: list[tuple[Any, ...]] = []
         anywhere: list[Any] = []
@@ -75,7 +76,7 @@ def resolve(hint: Any, namespace: dict[str, Any]) -> Any:
         return Any
     try:
         return typing.get_type_hints(types.SimpleNamespace(__annotations__={"hint": hint}), namespace)["hint"]
-    except (NameError, AttributeError, TypeError):
+    except NameError, AttributeError, TypeError:
         return Any
 
 
@@ -87,7 +88,8 @@ def field_hints(kind: Any) -> dict[str, Any]:
     if dataclasses.is_dataclass(kind):
         return {field.name: resolve(field.type, namespace) for field in dataclasses.fields(kind)}
     declaring = next(base for base in kind.__mro__ if "_fields" in vars(base))
-    return {name: resolve(declaring.__annotations__.get(name, Any), namespace) for name in kind._fields}
+    annotations = annotationlib.get_annotations(declaring, format=annotationlib.Format.FORWARDREF)
+    return {name: resolve(annotations.get(name, Any), namespace) for name in kind._fields}
 
 
 def origin(hint: Any) -> Any:
@@ -116,8 +118,8 @@ def _alternatives(hint: Any) -> list[Any]:
     """Returns the types for which a union, an alias or a NewType stands."""
     if hasattr(hint, "__supertype__"):
         return _alternatives(hint.__supertype__)
-    if type(hint).__name__ == "TypeAliasType":
+    if isinstance(hint, typing.TypeAliasType):
         return _alternatives(hint.__value__)
-    if typing.get_origin(hint) in (typing.Union, types.UnionType):
+    if typing.get_origin(hint) is typing.Union:
         return [one for member in typing.get_args(hint) for one in _alternatives(member)]
     return [hint]

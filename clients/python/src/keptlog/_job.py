@@ -4,7 +4,7 @@
 import math
 import uuid
 from collections.abc import Callable, Sequence
-from typing import Any, Generic, TypeAlias, TypeVar
+from typing import Any
 
 from ._durations import Duration, seconds
 from ._errors import JobFailed, JobNotFound, ResultGone
@@ -15,13 +15,11 @@ from ._sends import Receipt
 from ._status import JobStatus, status_of
 from ._steps import Steps, run, run_async
 
-R = TypeVar("R", covariant=True)  # noqa: PLC0105
-
-Decode: TypeAlias = Callable[[str | None, Any], R]
+type Decode[R] = Callable[[str | None, Any], R]
 """Turns the JSON of a result into the type that the named task returns."""
 
 
-class Job(Generic[R]):
+class Job[R]:
     """One call of a task. `send` returns it, and `Queue.job` finds it by its id in any process."""
 
     def __init__(
@@ -111,7 +109,7 @@ def wait_for(remote: RemoteQueue, places: Sequence[Place], timeout: Duration | N
     )
 
 
-def result_of(job: Any, id: str, decode: Decode[R]) -> R:
+def result_of[R](job: Any, id: str, decode: Decode[R]) -> R:
     """Returns the result of a job that has ended."""
     if job["state"] == "finished":
         raise ResultGone(f"The job {id} has finished, but the server no longer knows its outcome.")

@@ -2,12 +2,9 @@
 """A cache for one value."""
 
 from collections.abc import Callable, Hashable
-from typing import Generic, TypeVar
-
-T = TypeVar("T")
 
 
-class Latest(Generic[T]):
+class Latest[T]:
     """Keeps the value for the latest key.
 
     With the process's id in the key, a forked child creates its own connections, locks and threads. The class itself

@@ -51,7 +51,7 @@ class Place:
 class Lookups:
     """Returns jobs as the server's JSON. Thread-safe, but only for the process that has created it."""
 
-    def __init__(self, remote: "RemoteQueue") -> None:
+    def __init__(self, remote: RemoteQueue) -> None:
         self._remote = remote
         self._statuses = self._batcher("lookup", {}, _LOOKUPS_MAX)
         self._outcomes = self._batcher("lookup", _OUTCOME_ONLY, _LOOKUPS_MAX)
@@ -61,7 +61,7 @@ class Lookups:
 
     def statuses(self, places: Sequence[Place]) -> Steps[list[Any]]:
         answers = yield from retrying(self._remote.transport, self._statuses, places)
-        return list(map(self._job_in, answers, places))
+        return list(map(self._job_in, answers, places, strict=True))
 
     def cancel(self, place: Place) -> Steps[Any]:
         (answer,) = yield from retrying(self._remote.transport, self._cancels, [place])

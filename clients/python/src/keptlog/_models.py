@@ -116,7 +116,7 @@ def _completed(written: Any, full: Any) -> Any:
     if isinstance(written, dict) and isinstance(full, dict):
         return full | {key: _completed(member, full.get(key)) for key, member in written.items()}
     if isinstance(written, list) and isinstance(full, list) and len(written) == len(full):
-        return list(map(_completed, written, full))
+        return list(map(_completed, written, full, strict=True))
     return written
 
 

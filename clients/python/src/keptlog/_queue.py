@@ -8,7 +8,7 @@ import re
 import threading
 import uuid
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
-from typing import Any, ClassVar, ParamSpec, Protocol, TypeVar, Unpack, overload
+from typing import Any, ClassVar, Protocol, Unpack, overload
 
 from . import _admin, _batch, _registry
 from ._admin import Counts, JobFilters, JobList, WorkerStatus
@@ -28,19 +28,16 @@ from ._task import Task
 from ._task_options import TaskOptions
 from ._worker import CONCURRENCY, SHUTDOWN_TIMEOUT, Concurrency, WorkerQueue, Wrapper, work_in_threads
 
-P = ParamSpec("P")
-R = TypeVar("R")
-L = TypeVar("L")
-Hook = TypeVar("Hook", bound=Callable[[RunningJob], Iterator[None]])
-
 _DEFAULT_CLIENT = Client()
 
 
 class _TaskDecorator(Protocol):
     @overload
-    def __call__(self, function: Callable[P, Coroutine[Any, Any, R]], /) -> Task[P, R, Coroutine[Any, Any, R]]: ...
+    def __call__[**P, R](
+        self, function: Callable[P, Coroutine[Any, Any, R]], /
+    ) -> Task[P, R, Coroutine[Any, Any, R]]: ...
     @overload
-    def __call__(self, function: Callable[P, R], /) -> Task[P, R, R]: ...
+    def __call__[**P, R](self, function: Callable[P, R], /) -> Task[P, R, R]: ...
 
 
 class Queue:
@@ -75,9 +72,9 @@ class Queue:
         return f"<Queue {self.name}>"
 
     @overload
-    def task(self, function: Callable[P, Coroutine[Any, Any, R]], /) -> Task[P, R, Coroutine[Any, Any, R]]: ...
+    def task[**P, R](self, function: Callable[P, Coroutine[Any, Any, R]], /) -> Task[P, R, Coroutine[Any, Any, R]]: ...
     @overload
-    def task(self, function: Callable[P, R], /) -> Task[P, R, R]: ...
+    def task[**P, R](self, function: Callable[P, R], /) -> Task[P, R, R]: ...
     @overload
     def task(self, /, **options: Unpack[TaskOptions]) -> _TaskDecorator: ...
     def task(self, function: Callable[..., Any] | None = None, /, **options: Unpack[TaskOptions]) -> Any:
@@ -92,7 +89,7 @@ class Queue:
 
         return declare if function is None else declare(function)
 
-    def around(self, hook: Hook) -> Hook:
+    def around[Hook: Callable[[RunningJob], Iterator[None]]](self, hook: Hook) -> Hook:
         """Declares a generator that runs around each try of this queue's tasks, also in other queues.
 
         It gets the job, and yields once. The yield raises what the handler has raised. A later hook runs inside the
@@ -124,14 +121,14 @@ class Queue:
         return await run_async(self.prepare(task, arguments, **options)._send())
 
     @overload
-    def send_many(
+    def send_many[R](
         self, jobs: Iterable[PreparedJob[R]], *, last: None = None, idempotency_key: str | None = None
     ) -> SentJobs[R, None]: ...
     @overload
-    def send_many(
+    def send_many[R, L](
         self, jobs: Iterable[PreparedJob[R]], *, last: PreparedJob[L], idempotency_key: str | None = None
     ) -> SentJobs[R, Job[L]]: ...
-    def send_many(
+    def send_many[R](
         self,
         jobs: Iterable[PreparedJob[R]],
         *,
@@ -146,14 +143,14 @@ class Queue:
         return run(_batch.send_many(self._remote, jobs, last, idempotency_key))
 
     @overload
-    async def send_many_async(
+    async def send_many_async[R](
         self, jobs: Iterable[PreparedJob[R]], *, last: None = None, idempotency_key: str | None = None
     ) -> SentJobs[R, None]: ...
     @overload
-    async def send_many_async(
+    async def send_many_async[R, L](
         self, jobs: Iterable[PreparedJob[R]], *, last: PreparedJob[L], idempotency_key: str | None = None
     ) -> SentJobs[R, Job[L]]: ...
-    async def send_many_async(
+    async def send_many_async[R](
         self,
         jobs: Iterable[PreparedJob[R]],
         *,

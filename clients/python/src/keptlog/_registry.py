@@ -9,17 +9,17 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from ._queue import Queue
 
-_queues: "weakref.WeakKeyDictionary[Queue, None]" = weakref.WeakKeyDictionary()
+_queues: weakref.WeakKeyDictionary[Queue, None] = weakref.WeakKeyDictionary()
 """Oldest first."""
 _lock = threading.Lock()
 
 
-def register(queue: "Queue") -> None:
+def register(queue: Queue) -> None:
     with _lock:
         _queues[queue] = None
 
 
-def other_tasks(queue: "Queue") -> tuple[dict[str, Any], dict[str, str]]:
+def other_tasks(queue: Queue) -> tuple[dict[str, Any], dict[str, str]]:
     """Returns the tasks of the stream's other queues by name, and a sentence for each name that several have.
 
     An ambiguous name is an error for a queue without tasks, whose jobs can only be those of others. Any other queue
@@ -36,7 +36,7 @@ def other_tasks(queue: "Queue") -> tuple[dict[str, Any], dict[str, str]]:
     return tasks, ambiguities
 
 
-def _search(queue: "Queue") -> tuple[dict[str, Any], dict[str, str]]:
+def _search(queue: Queue) -> tuple[dict[str, Any], dict[str, str]]:
     with _lock:
         others = [one for one in _queues if one.name != queue.name and one._stream_name() == queue._stream_name()]
     # A module that is imported twice has two objects for its queue, of which the later one counts.

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 _PROGRESS_MAX_BYTES = 1 << 10
 
-CURRENT: contextvars.ContextVar["RunningJob"] = contextvars.ContextVar("keptlog.current_job")
+CURRENT: contextvars.ContextVar[RunningJob] = contextvars.ContextVar("keptlog.current_job")
 
 
 class RunningJob:
@@ -31,7 +31,7 @@ class RunningJob:
         self,
         event: Any,
         last_delivery: bool,
-        report: Callable[["RunningJob", bytes], None],
+        report: Callable[[RunningJob, bytes], None],
         queues: Container[object],
     ) -> None:
         self._worker_queues = queues

@@ -79,7 +79,7 @@ class _Post:
 class Sends:
     """Thread-safe, but only for the process that has created it."""
 
-    def __init__(self, remote: "RemoteQueue") -> None:
+    def __init__(self, remote: RemoteQueue) -> None:
         self._remote = remote
         self._shared = Batcher(
             self._exchange, _REQUESTS_MAX, _CALLS_MAX, gathers=True, size_of=lambda post: len(post.body)

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The arguments and the result of a task's function on the wire."""
 
+import annotationlib
 import inspect
-import sys
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 
@@ -101,9 +101,5 @@ def _payload(task: str, members: dict[str, Any]) -> bytes:
 
 
 def signature_of(function: Callable[..., Any]) -> inspect.Signature:
-    if sys.version_info >= (3, 14):
-        import annotationlib
-
-        # By default, this would evaluate the annotations, and fail for a name that is not defined yet.
-        return inspect.signature(function, annotation_format=annotationlib.Format.FORWARDREF)
-    return inspect.signature(function)
+    # By default, this would evaluate the annotations, and fail for a name that is not defined yet.
+    return inspect.signature(function, annotation_format=annotationlib.Format.FORWARDREF)

@@ -107,5 +107,5 @@ def _arguments_of(job: Any) -> Any:
     try:
         # A sender such as an SQS client gives its JSON no content type.
         return json.loads(job.get("text") or base64.b64decode(job.get("base64", "")))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None

@@ -4,14 +4,11 @@
 import asyncio
 import time
 from collections.abc import Generator, Sequence
-from typing import Any, NamedTuple, TypeAlias, TypeVar
+from typing import Any, NamedTuple
 
 from ._batcher import Batcher
 from ._errors import RequestFailed
 from ._transport import REQUEST_SECONDS, Backoff, Transport
-
-S = TypeVar("S")
-T = TypeVar("T")
 
 
 class Ask(NamedTuple):
@@ -20,11 +17,11 @@ class Ask(NamedTuple):
     timeout: float
 
 
-Steps: TypeAlias = Generator[Ask | float, Any, T]
+type Steps[T] = Generator[Ask | float, Any, T]
 """Yields an Ask to get its answers, or a number of seconds to pause."""
 
 
-def run(steps: Steps[T]) -> T:
+def run[T](steps: Steps[T]) -> T:
     try:
         step = next(steps)
         while True:
@@ -40,7 +37,7 @@ def run(steps: Steps[T]) -> T:
         steps.close()
 
 
-async def run_async(steps: Steps[T]) -> T:
+async def run_async[T](steps: Steps[T]) -> T:
     try:
         step = next(steps)
         while True:
@@ -56,7 +53,7 @@ async def run_async(steps: Steps[T]) -> T:
         steps.close()
 
 
-def retrying(transport: Transport, batcher: Batcher[S], subjects: Sequence[S]) -> Steps[list[Any]]:
+def retrying[S](transport: Transport, batcher: Batcher[S], subjects: Sequence[S]) -> Steps[list[Any]]:
     """Returns the answer or the last exception for each subject. It tries through transient failures for some time."""
     deadline = time.monotonic() + transport.retry_seconds
     answers: list[Any] = yield Ask(batcher, subjects, max(1, min(REQUEST_SECONDS, transport.retry_seconds)))

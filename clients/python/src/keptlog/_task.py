@@ -5,7 +5,7 @@ import copy
 import functools
 import uuid
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Self, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, Self, Unpack
 
 from . import _admin, _schedules
 from ._batch import PreparedJob
@@ -20,19 +20,15 @@ from ._task_options import TaskOptions, limits_of, on_dead_of, retry_on_of
 if TYPE_CHECKING:
     from ._queue import Queue
 
-P = ParamSpec("P")
-R = TypeVar("R")
-C = TypeVar("C")
 
-
-class Task(Generic[P, R, C]):
+class Task[**P, R, C]:
     """A function that `Queue.task` has declared.
 
     P stands for its parameters, R for the result of its jobs, and C for what a direct call returns. C differs from R
     only for an `async def`.
     """
 
-    def __init__(self, queue: "Queue", function: Callable[P, C], options: TaskOptions) -> None:
+    def __init__(self, queue: Queue, function: Callable[P, C], options: TaskOptions) -> None:
         functools.update_wrapper(self, function, updated=())
         self.queue = queue
         self.function = function
@@ -68,7 +64,7 @@ class Task(Generic[P, R, C]):
     async def send_async(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         return await run_async(self.prepare(*args, **kwargs)._send())
 
-    def with_options(self, *, queue: "Queue | None" = None, **options: Unpack[SendOptions]) -> Self:
+    def with_options(self, *, queue: Queue | None = None, **options: Unpack[SendOptions]) -> Self:
         """Returns a copy of the task that sends with these options. `queue` is another queue of the same stream."""
         check_names(options, SendOptions)
         if queue is not None and not hasattr(queue, "_remote"):
@@ -146,7 +142,7 @@ class Task(Generic[P, R, C]):
     async def delete_schedule_async(self, name: str) -> bool:
         return await run_async(_schedules.delete_schedule(self._destination()._remote(), name, self.name))
 
-    def _destination(self) -> "Queue":
+    def _destination(self) -> Queue:
         queue = self._other_queue
         if queue is None or queue is self.queue:
             return self.queue

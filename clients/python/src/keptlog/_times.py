@@ -37,7 +37,7 @@ def in_zone(value: datetime.datetime, name: str) -> datetime.datetime:
     """Keeps the instant. It keeps the wall time too, even one that the clocks skip, unless the zone's rules differ."""
     try:
         zone = zoneinfo.ZoneInfo(name)
-    except (zoneinfo.ZoneInfoNotFoundError, OSError):
+    except zoneinfo.ZoneInfoNotFoundError, OSError:
         raise ValueError(f"this machine does not know the time zone {name}. Install tzdata") from None
     for fold in (0, 1):
         if (local := value.replace(tzinfo=zone, fold=fold)).utcoffset() == value.utcoffset():

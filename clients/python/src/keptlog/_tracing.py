@@ -82,8 +82,8 @@ def job_span(queue: str, task: str, id: str, headers: Mapping[str, Any]) -> Iter
 
 @contextlib.contextmanager
 def _span(
-    operation: str, kind: "trace.SpanKind", queue: str, task: str | None, links: "list[trace.Link]"
-) -> "Iterator[trace.Span]":
+    operation: str, kind: trace.SpanKind, queue: str, task: str | None, links: list[trace.Link]
+) -> Iterator[trace.Span]:
     attributes = {
         "messaging.system": "keptlog",
         "messaging.operation.name": operation,

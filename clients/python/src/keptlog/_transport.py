@@ -111,7 +111,7 @@ class Transport:
         try:
             body = reply.json()
             code, reason, field = body["code"], body["reason"], body["field"] or ""
-        except (RequestFailed, KeyError, TypeError):
+        except RequestFailed, KeyError, TypeError:
             beginning = reply.body[:200].decode(errors="replace")
             code, reason, field = "http_error", f"The reply is not from Keptlog's API: {beginning!r}", ""
         if 300 <= reply.status < 400 and (location := reply.headers.get(b"location")):

@@ -3,12 +3,11 @@
 
 import argparse
 from collections.abc import Mapping, Sequence
-from typing import TypeAlias
 
 from .._durations import seconds
 from ._shutdown import SHUTDOWN_TIMEOUT
 
-Concurrency: TypeAlias = int | Mapping[str, int]
+type Concurrency = int | Mapping[str, int]
 """The jobs that run at once, in all queues together, or in each queue by its name."""
 
 CONCURRENCY = 8

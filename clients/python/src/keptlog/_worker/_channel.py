@@ -13,9 +13,9 @@ import contextlib
 import pickle
 import socket
 import threading
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
-Message: TypeAlias = tuple[str, Any]
+type Message = tuple[str, Any]
 
 RUN = "run"
 """To a thread: its `Jobs`."""

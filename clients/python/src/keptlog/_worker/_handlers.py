@@ -71,7 +71,7 @@ class Handlers:
 
 
 class HandlerThread:
-    def __init__(self, queues: Sequence[WorkerQueue], channel: Channel, loop: "_EventLoop") -> None:
+    def __init__(self, queues: Sequence[WorkerQueue], channel: Channel, loop: _EventLoop) -> None:
         self._queues = queues
         self._addresses = {queue.remote.address for queue in queues}
         self._channel = channel

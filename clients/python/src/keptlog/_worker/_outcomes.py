@@ -6,15 +6,15 @@ import re
 import traceback
 from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
-from typing import Any, TypeAlias
+from typing import Any
 
 from .._durations import seconds, to_wire
 from .._errors import Reject, Retry, Snooze
 from .._task_options import TaskLimits
 
-Release: TypeAlias = dict[str, Any]
+type Release = dict[str, Any]
 """The members with which a job that is not done goes back to the server."""
-Outcome: TypeAlias = bytes | Release
+type Outcome = bytes | Release
 """A job that is done has the JSON of its result, which is empty if it has none."""
 
 _REASON_MAX_BYTES = 255

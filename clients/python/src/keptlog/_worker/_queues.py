@@ -6,16 +6,16 @@ import dataclasses
 import threading
 import uuid
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 from .._remote import RemoteQueue
 from .._schedules import Schedule
 from .._task_options import TaskLimits
 
-Wrapper: TypeAlias = Callable[[Callable[..., Any]], Callable[..., Any]]
+type Wrapper = Callable[[Callable[..., Any]], Callable[..., Any]]
 
 _UNKNOWN_TASK = TaskLimits()
-_in_use: list["WorkerQueue"] = []
+_in_use: list[WorkerQueue] = []
 _in_use_lock = threading.Lock()
 
 

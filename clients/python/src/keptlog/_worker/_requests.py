@@ -8,7 +8,7 @@ import os
 import threading
 import time
 from collections.abc import Mapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 from .._durations import to_wire
 from .._errors import RequestFailed
@@ -19,7 +19,7 @@ from ._outcomes import Outcome
 from ._queues import WorkerQueue
 from ._setup import set_up
 
-Report: TypeAlias = tuple[str, int, Outcome]
+type Report = tuple[str, int, Outcome]
 """A job's claim, its offset and its outcome."""
 
 # An idle worker waits this long in one request, because some proxies end a request after 15 s.

@@ -27,8 +27,8 @@ class QueueState:
     """The threads that run this queue's jobs, or for which a request is claiming."""
     prefetched: int = 0
     """The further jobs that the running threads have been given."""
-    claims: dict[str, "Claim"] = dataclasses.field(default_factory=dict)
-    to_report: dict["Claim", None] = dataclasses.field(default_factory=dict)
+    claims: dict[str, Claim] = dataclasses.field(default_factory=dict)
+    to_report: dict[Claim, None] = dataclasses.field(default_factory=dict)
     """The claims whose outcomes should go with the next request, oldest first."""
     jobs_per_thread: int = 1
     no_prefetch_until: float = 0

@@ -146,7 +146,7 @@ class _Supervisor:
             self._children[child] = threading.Thread(target=self._serve, args=(child,), name="keptlog-consumer")
             self._children[child].start()
 
-    def _serve(self, child: "_Child") -> None:
+    def _serve(self, child: _Child) -> None:
         try:
             if queues := child.await_queues(self._shutdown.requested):
                 child.predecessors = set()
@@ -183,7 +183,7 @@ class _Supervisor:
                 while (ended := os.waitid(os.P_ALL, 0, peek)) and ended.si_pid not in own:
                     os.waitpid(ended.si_pid, 0)
 
-    def _after_death(self, child: "_Child") -> None:
+    def _after_death(self, child: _Child) -> None:
         self._start_at = time.monotonic() + _RESTART_SECONDS
         if child.is_ready:
             self._failed_starts = 0
@@ -208,7 +208,7 @@ class _Child:
         threads: int,
         variables: dict[str, str],
         directory: str,
-        predecessors: set["_Child"],
+        predecessors: set[_Child],
     ) -> None:
         self.predecessors = predecessors
         """The retiring children beside which this one starts."""

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Stores Django's tasks as jobs, whose name is the task's `module_path` and whose object has `args` and `kwargs`."""
 
+import annotationlib
 import functools
 import importlib
 import inspect
@@ -12,7 +13,7 @@ import sys
 from collections.abc import Callable, Iterator
 from datetime import datetime
 from types import ModuleType
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from asgiref.sync import sync_to_async
 from django.apps import apps
@@ -38,9 +39,6 @@ from .._status import JobStatus
 from .._task_options import TIME_LIMIT
 from .._worker._outcomes import Misfit, of_exception, tracebacks
 from ._connections import like_a_request
-
-P = ParamSpec("P")
-R = TypeVar("R")
 
 _OPTIONS = ("around", "client", "imports", "queue_options", "stream", "time_limit")
 _STATUSES = {
@@ -77,18 +75,18 @@ class KeptlogBackend(BaseTaskBackend):
             _senders[alias] = (params, self._new_queues())
         self._senders = _senders[alias][1]
 
-    def enqueue(self, task: "Task[P, R]", args: Any, kwargs: Any) -> "TaskResult[P, R]":
+    def enqueue[**P, R](self, task: Task[P, R], args: Any, kwargs: Any) -> TaskResult[P, R]:
         result = self._store(task, args, kwargs)
         task_enqueued.send(type(self), task_result=result)
         return result
 
-    async def aenqueue(self, task: "Task[P, R]", args: Any, kwargs: Any) -> "TaskResult[P, R]":
+    async def aenqueue[**P, R](self, task: Task[P, R], args: Any, kwargs: Any) -> TaskResult[P, R]:
         # The base class would make all sends take turns in one thread.
         result = await sync_to_async(self._store, thread_sensitive=False)(task, args, kwargs)
         await task_enqueued.asend(type(self), task_result=result)
         return result
 
-    def get_result(self, result_id: str) -> "TaskResult[..., Any]":
+    def get_result(self, result_id: str) -> TaskResult[..., Any]:
         for name, queue in self._senders.items():
             job = queue.job(result_id)
             try:
@@ -123,14 +121,14 @@ class KeptlogBackend(BaseTaskBackend):
         options = self.options.get("queue_options", {})
         return {name: Queue(name, client=client, stream=stream, **options.get(name, {})) for name in self._queue_names}
 
-    def _discovered(self) -> dict[str, "Task[..., Any]"]:
+    def _discovered(self) -> dict[str, Task[..., Any]]:
         return _discover(tuple(self.options.get("imports", ())), tuple(app.name for app in apps.get_app_configs()))
 
-    def _declared_tasks(self) -> dict[str, "Task[..., Any]"]:
+    def _declared_tasks(self) -> dict[str, Task[..., Any]]:
         # A task with a priority belongs to another backend.
         return {path: task for path, task in self._discovered().items() if not task.priority}
 
-    def _store(self, task: "Task[P, R]", args: Any, kwargs: Any) -> "TaskResult[P, R]":
+    def _store[**P, R](self, task: Task[P, R], args: Any, kwargs: Any) -> TaskResult[P, R]:
         self.validate_task(task)
         if task.module_path not in self._discovered():
             # The last search may have run while a module of tasks was only half imported.
@@ -147,9 +145,11 @@ class KeptlogBackend(BaseTaskBackend):
         job = self._senders[task.queue_name].send(task.module_path, arguments, at=at)
         return self._new_result(task, job.id, arguments, TaskResultStatus.READY, enqueued_at=_enqueued_at(job))
 
-    def _handler(self, task: "Task[..., Any]") -> Callable[..., Any]:
+    def _handler(self, task: Task[..., Any]) -> Callable[..., Any]:
         # A decorator may supply or take arguments, so only its own signature says which ones fit.
-        signature = inspect.signature(task.func, follow_wrapped=False)
+        signature = inspect.signature(
+            task.func, follow_wrapped=False, annotation_format=annotationlib.Format.FORWARDREF
+        )
 
         def handle(args: list[Any] | None = None, kwargs: dict[str, Any] | None = None) -> Any:
             try:
@@ -160,7 +160,7 @@ class KeptlogBackend(BaseTaskBackend):
 
         return handle
 
-    def _run(self, task: "Task[..., Any]", arguments: dict[str, Any]) -> Any:
+    def _run(self, task: Task[..., Any], arguments: dict[str, Any]) -> Any:
         job = current_job()
         now = timezone.now()
         result = self._new_result(
@@ -191,14 +191,14 @@ class KeptlogBackend(BaseTaskBackend):
         self._finish(result, TaskResultStatus.READY if job.cancelled else TaskResultStatus.SUCCESSFUL)
         return value
 
-    def _finish(self, result: "TaskResult[..., Any]", status: TaskResultStatus) -> None:
+    def _finish(self, result: TaskResult[..., Any], status: TaskResultStatus) -> None:
         object.__setattr__(result, "status", status)
         if result.is_finished:
             object.__setattr__(result, "finished_at", timezone.now())
         # A receiver that fails must not make a finished task run again. Django logs its error.
         task_finished.send_robust(type(self), task_result=result)
 
-    def _result_from(self, task: "Task[..., Any]", job: JobStatus) -> "TaskResult[..., Any]":
+    def _result_from(self, task: Task[..., Any], job: JobStatus) -> TaskResult[..., Any]:
         status = _STATUSES.get(job.state, TaskResultStatus.FAILED if job.ended else TaskResultStatus.READY)
         failures = job.failures[::-1]
         errors = [TaskError(exception_class_path=_class_in(one.reason), traceback=one.detail) for one in failures]
@@ -223,9 +223,9 @@ class KeptlogBackend(BaseTaskBackend):
         object.__setattr__(result, "_return_value", job.result)
         return result
 
-    def _new_result(
-        self, task: "Task[P, R]", id: str, arguments: dict[str, Any], status: TaskResultStatus, **members: Any
-    ) -> "TaskResult[P, R]":
+    def _new_result[**P, R](
+        self, task: Task[P, R], id: str, arguments: dict[str, Any], status: TaskResultStatus, **members: Any
+    ) -> TaskResult[P, R]:
         unset: dict[str, Any] = dict.fromkeys(("started_at", "last_attempted_at", "finished_at"))
         unset |= {"errors": [], "worker_ids": []}
         return TaskResult(
@@ -240,7 +240,7 @@ class KeptlogBackend(BaseTaskBackend):
 
 
 @functools.cache
-def _discover(imports: tuple[str, ...], app_names: tuple[str, ...]) -> dict[str, "Task[..., Any]"]:
+def _discover(imports: tuple[str, ...], app_names: tuple[str, ...]) -> dict[str, Task[..., Any]]:
     """Returns the tasks in the apps' `tasks` modules, in `imports`, and in the submodules of both."""
     modules = import_task_modules(imports)
     # isinstance would evaluate lazy objects, such as the settings.
