@@ -4,7 +4,7 @@
 #
 # Prettier checks the layout of the console's modules. With the argument "format", it first corrects that layout.
 # The files that checks/lint/exempt.properties names are left out.
-# Needs git, shellcheck, phpcs, python3 with venv, and Node.js 20.19 or later with npm. The other tools are installed in target/lint.
+# Needs git, shellcheck, phpcs, python3 with venv, and Node.js 26 or later with npm. The other tools are installed in target/lint.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

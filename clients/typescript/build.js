@@ -10,7 +10,7 @@ const root = fileURLToPath(new URL(".", import.meta.url));
 const inRoot = (path) => join(root, path);
 const { version } = JSON.parse(readFileSync(inRoot("package.json"), "utf8"));
 const TIMERS = join("src", "real-timers.ts");
-const common = { absWorkingDir: root, platform: "node", target: "node20", inject: [TIMERS] };
+const common = { absWorkingDir: root, platform: "node", target: "node26", inject: [TIMERS] };
 
 rmSync(inRoot("dist"), { recursive: true, force: true });
 

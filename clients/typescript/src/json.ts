@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-import { randomUUID } from "node:crypto";
 import { lossOf } from "./losses.js";
 
 /** The type that a value has after it has travelled as JSON. A `Date`, for example, arrives as a string. */
@@ -11,12 +10,13 @@ export type AsJson<Value> = unknown extends Value
       ? { [Key in keyof Value]: AsJson<Value[Key]> }
       : Value;
 
-/** Node 20 can neither write nor read a number's own text, so such a number passes as a string that begins with this. */
-const NUMBER_MARK = randomUUID();
-const MARKED_NUMBER = new RegExp(`"${NUMBER_MARK}([^"]+)"`, "g");
+/** TypeScript has no declarations yet for writing and reading a number's own text. */
+const exactJson = JSON as unknown as {
+  rawJSON(text: string): object;
+  parse(text: string, revive: (key: string, value: unknown, context: { source?: string }) => unknown): unknown;
+};
 /** Every whole number with fewer digits is exact. */
 const LONG_NUMBER = /[:,[\s]-?\d{16}/;
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /**
  * Like `JSON.stringify`, but throws for the values that it would silently change, such as a `Map` or `NaN`.
@@ -26,7 +26,6 @@ const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
  */
 export function toJson(value: unknown, maxBytes: number, sorts = false): string {
   let isRoot = true;
-  let hasMarks = false as boolean;
   function replace(this: Record<string, unknown>, key: string, member: unknown): unknown {
     const wasRoot = isRoot;
     isRoot = false;
@@ -38,9 +37,7 @@ export function toJson(value: unknown, maxBytes: number, sorts = false): string 
       return Object.fromEntries(Object.entries(member).sort(([one], [other]) => (one < other ? -1 : 1)));
     }
     const text = typeof member === "number" ? exactText(member) : undefined;
-    if (text === undefined) return member;
-    hasMarks = true;
-    return NUMBER_MARK + text;
+    return text === undefined ? member : exactJson.rawJSON(text);
   }
   let json: string;
   try {
@@ -48,7 +45,6 @@ export function toJson(value: unknown, maxBytes: number, sorts = false): string 
   } catch (error) {
     throw new TypeError(`cannot be JSON: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
   }
-  if (hasMarks) json = json.replace(MARKED_NUMBER, "$1");
   const bytes = Buffer.byteLength(json);
   if (bytes > maxBytes) throw new TypeError(`has ${bytes} bytes of JSON, but at most ${maxBytes} are allowed.`);
   return json;
@@ -96,12 +92,9 @@ export function isObject(value: unknown): value is Record<string, unknown> {
  */
 export function tryParse(text: string): unknown {
   try {
-    const parsed: unknown = JSON.parse(text);
-    if (!LONG_NUMBER.test(text)) return parsed;
-    const marked = text.replace(STRING_OR_NUMBER, (token) => (isRounded(token) ? `"${NUMBER_MARK}${token}"` : token));
-    if (marked.length === text.length) return parsed;
-    return JSON.parse(marked, (_, value: unknown) =>
-      typeof value === "string" && value.startsWith(NUMBER_MARK) ? BigInt(value.slice(NUMBER_MARK.length)) : value,
+    if (!LONG_NUMBER.test(text)) return JSON.parse(text);
+    return exactJson.parse(text, (_, value, { source }) =>
+      typeof value === "number" && source !== undefined && isRounded(source) ? BigInt(source) : value,
     );
   } catch {
     return undefined;

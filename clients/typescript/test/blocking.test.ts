@@ -5,7 +5,6 @@ import { execFileSync } from "node:child_process";
 import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import tls from "node:tls";
 import { buildSync } from "esbuild";
 import { api, eventually, Fixture, inState, PATIENCE, temporaryDirectory } from "./support/fixture.js";
 import { inPackage, Program } from "./support/program.js";
@@ -120,9 +119,8 @@ test("a worker keeps its leases while Node's thread pool is full, although each 
   assert.equal((await job.status()).deliveryCount, 1);
 });
 
-const skip = !("setDefaultCACertificates" in tls) && "this Node cannot change its default authorities";
 for (const how of ["setDefaultCACertificates", "--use-system-ca"]) {
-  test(`the thread that keeps the leases trusts the authorities from ${how}`, { skip }, async (t) => {
+  test(`the thread that keeps the leases trusts the authorities from ${how}`, async (t) => {
     const f = new Fixture(t);
     const [key, cert] = [join(temporaryDirectory(t), "key"), join(temporaryDirectory(t), "cert")];
     const subject = ["-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1"];

@@ -11,4 +11,4 @@ const entryPoints = readdirSync(tests, { recursive: true })
   .filter((file) => file.endsWith(".ts") && !file.startsWith("consumer"))
   .map((file) => join(tests, file));
 rmSync(outdir, { recursive: true, force: true });
-buildSync({ entryPoints, outdir, format: "esm", platform: "node", target: "node20", sourcemap: "inline" });
+buildSync({ entryPoints, outdir, format: "esm", platform: "node", target: "node26", sourcemap: "inline" });

@@ -5,20 +5,14 @@ import tls from "node:tls";
 import { isDeepStrictEqual } from "node:util";
 import type { TransportSettings } from "../http/transport.js";
 
-/** Node 20 has neither function, and no way to change the list either. */
-const modern = tls as {
-  getCACertificates?(): readonly string[];
-  setDefaultCACertificates?(certificates: readonly string[]): void;
-};
-
 /** This thread's list, if one of these clients relies on it. It is the same array until somebody changes the list. */
 export function defaultAuthorities(clients: readonly TransportSettings[]): readonly string[] | undefined {
   const isUsed = clients.some(({ urls, caFile }) => caFile === undefined && urls.some((url) => /^https:/i.test(url)));
-  return isUsed ? modern.getCACertificates?.() : undefined;
+  return isUsed ? tls.getCACertificates() : undefined;
 }
 
 export function trustAuthorities(certificates: readonly string[] | undefined): void {
   // Under --use-openssl-ca, the list lacks OpenSSL's authorities, and setting it without need would drop them.
-  if (certificates === undefined || isDeepStrictEqual(certificates, modern.getCACertificates?.())) return;
-  modern.setDefaultCACertificates?.(certificates);
+  if (certificates === undefined || isDeepStrictEqual(certificates, tls.getCACertificates())) return;
+  tls.setDefaultCACertificates(certificates);
 }

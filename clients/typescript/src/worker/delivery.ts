@@ -44,7 +44,7 @@ export class Delivery {
     claim: WireClaim,
     event: WireEvent,
     queue: QueueRules,
-    readonly task: TaskRules = UNKNOWN_TASK,
+    readonly task = UNKNOWN_TASK,
   ) {
     this.count = event.delivery_count ?? 1;
     this.queueLimit = reply.max_deliveries || Infinity;

@@ -308,7 +308,7 @@ export class Dispatcher {
   }
 
   /** Gives a job back unless it has started, and returns whether it did. */
-  #takeBack(job: Job, outcome: Release = RETURNED): boolean {
+  #takeBack(job: Job, outcome = RETURNED): boolean {
     const isTakenBack = job.arrival.cells.takeBack(indexOf(job));
     if (isTakenBack) this.#end(job, outcome);
     return isTakenBack;

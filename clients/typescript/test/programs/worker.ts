@@ -44,7 +44,7 @@ queue.task("end together", async (input: { until?: string }) => {
 });
 
 queue.task("finish after SIGTERM", async () => {
-  const signalled = once(process, "SIGTERM");
+  const signalled = new Promise((resolve) => process.once("SIGTERM", resolve));
   print("waiting for SIGTERM");
   await signalled;
   return sleep(50, "finished");
