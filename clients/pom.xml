@@ -42,7 +42,7 @@
     <!-- The image in GitHub's container registry, as HOST/OWNER/keptlog. The workflow pushes it, and the release's manifests name it. -->
     <owner.image></owner.image>
 
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2027-01-01T00:00:00Z</project.build.outputTimestamp>
     <!-- The same versions and checks as in the server's pom.xml, which compiles keptlog-client too. -->
@@ -61,7 +61,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-toolchains-plugin</artifactId>
-        <version>3.2.0</version>
+        <version>3.3.0</version>
         <executions>
           <execution>
             <goals>
@@ -122,11 +122,11 @@
       <plugin>
         <groupId>com.diffplug.spotless</groupId>
         <artifactId>spotless-maven-plugin</artifactId>
-        <version>3.11.0</version>
+        <version>3.12.0</version>
         <configuration>
           <java>
             <palantirJavaFormat>
-              <!-- It formats alike whether Maven runs on Java 17 or 25. Without a version, Spotless would choose one by that Java. -->
+              <!-- It is the version of the server's build. Without one, Spotless would choose by the Java that Maven runs on. -->
               <version>2.71.0</version>
             </palantirJavaFormat>
             <licenseHeader>

@@ -11,7 +11,7 @@
   <!-- Its tests need a server, so they are with the server's: src/test/java/io/keptlog/client. -->
   <artifactId>keptlog-client</artifactId>
   <name>Keptlog client</name>
-  <description>Sends, reads and shares Keptlog's messages, with Java 17 or later.</description>
+  <description>Sends, reads and shares Keptlog's messages, with Java 25 or later.</description>
 
   <dependencies>
     <dependency>

@@ -36,7 +36,6 @@ final class CallMerger {
 
     private final Sender sender;
     private final Predicate<Thread> mayStart;
-    /** No monitor, because before Java 24 a virtual thread that waits in one keeps its carrier. */
     private final Lock lock = new ReentrantLock();
 
     private final Map<LineKey, Line> lines = new HashMap<>();

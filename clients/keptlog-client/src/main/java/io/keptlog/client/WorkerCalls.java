@@ -39,7 +39,6 @@ final class WorkerCalls {
 
     private final ClientContext client;
     private final long busyNanos;
-    /** No monitor, because before Java 24 a virtual thread that waits in one keeps its carrier. */
     private final Lock lock = new ReentrantLock();
 
     private final long[] recentNanos = new long[RECENT_CALLS];

@@ -17,7 +17,6 @@ final class WorkerGate {
     /** How long an exclusive thread waits for the other threads' requests, which a stalled partition may block for minutes. */
     private static final Duration REQUESTS_MAX = Duration.ofSeconds(5);
 
-    /** No monitor, because before Java 24 a virtual thread that waits in one keeps its carrier. */
     private final Lock lock = new ReentrantLock();
 
     private final Condition mayClaim = lock.newCondition();

@@ -13,8 +13,7 @@ import java.lang.annotation.Target;
  * long as the application context, so tests that share a context share the server.
  *
  * <p>It runs the jar that the property {@code keptlog.jar} or the variable {@code KEPTLOG_JAR} names; otherwise the one in the local Maven
- * repository. It needs an installed Java 25, but the test itself may run on Java 17. If that is not found in the usual places, name it in
- * {@code keptlog.java-home} or {@code KEPTLOG_JAVA_HOME}.
+ * repository. It runs on the test's own Java.
  */
 @Documented
 @Inherited

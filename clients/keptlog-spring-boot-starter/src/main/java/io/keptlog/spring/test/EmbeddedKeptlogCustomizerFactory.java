@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring.test;
 
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -31,7 +32,7 @@ final class EmbeddedKeptlogCustomizerFactory implements ContextCustomizerFactory
         public void customizeContext(ConfigurableApplicationContext context, MergedContextConfiguration configuration) {
             ConfigurableEnvironment environment = context.getEnvironment();
             var server = ServerProcess.start(
-                    ServerJava.find(environment),
+                    Path.of(System.getProperty("java.home")),
                     ServerJar.find(environment),
                     serverProperties.stream()
                             .map(environment::resolveRequiredPlaceholders)

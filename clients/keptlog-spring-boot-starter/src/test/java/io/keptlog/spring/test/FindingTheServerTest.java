@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring.test;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
@@ -27,26 +26,5 @@ class FindingTheServerTest {
         Path other = Files.writeString(directory.resolve("other.jar"), "text");
         assertThatThrownBy(() -> ServerProcess.start(directory, other, List.of()))
                 .hasMessageContaining("could not be started from " + other);
-    }
-
-    @Test
-    void anOldJavaIsPassedOverUnlessItWasNamed() throws IOException {
-        String old = java("17.0.15").toString();
-        Path recent = java("26");
-        MockEnvironment settings = new MockEnvironment()
-                .withProperty("java.home", old)
-                .withProperty("JAVA_HOME", old)
-                .withProperty("PATH", recent + "/bin");
-
-        assertThat(ServerJava.find(settings)).isEqualTo(recent.toRealPath());
-        assertThatThrownBy(() -> ServerJava.find(settings.withProperty("keptlog.java-home", old)))
-                .hasMessageContainingAll("Java 25", old);
-    }
-
-    private Path java(String version) throws IOException {
-        Path home = directory.resolve(version);
-        Files.createFile(Files.createDirectories(home.resolve("bin")).resolve("java"));
-        Files.writeString(home.resolve("release"), "JAVA_VERSION=\"" + version + "\"\n");
-        return home;
     }
 }
