@@ -8,7 +8,7 @@
 # Runs as user 10001 on a read-only root; everything that is kept lies in the volume /data. SIGTERM reaches the JVM directly (exec)
 # and the stop takes at most 8 s, below the 10 s that container engines wait.
 
-FROM docker.io/library/maven:3.9-eclipse-temurin-25 AS build
+FROM docker.io/library/maven:3.10-eclipse-temurin-25 AS build
 WORKDIR /build
 COPY pom.xml ./
 COPY src/main src/main

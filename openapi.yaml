@@ -10714,6 +10714,7 @@ components:
           enum:
           - active
           - inactive
+          - null
         username:
           type: string
           description: 3 to 50 bytes.
@@ -12972,6 +12973,7 @@ components:
             \ until it is declared again."
           enum:
           - code
+          - null
     Permissions:
       type: object
       description: "On the whole server, and on single streams by id. An absent permission\
@@ -13767,6 +13769,7 @@ components:
           enum:
           - code
           - runtime
+          - null
         every:
           type:
           - string
@@ -13857,6 +13860,7 @@ components:
           - Zstd
           - Lzma
           - Xz
+          - null
           example: Deflated
         snapshot_types:
           type:
@@ -14726,6 +14730,7 @@ components:
           enum:
           - active
           - inactive
+          - null
         username:
           type:
           - string

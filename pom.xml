@@ -29,17 +29,18 @@
     <!-- Newer than that of Spring Boot. Jackson stays on the lines with long-term support, for which Spring Boot is built. -->
     <grpc-java.version>1.86.0</grpc-java.version>
     <jackson-bom.version>3.1.10</jackson-bom.version>
-    <springdoc.version>3.2.0</springdoc.version>
+    <protobuf-maven-plugin.version>5.1.14</protobuf-maven-plugin.version>
+    <springdoc.version>3.4.0</springdoc.version>
     <archunit.version>1.5.1</archunit.version>
     <jol.version>0.17</jol.version>
     <error-prone.version>2.53.0</error-prone.version>
     <nullaway.version>0.14.4</nullaway.version>
     <!-- It brings the zone rules of schedules, so take its newest version for each release. -->
-    <joda-time.version>2.15.1</joda-time.version>
+    <joda-time.version>2.15.2</joda-time.version>
     <picocli.version>4.7.7</picocli.version>
     <progressbar.version>0.10.2</progressbar.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
-    <aws-sdk.version>2.59.7</aws-sdk.version>
+    <aws-sdk.version>2.61.10</aws-sdk.version>
     <iggy.version>0.8.0</iggy.version>
     <jmh.version>1.37</jmh.version>
     <!-- Of managed-ledger, and of the BookKeeper that it brings. -->
@@ -49,9 +50,9 @@
     <snappy.version>1.1.10.13</snappy.version>
     <!-- The console's plots; io.keptlog.http.ConsoleController.ConsoleAssets names the same version. -->
     <uplot.version>1.6.30</uplot.version>
-    <selenium.version>4.35.0</selenium.version>
+    <selenium.version>4.55.0</selenium.version>
     <!-- Brings axe-core's script of the same version. -->
-    <axe.version>4.11.1</axe.version>
+    <axe.version>4.14.1</axe.version>
     <!-- Tests tagged here do not run in `mvn verify`: long loops and what needs root. The ci profile runs them, except for
          `release`: the long versions of other tests, which checks/long.sh runs. -->
     <excluded.tags>long,root,release,bench,scale</excluded.tags>
@@ -573,8 +574,26 @@
     <plugins>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <executions>
+          <execution>
+            <goals>
+              <goal>enforce</goal>
+            </goals>
+            <configuration>
+              <rules>
+                <requireMavenVersion>
+                  <version>[3.10,)</version>
+                </requireMavenVersion>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-toolchains-plugin</artifactId>
-        <version>3.2.0</version>
+        <version>3.3.0</version>
         <executions>
           <execution>
             <goals>
@@ -589,20 +608,8 @@
         </executions>
       </plugin>
       <plugin>
-        <!-- Newer versions need Maven 3.9. -->
         <groupId>io.github.ascopes</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>
-        <version>3.10.3</version>
-        <configuration combine.self="override">
-          <protocVersion>${protobuf-java.version}</protocVersion>
-          <binaryMavenPlugins>
-            <binaryMavenPlugin>
-              <groupId>io.grpc</groupId>
-              <artifactId>protoc-gen-grpc-java</artifactId>
-              <version>${grpc-java.version}</version>
-            </binaryMavenPlugin>
-          </binaryMavenPlugins>
-        </configuration>
       </plugin>
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
@@ -684,7 +691,7 @@
       <plugin>
         <groupId>com.diffplug.spotless</groupId>
         <artifactId>spotless-maven-plugin</artifactId>
-        <version>3.11.0</version>
+        <version>3.12.0</version>
         <configuration>
           <java>
             <!-- These are in checks/lint/exempt.properties, and keep the layout of an earlier version of the formatter. -->
@@ -829,7 +836,7 @@
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>exec-maven-plugin</artifactId>
-        <version>3.6.2</version>
+        <version>3.8.1</version>
         <executions>
           <execution>
             <id>bean-definitions</id>
@@ -887,7 +894,7 @@
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-invoker-plugin</artifactId>
-            <version>3.10.1</version>
+            <version>3.11.0</version>
             <executions>
               <execution>
                 <phase>install</phase>
@@ -923,7 +930,7 @@
           <plugin>
             <groupId>org.codehaus.mojo</groupId>
             <artifactId>properties-maven-plugin</artifactId>
-            <version>1.3.0</version>
+            <version>1.5.0</version>
             <executions>
               <execution>
                 <!-- The tests that Error Prone leaves out. -->

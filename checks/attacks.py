@@ -9,7 +9,7 @@
 
 During each attack another user writes, and a third logs in again and again with a password that was used before, all from the same
 address. The attack is withstood if the server stays up, every such write takes less than 2 s and succeeds, and every such login succeeds.
-Build the jar before: mvn -DskipTests package. Needs Python 3.9 and about 1 GB of memory.
+Build the jar before: mvn -DskipTests package. Needs Python 3.15 and about 1 GB of memory.
 """
 import base64, contextlib, http.client, json, multiprocessing, os, shutil, signal, socket, subprocess, sys, tempfile, threading, time
 from concurrent.futures import ThreadPoolExecutor

@@ -57,7 +57,7 @@ if [ "$what" != client ]; then
         '/streams/orders/topics/events/messages {"partitioning": {"kind": "partition_id", "value": "AAAAAA=="}, "messages": [{"payload": "aGVsbG8="}]}'; do
         curl -fsS -o /dev/null -u root:contract-1 "$url${body%% *}" -H 'Content-Type: application/json' -d "${body#* }"
     done
-    # One worker: Python 3.11 cannot parse source on two threads at once ("AST constructor recursion depth mismatch").
+    # With one worker, a seed repeats the order of the requests.
     # Secret URLs are left out: the tool cannot guess a secret, and each wrong one counts as a failed login of this address.
     # Without a database of examples, a seed does not depend on earlier runs.
     echo "schemathesis: seed $seed, ${size[*]}"

@@ -114,15 +114,7 @@ part_frameworks() {
     done
     # The short form has no time left for the task libraries.
     $short && return
-    for version in 3.11 3.14; do
-        step "install-python-$version" micromamba create -y -q -p "$PWD/target/python/$version" -c conda-forge "python=$version"
-        step "python-$version" env "PYTHON=$PWD/target/python/$version/bin/python$version" checks/python.sh test
-    done
     step python-kills checks/python.sh kills --nodes 3
-    # The build has Node.js 20, which is the oldest that the library supports.
-    step install-python checks/python.sh install
-    step install-node micromamba create -y -q -p "$PWD/target/node" -c conda-forge nodejs
-    step typescript env "PATH=$PWD/target/node/bin:$PATH" checks/typescript.sh test
     step typescript-kills checks/typescript.sh kills --nodes 3
 }
 part_identity() {

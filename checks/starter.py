@@ -9,7 +9,7 @@
 The service keeps its orders in PostgreSQL. While they flow, one run kills the server, and the service between its commits and their sends; the other
 kills a broker of a cluster. Each committed order must be stored exactly once and charged, no other may be, and only unpaid ones may keep a reminder.
 The first run also has examples/spring-boot-3, where the client must work and the starter must say what it needs.
-Build the jar before: mvn -DskipTests package. Needs Python 3.10, PostgreSQL's programs and about 3 GB of memory.
+Build the jar before: mvn -DskipTests package. Needs Python 3.15, PostgreSQL's programs and about 3 GB of memory.
 After a failure, the logs stay in the directory it names.
 """
 import base64

@@ -25,14 +25,14 @@ jobs:
     env:
       LANG: C.UTF-8
     steps:
-      - name: Install Java and Maven
-        # The libraries are tried on the older Java, which Maven runs on. The server's build finds the JDK 25.
+      - name: Install Java
         run: |
           # Debian 13 has no php-codesniffer, so it comes from Debian 12. For all other packages, apt takes the newer version.
           sed -i '0,/^Suites: .*/s//& bookworm/' /etc/apt/sources.list.d/debian.sources
           apt-get update -qq
-          apt-get install -y -qq --no-install-recommends bzip2 ca-certificates git maven openjdk-21-jdk-headless openjdk-25-jdk-headless procps unzip zstd
-          echo "JAVA_HOME=/usr/lib/jvm/java-21-openjdk-$(dpkg --print-architecture)" >> "$GITHUB_ENV"
+          # The older JDK only shows that the jar refuses it with a clear message.
+          apt-get install -y -qq --no-install-recommends bzip2 ca-certificates curl git openjdk-21-jdk-headless openjdk-25-jdk-headless procps unzip zstd
+          echo "JAVA_HOME=/usr/lib/jvm/java-25-openjdk-$(dpkg --print-architecture)" >> "$GITHUB_ENV"
           git config --global --add safe.directory '*'
       - uses: actions/checkout@v7
         with:
@@ -51,6 +51,15 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      - name: Install Python and Node.js
+        run: |
+          micromamba create -y -q -p /opt/tools -c conda-forge python=3.15 pip nodejs=26
+          echo /opt/tools/bin >> "$GITHUB_PATH"
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: checks/judge/go.mod
+          cache: false
+      - uses: ./.github/actions/maven
       - name: Run the check
         # The step ends before the job does, so that the logs are kept.
         timeout-minutes: ${{ inputs.minutes }}

@@ -55,6 +55,7 @@ jobs:
           distribution: temurin
           java-version: '25'
           cache: maven
+      - uses: ./.github/actions/maven
       - run: checks/long.sh containers
       - uses: actions/upload-artifact@v7
         if: always()

@@ -41,6 +41,7 @@ jobs:
         with:
           distribution: temurin
           java-version: '25'
+      - uses: ./.github/actions/maven
       - name: Check that the owner has named the image
         if: github.event_name == 'push'
         run: src/packaging/owner image | grep / || { echo "Fill in owner.image in clients/pom.xml."; exit 1; }

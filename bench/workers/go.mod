@@ -1,3 +1,3 @@
 module io.keptlog/workers
 
-go 1.21
+go 1.27

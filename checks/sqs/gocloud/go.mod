@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 module gocloud
 
-go 1.26.8
+go 1.27
 
 require (
 	github.com/aws/aws-sdk-go-v2 v1.51.2

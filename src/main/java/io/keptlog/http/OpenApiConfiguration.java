@@ -41,6 +41,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.core.io.ClassPathResource;
+import tools.jackson.databind.module.SimpleModule;
 
 /**
  * The OpenAPI document. It consists of {@code openapi-base.yaml}, what springdoc reads from the controllers, and what follows from rules:
@@ -153,9 +154,9 @@ class OpenApiConfiguration {
 
     @Bean
     @Lazy
-    OpenAPI openApi(ObjectMapperProvider mappers) throws IOException {
-        mappers.jsonMapper().addMixIn(PathItem.class, OperationOrder.class);
-        mappers.yamlMapper().addMixIn(PathItem.class, OperationOrder.class);
+    OpenAPI openApi() throws IOException {
+        ObjectMapperProvider.registerModules(
+                new SimpleModule("operation-order").setMixInAnnotation(PathItem.class, OperationOrder.class));
         OpenAPI api = Yaml31.mapper()
                 .readValue(new ClassPathResource("openapi-base.yaml").getContentAsByteArray(), OpenAPI.class);
         var error =
