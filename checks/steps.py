@@ -163,7 +163,7 @@ def keep(deadline_seconds: float, command: str) -> int:
     awaited = SIGNALS | {signal.SIGCHLD}
     signal.pthread_sigmask(signal.SIG_BLOCK, awaited)
     # The command must not inherit the blocked signals, or those that a shell ignores for its background jobs.
-    child = os.posix_spawnp("bash", ["bash", "-c", command], os.environ, setsid=True, setsigmask=[], setsigdef=[*SIGNALS, signal.SIGQUIT, signal.SIGPIPE, signal.SIGXFSZ])
+    child = os.posix_spawnp("bash", ["bash", "-c", command], os.environ, setpgroup=0, setsigmask=[], setsigdef=[*SIGNALS, signal.SIGQUIT, signal.SIGPIPE, signal.SIGXFSZ])
     code = None
 
     def wait(seconds: float, signals: set[int]) -> bool:
