@@ -17,6 +17,7 @@ const exactJson = JSON as unknown as {
 };
 /** Every whole number with fewer digits is exact. */
 const LONG_NUMBER = /[:,[\s]-?\d{16}/;
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /**
  * Like `JSON.stringify`, but throws for the values that it would silently change, such as a `Map` or `NaN`.
@@ -92,7 +93,9 @@ export function isObject(value: unknown): value is Record<string, unknown> {
  */
 export function tryParse(text: string): unknown {
   try {
-    if (!LONG_NUMBER.test(text)) return JSON.parse(text);
+    const parsed: unknown = JSON.parse(text);
+    // A reviver is slow, and overflows the stack in a deeply nested value, so it is used only where it is needed.
+    if (!LONG_NUMBER.test(text) || !text.matchAll(STRING_OR_NUMBER).some(([token]) => isRounded(token))) return parsed;
     return exactJson.parse(text, (_, value, { source }) =>
       typeof value === "number" && source !== undefined && isRounded(source) ? BigInt(source) : value,
     );

@@ -116,6 +116,18 @@ test("a whole number that JavaScript would round makes a dead letter, and its ne
   }
 });
 
+test("a deeply nested input arrives although it has an exact number and a text with 16 digits", async (t) => {
+  const f = new Fixture(t);
+  await f.createPlainQueue({ max_deliveries: 3 });
+  const queue = f.queue();
+  queue.task("echo", ({ time, note }: { time: number; note: string }) => [time, note]);
+  const nested = "[".repeat(10_000) + "]".repeat(10_000);
+  const id = await post(f, `{"time":1700000000000000,"note":"no. 9007199254740993","nested":${nested}}`, "text/plain");
+  await drain(queue);
+
+  assert.deepEqual(await queue.job(id).result(), [1700000000000000, "no. 9007199254740993"]);
+});
+
 test("result refuses to round a whole number, and status shows its digits", async (t) => {
   const f = new Fixture(t);
   const job = await f.queue().send("other");
