@@ -127,6 +127,13 @@ def test_a_decorator_may_supply_arguments(tasks, drain):
     assert tasks.price.get_result(result.id).return_value == "950 EUR"
 
 
+def test_an_annotation_may_name_what_only_a_type_checker_imports(tasks, drain):
+    result = tasks.double.enqueue(21)
+    drain()
+
+    assert tasks.double.get_result(result.id).return_value == 42
+
+
 def test_the_jobs_of_a_thread_share_its_cache_backends(tasks, drain):
     mails = importlib.import_module("post.tasks.mails")
     for _ in range(2):

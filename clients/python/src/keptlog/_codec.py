@@ -26,7 +26,7 @@ import pydantic
 import pydantic_core
 
 from . import _models, _times
-from ._hints import CONTAINERS, Hints, field_hints, fields, has_fields, is_named_tuple, origin
+from ._hints import CONTAINERS, Hints, alternatives, field_hints, fields, has_fields, is_named_tuple, meaning, origin
 
 type Converter = Callable[[Any], Any]
 """Converts a value in one direction, and raises TypeError or ValueError if it does not fit."""
@@ -174,7 +174,7 @@ def unexpected(value: Any) -> Any:
 
 
 _field_codecs: Callable[[Any], dict[str, Codec]] = functools.lru_cache(1_024)(
-    lambda kind: {name: Codec(hint) for name, hint in field_hints(kind).items()}
+    lambda owner: {name: Codec(hint) for name, hint in field_hints(owner).items()}
 )
 
 
@@ -249,7 +249,7 @@ def _write_fields(value: Any, hints: Hints, omits_defaults: bool) -> Any:
         is_annotated = True
     if isinstance(value, pydantic.BaseModel):
         return _models.mark(value, _models.write(value), omits_defaults) if is_annotated else _models.write_plain(value)
-    codecs = _field_codecs(kind)
+    codecs = _field_codecs(hints.of_class(kind))
     return {
         name: _write(member, codecs[name].hints if is_annotated else _NO_HINTS, omits_defaults)
         for name, member in fields(value).items()
@@ -289,10 +289,9 @@ def _names_only_json(hint: Any) -> bool:
 def _checked_part(hint: Any) -> Any:
     """Returns the annotation that Pydantic checks. It has Any for every type that the manual leaves open."""
     kind, parameters = origin(hint), typing.get_args(hint)
-    if hasattr(hint, "__supertype__"):  # A NewType.
-        return _checked_part(hint.__supertype__)
-    if isinstance(hint, typing.TypeAliasType):
-        return _read_by(Codec(hint.__value__).load)
+    if (meant := meaning(hint)) is not hint:
+        # An alias may refer to itself, so its value is looked into only when it is needed.
+        return _read_by(Codec(meant).load) if isinstance(kind, typing.TypeAliasType) else _checked_part(meant)
     if kind is typing.Union:
         return _union(parameters)
     if kind is typing.Literal:
@@ -302,17 +301,22 @@ def _checked_part(hint: Any) -> Any:
         return hint
     if not isinstance(kind, type):
         return Any
+    if kind is tuple and any(typing.get_origin(one) is typing.Unpack for one in parameters):
+        return tuple  # As in tuple[*Ts], which has any length.
     if kind in CONTAINERS:
         checked = tuple(map(_checked_part, parameters))
         if CONTAINERS[kind] is dict and checked and checked[0] not in (str, Any):
             checked = (_read_by(functools.partial(_read_key, Codec(parameters[0]))), *checked[1:])
-        return CONTAINERS[kind][checked] if checked else CONTAINERS[kind]
+        container = CONTAINERS[kind][checked] if checked else CONTAINERS[kind]
+        if kind is frozendict:
+            return Annotated[container, pydantic.AfterValidator(lambda members: frozendict(members))]
+        return container
     if issubclass(kind, pydantic.BaseModel):
         return _read_by(functools.partial(_models.read, kind))
     if dataclasses.is_dataclass(kind):
-        return _read_by(_dataclass_reader(kind))
+        return _read_by(_dataclass_reader(hint))
     if is_named_tuple(kind):
-        return _read_by(functools.partial(_read_named_tuple, kind))
+        return _read_by(functools.partial(_read_named_tuple, hint))
     if issubclass(kind, pathlib.PurePath):
         return Annotated[str, pydantic.AfterValidator(lambda text: kind(text))]
     # freezegun replaces the classes of times, so an annotation need not be the very class that this module sees.
@@ -353,8 +357,8 @@ def _read_choice(choices: tuple[Any, ...], value: Any) -> Any:
     raise TypeError(f"Input should be one of {choices}")
 
 
-def _read_named_tuple(kind: Any, value: Any) -> Any:
-    codecs = _field_codecs(kind)
+def _read_named_tuple(hint: Any, value: Any) -> Any:
+    kind, codecs = origin(hint), _field_codecs(hint)
     if not isinstance(value, list) or len(value) > len(codecs):
         raise TypeError(f"Input should be an array with the fields of {kind.__name__}")
     readers = {name: codec.load for name, codec in codecs.items()}
@@ -374,6 +378,7 @@ def _read_by(load: Converter) -> Any:
 
 def _union(members: tuple[Any, ...]) -> Any:
     """JSON names no class. The first member that fits counts, unless a class has exactly the fields of the value."""
+    members = tuple(one for member in members for one in _classes_behind(member))
     # The text of a date would fit a datetime too, as midnight, so the date comes first.
     days = [kind for kind in members if _is_class(kind, datetime.date) and not _is_class(kind, datetime.datetime)]
     members = tuple(
@@ -407,13 +412,20 @@ def _union(members: tuple[Any, ...]) -> Any:
     return Annotated[union, pydantic.Field(union_mode="left_to_right")] if has_choice else union
 
 
+def _classes_behind(hint: Any) -> list[Any]:
+    """Looks through an alias of classes. Any other is kept, because it may refer to itself."""
+    found = alternatives(hint)
+    return found if all(isinstance(one, type) for one in found) else [hint]
+
+
 def _is_class(hint: Any, base: type) -> bool:
     return isinstance(hint, type) and issubclass(origin(hint), base)
 
 
-def _dataclass_reader(kind: Any) -> Converter:
+def _dataclass_reader(hint: Any) -> Converter:
     """Pydantic's own reader would drop unknown fields, and refuse a class that has a field of an unknown type."""
-    readers = {name: codec.load for name, codec in _field_codecs(kind).items()}
+    kind = origin(hint)
+    readers = {name: codec.load for name, codec in _field_codecs(hint).items()}
     computed = [field.name for field in dataclasses.fields(kind) if not field.init]
 
     def read(value: Any) -> Any:
@@ -450,7 +462,7 @@ def _changes(sent: Any, arrived: Any, hints: Hints) -> Iterator[Change]:
     if _is_same_builtin(sent, arrived):
         return
     if has_fields(type(sent)):
-        yield from _changes_of_fields(sent, arrived)
+        yield from _changes_of_fields(sent, arrived, hints)
     elif isinstance(sent, Mapping) and isinstance(arrived, Mapping) and len(sent) == len(arrived):
         for (key, member), (new_key, new_member) in zip(sent.items(), arrived.items(), strict=True):
             if not _is_same_builtin(key, new_key):
@@ -514,15 +526,15 @@ def _changes_of_items(sent: Any, arrived: Any, hints: Hints) -> Iterator[Change]
         yield from _changes(item, new_item, hints.item(index))
 
 
-def _changes_of_fields(sent: Any, arrived: Any) -> Iterator[Change]:
+def _changes_of_fields(sent: Any, arrived: Any, hints: Hints) -> Iterator[Change]:
     kind: Any = type(sent)
     is_model = isinstance(sent, pydantic.BaseModel)
     if _models.generic_origin(kind) is _models.generic_origin(type(arrived)):
         theirs = fields(arrived)
         for name, member in fields(sent).items():
             if not _is_same_builtin(member, theirs.get(name)):
-                hints = _NO_HINTS if is_model else _field_codecs(kind)[name].hints
-                yield from (change.within(name) for change in _changes(member, theirs.get(name), hints))
+                inner = _NO_HINTS if is_model else _field_codecs(hints.of_class(kind))[name].hints
+                yield from (change.within(name) for change in _changes(member, theirs.get(name), inner))
         if is_model:
             yield from _changes_of_state(sent, arrived)
     elif is_model and not has_fields(type(arrived)) and _models.is_written_in(sent, arrived):

@@ -19,6 +19,7 @@ CONTAINERS: dict[Any, Any] = {
     **dict.fromkeys((list, abc.Sequence, abc.MutableSequence, abc.Collection, abc.Iterable), list),
     **dict.fromkeys((set, abc.Set, abc.MutableSet), set),
     **dict.fromkeys((dict, abc.Mapping, abc.MutableMapping), dict),
+    frozendict: dict,  # Pydantic reads it as a dict, which is then frozen.
     frozenset: frozenset,
     tuple: tuple,
 }
@@ -34,7 +35,7 @@ class Hints:
     """The annotations that may apply at one place in a value. A union gives it several."""
 
     def __init__(self, *hints: Any) -> None:
-        self._hints = [one for hint in hints for one in _alternatives(hint)]
+        self._hints = [one for hint in hints for one in alternatives(hint)]
         self.classes = tuple(kind for hint in self._hints if isinstance(kind := origin(hint), type) and kind is not Any)
         self.has_array = any(CONTAINERS.get(kind, dict) is not dict or is_named_tuple(kind) for kind in self.classes)
 
@@ -45,6 +46,10 @@ class Hints:
     @functools.cached_property
     def values(self) -> Hints:
         return Hints(*(parameters[-1] for parameters in self._of_mappings()))
+
+    def of_class(self, kind: type) -> Any:
+        """Returns the class with the type arguments that it has here, such as `Box[int]` for `Box`."""
+        return next((hint for hint in self._hints if typing.get_origin(hint) is kind), kind)
 
     def item(self, index: int) -> Hints:
         return self._items[min(index, len(self._items) - 1)]
@@ -57,7 +62,7 @@ class Hints:
         for hint in self._hints:
             kind, parameters = origin(hint), typing.get_args(hint)
             if is_named_tuple(kind):
-                rows.append(tuple(field_hints(kind).values()))
+                rows.append(tuple(field_hints(hint).values()))
             elif kind is tuple and ... not in parameters:
                 rows.append(parameters)
             elif isinstance(kind, type) and CONTAINERS.get(kind, dict) is not dict:
@@ -80,16 +85,19 @@ def resolve(hint: Any, namespace: dict[str, Any]) -> Any:
         return Any
 
 
-def field_hints(kind: Any) -> dict[str, Any]:
-    """Returns the annotation of each field of a dataclass or a named tuple."""
+def field_hints(hint: Any) -> dict[str, Any]:
+    """Returns the annotation of each field of a dataclass or a named tuple, which may have type arguments."""
+    kind = origin(hint)
     namespace = {kind.__name__: kind}
     for base in reversed(kind.__mro__):
         namespace |= getattr(sys.modules.get(base.__module__), "__dict__", {})
     if dataclasses.is_dataclass(kind):
-        return {field.name: resolve(field.type, namespace) for field in dataclasses.fields(kind)}
-    declaring = next(base for base in kind.__mro__ if "_fields" in vars(base))
-    annotations = annotationlib.get_annotations(declaring, format=annotationlib.Format.FORWARDREF)
-    return {name: resolve(annotations.get(name, Any), namespace) for name in kind._fields}
+        declared = {field.name: field.type for field in dataclasses.fields(kind)}
+    else:
+        declaring = next(base for base in kind.__mro__ if "_fields" in vars(base))
+        annotations = annotationlib.get_annotations(declaring, format=annotationlib.Format.FORWARDREF)
+        declared = {name: annotations.get(name, Any) for name in kind._fields}
+    return {name: _substitute(resolve(one, namespace), _field_arguments(hint, name)) for name, one in declared.items()}
 
 
 def origin(hint: Any) -> Any:
@@ -114,12 +122,57 @@ def fields(value: Any) -> dict[str, Any]:
         raise TypeError(str(error)) from None
 
 
-def _alternatives(hint: Any) -> list[Any]:
-    """Returns the types for which a union, an alias or a NewType stands."""
-    if hasattr(hint, "__supertype__"):
-        return _alternatives(hint.__supertype__)
-    if isinstance(hint, typing.TypeAliasType):
-        return _alternatives(hint.__value__)
+def alternatives(hint: Any) -> list[Any]:
+    """Returns the types for which a union, an alias, a NewType or a type parameter stands."""
+    if (meant := meaning(hint)) is not hint:
+        return alternatives(meant)
     if typing.get_origin(hint) is typing.Union:
-        return [one for member in typing.get_args(hint) for one in _alternatives(member)]
+        return [one for member in typing.get_args(hint) for one in alternatives(member)]
     return [hint]
+
+
+def meaning(hint: Any) -> Any:
+    """Returns what an alias, a NewType or a type parameter stands for. Any other annotation stands for itself."""
+    named = origin(hint)
+    if isinstance(named, typing.NewType):
+        return named.__supertype__
+    if not isinstance(named, typing.TypeAliasType | typing.TypeVar):
+        return hint
+    try:
+        if isinstance(named, typing.TypeAliasType):
+            value = named.__value__
+        else:
+            value = named.__bound__ or typing.Union[named.__constraints__ or Any]  # noqa: UP007
+    except NameError, AttributeError, TypeError:
+        return Any
+    namespace = getattr(sys.modules.get(named.__module__ or ""), "__dict__", {})
+    return _substitute(resolve(value, namespace), _type_arguments(hint))
+
+
+def _type_arguments(hint: Any) -> dict[Any, Any]:
+    """Returns the argument for each type parameter of an alias or a class."""
+    parameters = getattr(origin(hint), "__parameters__", ())
+    # The other kinds of parameters take any number of arguments.
+    are_plain = all(isinstance(one, typing.TypeVar) for one in parameters)
+    return dict(zip(parameters, typing.get_args(hint), strict=False)) if are_plain else {}
+
+
+def _field_arguments(hint: Any, name: str) -> dict[Any, Any]:
+    """Returns the type arguments of the class that declares a field. A subclass may use the same TypeVar otherwise."""
+    kind, own = origin(hint), _type_arguments(hint)
+    field = getattr(kind, "__dataclass_fields__", {}).get(name)
+    for base in types.get_original_bases(kind):
+        if field and getattr(origin(base), "__dataclass_fields__", {}).get(name) is field:
+            return _field_arguments(_substitute(base, own), name)
+    return own
+
+
+def _substitute(hint: Any, arguments: dict[Any, Any]) -> Any:
+    if isinstance(hint, typing.TypeVar):
+        return arguments.get(hint, hint)
+    parameters = getattr(hint, "__parameters__", ()) if typing.get_args(hint) else ()
+    if isinstance(hint, type) and issubclass(hint, pydantic.BaseModel) and hint is not pydantic.BaseModel:
+        parameters = hint.__pydantic_generic_metadata__["parameters"]
+    if arguments.keys().isdisjoint(parameters):
+        return hint
+    return hint[tuple(arguments.get(one, one) for one in parameters)]

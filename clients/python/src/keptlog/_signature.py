@@ -3,6 +3,7 @@
 
 import annotationlib
 import inspect
+import types
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 
@@ -16,7 +17,9 @@ RESULT_MAX_BYTES = 64 << 10
 
 class Signature:
     def __init__(self, name: str, function: Callable[..., Any]) -> None:
-        signature = signature_of(function)
+        check_parameters(name, function)
+        # By default, this would fail for a name that only a type checker knows.
+        signature = inspect.signature(function, annotation_format=annotationlib.Format.FORWARDREF)
         namespace = getattr(inspect.unwrap(function), "__globals__", {})
         self._name = name
         self._positional: list[str] = []
@@ -26,8 +29,6 @@ class Signature:
         self._load_rest: Converter = unexpected
         for parameter in signature.parameters.values():
             hint = resolve(parameter.annotation, namespace)
-            if parameter.kind in (parameter.POSITIONAL_ONLY, parameter.VAR_POSITIONAL):
-                raise TypeError(f"A job names its arguments, so the task {name} cannot have the parameter {parameter}.")
             if parameter.kind is parameter.VAR_KEYWORD:
                 rest = Codec(hint)
                 self._dump_rest, self._load_rest = rest.dump, rest.load
@@ -100,6 +101,22 @@ def _payload(task: str, members: dict[str, Any]) -> bytes:
     return written_to_json(dict(sorted(members.items())), f"The arguments of {task}", ARGUMENTS_MAX_BYTES)
 
 
-def signature_of(function: Callable[..., Any]) -> inspect.Signature:
-    # By default, this would evaluate the annotations, and fail for a name that is not defined yet.
-    return inspect.signature(function, annotation_format=annotationlib.Format.FORWARDREF)
+def check_parameters(task: str, function: Callable[..., Any]) -> None:
+    for parameter in bare_signature(function).parameters.values():
+        if parameter.kind in (parameter.POSITIONAL_ONLY, parameter.VAR_POSITIONAL):
+            raise TypeError(f"A job names its arguments, so the task {task} cannot have the parameter {parameter}.")
+
+
+def bare_signature(function: Callable[..., Any], follow_wrapped: bool = True) -> inspect.Signature:
+    """Returns a signature to bind arguments with. It leaves a plain function's annotations unevaluated.
+
+    In each of its formats, `inspect.signature` would run the lazy imports that they name, which may be circular.
+    """
+    if follow_wrapped:
+        function = inspect.unwrap(function, stop=lambda one: hasattr(one, "__signature__") or inspect.ismethod(one))
+    if isinstance(function, types.FunctionType) and not hasattr(function, "__signature__"):
+        function = types.FunctionType(
+            function.__code__, {}, None, function.__defaults__, function.__closure__, function.__kwdefaults__
+        )
+    format = annotationlib.Format.FORWARDREF
+    return inspect.signature(function, follow_wrapped=follow_wrapped, annotation_format=format)

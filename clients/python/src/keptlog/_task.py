@@ -5,7 +5,7 @@ import copy
 import functools
 import uuid
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, Self, Unpack
+from typing import Any, Self, Unpack
 
 from . import _admin, _schedules
 from ._batch import PreparedJob
@@ -13,12 +13,10 @@ from ._durations import Duration
 from ._errors import RequestFailed
 from ._job import Job
 from ._options import SendOptions, check_names, job_name
-from ._signature import Signature
+from ._signature import Signature, check_parameters
 from ._steps import Steps, run, run_async
 from ._task_options import TaskOptions, limits_of, on_dead_of, retry_on_of
-
-if TYPE_CHECKING:
-    from ._queue import Queue
+lazy from ._queue import Queue
 
 
 class Task[**P, R, C]:
@@ -40,9 +38,8 @@ class Task[**P, R, C]:
         self.time_limit = self._limits.time_limit
         self._options: SendOptions = {}
         self._other_queue: Queue | None = None
-        # This refuses unsuitable parameters at once. The annotations may name classes that are defined further down,
-        # so the signature that counts is read at the first use.
-        Signature(name, function)
+        check_parameters(name, function)
+        # The annotations may name classes that are defined further down, so they are read at the first use.
         self._signature = functools.cache(lambda: Signature(name, function))
 
     def __repr__(self) -> str:

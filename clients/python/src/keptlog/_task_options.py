@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple, TypedDict
 
 from ._durations import Duration, seconds
-from ._signature import signature_of
+from ._signature import bare_signature
 
 TIME_LIMIT = "1h"
 
@@ -72,9 +72,9 @@ def on_dead_of(options: TaskOptions, task: str, function: Callable[..., Any]) ->
     """Returns the hook, which also gets the task's defaults for the arguments that a job leaves out."""
     if (hook := options.get("on_dead")) is None:
         return None
-    named = [one for one in signature_of(function).parameters.values() if one.kind is not one.VAR_KEYWORD]
+    named = [one for one in bare_signature(function).parameters.values() if one.kind is not one.VAR_KEYWORD]
     try:
-        signature_of(hook).bind(**{one.name: None for one in named})
+        bare_signature(hook).bind(**{one.name: None for one in named})
     except TypeError as error:
         raise TypeError(f"on_dead must be a function that takes the arguments of the task {task}: {error}") from None
     return functools.partial(hook, **{one.name: one.default for one in named if one.default is not one.empty})

@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Stores Django's tasks as jobs, whose name is the task's `module_path` and whose object has `args` and `kwargs`."""
 
-import annotationlib
 import functools
 import importlib
-import inspect
 import os
 import pkgutil
 import re
@@ -34,7 +32,7 @@ from .._errors import JobNotFound, Reject, ResultGone
 from .._job import Job
 from .._queue import Queue
 from .._running import current_job
-from .._signature import RESULT_MAX_BYTES
+from .._signature import RESULT_MAX_BYTES, bare_signature
 from .._status import JobStatus
 from .._task_options import TIME_LIMIT
 from .._worker._outcomes import Misfit, of_exception, tracebacks
@@ -147,9 +145,7 @@ class KeptlogBackend(BaseTaskBackend):
 
     def _handler(self, task: Task[..., Any]) -> Callable[..., Any]:
         # A decorator may supply or take arguments, so only its own signature says which ones fit.
-        signature = inspect.signature(
-            task.func, follow_wrapped=False, annotation_format=annotationlib.Format.FORWARDREF
-        )
+        signature = bare_signature(task.func, follow_wrapped=False)
 
         def handle(args: list[Any] | None = None, kwargs: dict[str, Any] | None = None) -> Any:
             try:

@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 import functools
+from typing import TYPE_CHECKING
 
 from asgiref.sync import sync_to_async
 from django.db import connection
 from django.tasks import task
 
 from shop.queues import orders
+
+if TYPE_CHECKING:
+    from numbers import Number
 
 
 @task
@@ -54,3 +58,8 @@ def with_currency(function):
 @with_currency
 def price(currency, cents):
     return f"{cents} {currency}"
+
+
+@task
+def double(number: Number) -> Number:
+    return 2 * number
