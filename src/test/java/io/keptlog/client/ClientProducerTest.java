@@ -414,10 +414,13 @@ class ClientProducerTest extends ClientFixture {
                     .maxBlock(Duration.ofSeconds(2))
                     .build();
             try {
+                // A message that is still on its way would share its request with the next one.
                 until(() -> !send(producer, "first").isCompletedExceptionally());
+                producer.flush();
                 for (int i = 0; i < stalled; i++) {
                     // One after the other, so that each takes a request and a thread of its own.
-                    producer.send(stream, "wide", Message.text("x").withPartition(i));
+                    Message message = Message.text("x").withPartition(i);
+                    until(() -> !producer.send(stream, "wide", message).isCompletedExceptionally());
                     int sent = i + 1;
                     until(() -> proxy.count("/wide" + BATCH) == sent);
                 }
