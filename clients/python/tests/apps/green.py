@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
+import multiprocessing
+
 from gevent import monkey
 
+# This comes first, because gevent chooses a start method if there is none.
+multiprocessing.set_start_method("spawn")
 monkey.patch_all()
 
-import multiprocessing  # noqa: E402
 import time  # noqa: E402
 
 import keptlog  # noqa: E402
 
-multiprocessing.set_start_method("spawn")
 queue = keptlog.Queue("green")
 
 
