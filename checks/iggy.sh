@@ -7,7 +7,7 @@
 #   checks/iggy.sh build                  only builds and installs the clients
 #   checks/iggy.sh quick [build]          only the Python client
 #
-# Needs cargo, python3 and their packages. What is missing is skipped, and the output says so. The first build of the Rust client takes
+# Needs cargo, micromamba and their packages. What is missing is skipped, and the output says so. The first build of the Rust client takes
 # some minutes; it is kept in target/iggy.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -33,9 +33,10 @@ else
     cargo build -q --manifest-path checks/iggy/Cargo.toml --target-dir "$out"
     newer=("$out/debug/keptlog-iggy-check")
 fi
-if { [ -x "$out/venv/bin/pip" ] || python3 -m venv "$out/venv"; } \
-    && "$out/venv/bin/pip" install -q --disable-pip-version-check apache-iggy==0.9.0; then
-    older=("$out/venv/bin/python" checks/iggy/older.py)
+# The client has no wheels for a later Python, and its source takes minutes to compile.
+if { [ -x "$out/python-3.13/bin/pip" ] || micromamba create -y -q -p "$out/python-3.13" -c conda-forge python=3.13 pip; } \
+    && "$out/python-3.13/bin/pip" install -q --disable-pip-version-check --only-binary :all: apache-iggy==0.9.0; then
+    older=("$out/python-3.13/bin/python" checks/iggy/older.py)
 else
     echo "skipped: the Python client (0.9) was not tried, because it cannot be installed from PyPI."
     [ -z "${FAIL_ON_SKIP:-}" ] || exit 1
