@@ -56,6 +56,8 @@ class ContractClient {
                         null,
                         null,
                         null,
+                        null,
+                        null,
                         null)
                 .getConfirmations()
                 .get(0);
