@@ -134,7 +134,9 @@ class ConsoleArchiveIT {
         looksWell(browser, "bucket-away-overview");
         browser.click("[data-reason=archive_failing] a");
         browser.find(".tile .pill.bad", "failing");
-        browser.awaitText(".tile", "1 message");
+        // The lag also counts the result and its index, once the group has moved them to its result log.
+        browser.awaitTrue(
+                "return [...document.querySelectorAll('.tile')].some(tile => /[13] messages?, /.test(tile.textContent))");
         assertThat(browser.find("main").getText())
                 .doesNotContain(S3Server.environment().get("AWS_SECRET_ACCESS_KEY"));
         looksWell(browser, "bucket-away");
