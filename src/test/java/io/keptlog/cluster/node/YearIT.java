@@ -95,7 +95,14 @@ class YearIT {
         // A start begins a new ledger, with a znode and an index file, and only retention removes the one before it.
         long keptLedgers = (MONTHS - 1) * YearLoad.queuesWithoutRetention(QUEUES);
         // ZooKeeper keeps up to four logs of 16 MiB, which one month does not fill.
-        var expected = Map.of(Cost.ZNODES, keptLedgers, Cost.OPEN_FILES, keptLedgers, Cost.ZOOKEEPER_BYTES, 64L << 20);
+        long zooKeeperBytes = 64L << 20;
+        // After some starts, the brokers must even out their partitions, and the new owners check the copies again.
+        long rebalanceMillis = 4_000;
+        var expected = Map.ofEntries(
+                Map.entry(Cost.ZNODES, keptLedgers),
+                Map.entry(Cost.OPEN_FILES, keptLedgers),
+                Map.entry(Cost.ZOOKEEPER_BYTES, zooKeeperBytes),
+                Map.entry(Cost.MILLIS_TO_GREEN, rebalanceMillis));
         try (var nodes = new NodeProcesses(directory, OPTIONS)) {
             run(expected, new Installation() {
                 @Override
