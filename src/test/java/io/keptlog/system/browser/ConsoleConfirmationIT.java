@@ -10,37 +10,12 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Collections;
-import java.util.List;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** A dangerous step does what its dialog has said, and no more. */
 class ConsoleConfirmationIT extends ConsoleFixture {
     private static final String ASKS_AGAIN = "Nothing was done";
-
-    private List<String> streamsBefore;
-
-    private static List<String> streams() {
-        return client.get("/streams")
-                .json()
-                .valueStream()
-                .map(stream -> "/streams/" + stream.path("id").asLong())
-                .toList();
-    }
-
-    @BeforeEach
-    void rememberTheStreams() {
-        streamsBefore = streams();
-    }
-
-    /** Their dead letters, schedules and held messages would show on the pages that other tests look at. */
-    @AfterEach
-    void deleteTheNewStreams() {
-        streams().stream().filter(stream -> !streamsBefore.contains(stream)).forEach(stream -> client.delete(stream)
-                .expect(204));
-    }
 
     private static void send(String topic, int partition, int count) {
         client.tryProduce(topic, partition, Collections.nCopies(count, "x")).expect(201);

@@ -24,6 +24,9 @@ abstract class ConsoleFixture {
     /** An issuer of the shared server, which the login page does not offer. */
     static final String ISSUER = "company";
 
+    /** The stream with the torn tail, which is the only one that outlasts a test class. */
+    private static final String SEEDED = "seeded";
+
     static ServerProcess server;
     static Browser browser;
     static Client client;
@@ -37,10 +40,10 @@ abstract class ConsoleFixture {
         }
         Path data = Files.createTempDirectory("keptlog-console");
         try (ServerProcess before = ServerProcess.start(data, "--keptlog.flush-age=1h")) {
-            before.client().createStream("seeded");
-            before.client().createTopic("seeded", "torn", 1, "replicated");
-            before.client().produce(Client.topic("seeded", "torn"), 0, "kept");
-            before.client().produce(Client.topic("seeded", "torn"), 0, "torn off");
+            before.client().createStream(SEEDED);
+            before.client().createTopic(SEEDED, "torn", 1, "replicated");
+            before.client().produce(Client.topic(SEEDED, "torn"), 0, "kept");
+            before.client().produce(Client.topic(SEEDED, "torn"), 0, "torn off");
             before.kill();
         }
         Path segment = new PartitionFiles(data, 0, 0, 0).newestSegment();
@@ -59,11 +62,20 @@ abstract class ConsoleFixture {
         }));
     }
 
-    /** An open page would keep refreshing itself during all later tests of this JVM. */
+    /**
+     * Which classes share a JVM differs from run to run. So each class deletes its streams, whose names and findings
+     * could disturb a later class, and leaves the page, which would keep refreshing itself.
+     */
     @AfterAll
-    static void leaveThePage() {
-        if (browser != null) {
-            browser.openAsAStranger();
+    static void cleanUp() {
+        if (browser == null) {
+            return;
+        }
+        browser.openAsAStranger();
+        for (var stream : client.get("/streams").json()) {
+            if (!stream.path("name").asString().equals(SEEDED)) {
+                client.delete("/streams/" + stream.path("id").asLong()).expect(204);
+            }
         }
     }
 
