@@ -3,6 +3,7 @@ package io.keptlog.claims;
 
 import io.keptlog.domain.claims.BatchCounts;
 import io.keptlog.domain.claims.JobEnd;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -97,10 +98,13 @@ final class BatchEnds {
 
     /** Returns the counts for the last jobs among these, whose batches must have ended. */
     List<BatchCounts> countEnded(List<Job> jobs) {
-        return jobs.stream()
-                .filter(job -> job.batch != null)
-                .map(last -> count(last.offset, Objects.requireNonNull(last.batch), 0))
-                .toList();
+        var counts = new ArrayList<BatchCounts>();
+        for (Job job : jobs) {
+            if (job.batch != null) {
+                counts.add(count(job.offset, job.batch, 0));
+            }
+        }
+        return counts;
     }
 
     /**

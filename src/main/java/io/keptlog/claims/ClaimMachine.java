@@ -471,7 +471,7 @@ final class ClaimMachine {
             List<JobValue> results,
             ResultLoss.@Nullable Cause notKept) {
         decisions.removeCopiesOf(jobs);
-        ends.done(OffsetRanges.of(jobs.stream()), worker, results, notKept);
+        ends.done(OffsetRanges.of(jobs), worker, results, notKept);
         transitions.resetConsecutiveDead();
         transitions.endIfEmpty(claim);
     }

@@ -4,7 +4,6 @@ package io.keptlog.claims;
 import io.keptlog.claims.Change.Claim;
 import io.keptlog.domain.SlowTimers;
 import java.time.Duration;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -38,24 +37,33 @@ final class ClaimTable {
      * @param untilMillis the monotonic time at which an open claim's lease runs out, or at which an ended claim is
      *     forgotten
      */
-    private record Timed(Claim claim, long untilMillis) {
+    private record Timed(Claim claim, long untilMillis) implements Comparable<Timed> {
+        @Override
+        public int compareTo(Timed other) {
+            int byTime = Long.compare(untilMillis, other.untilMillis);
+            return byTime != 0 ? byTime : Long.compare(claim.token(), other.claim.token());
+        }
+
         int ranges() {
             return claim.offsets().ranges() + claim.released().ranges();
         }
     }
 
-    /** The open claims by token. They are sorted by their marks, which are the lowest 32 bits of the tokens. */
-    private final NavigableMap<Long, Timed> open =
-            new TreeMap<>(Comparator.comparingLong(token -> Long.rotateLeft(token, Integer.SIZE)));
+    /** The open claims, each under the {@link #key} of its token. */
+    private final NavigableMap<Long, Timed> open = new TreeMap<>();
 
-    private final TreeSet<Timed> leases =
-            new TreeSet<>(Comparator.comparingLong(Timed::untilMillis).thenComparingLong(timed -> timed.claim.token()));
+    private final TreeSet<Timed> leases = new TreeSet<>();
     private final LinkedHashMap<Long, Timed> ended = new LinkedHashMap<>();
     private int endedRanges;
 
+    /** Swaps the halves of a token. Its lowest 32 bits are the claim's mark, so the keys are sorted by mark. */
+    private static long key(long token) {
+        return Long.rotateLeft(token, Integer.SIZE);
+    }
+
     @Nullable
     Claim get(long token) {
-        Timed found = open.get(token);
+        Timed found = open.get(key(token));
         if (found == null) {
             found = ended.get(token);
         }
@@ -71,7 +79,7 @@ final class ClaimTable {
             // Add one millisecond, because clock readings are rounded down.
             var timed = new Timed(
                     claim, before == null || leaseBegins ? nowMillis + claim.leaseMillis() + 1 : before.untilMillis);
-            open.put(claim.token(), timed);
+            open.put(key(claim.token()), timed);
             leases.add(timed);
         } else {
             var timed = new Timed(claim, nowMillis + ENDED_KEPT_MILLIS);
@@ -82,7 +90,7 @@ final class ClaimTable {
     }
 
     private @Nullable Timed remove(long token) {
-        Timed wasOpen = open.remove(token);
+        Timed wasOpen = open.remove(key(token));
         if (wasOpen != null) {
             leases.remove(wasOpen);
         }
@@ -101,7 +109,7 @@ final class ClaimTable {
     /** The open claim with this mark, or null. */
     @Nullable
     Claim openWithMark(Mark mark) {
-        Map.Entry<Long, Timed> next = open.ceilingEntry(Integer.toUnsignedLong(mark.stored()));
+        Map.Entry<Long, Timed> next = open.ceilingEntry(key(Integer.toUnsignedLong(mark.stored())));
         return next != null && next.getValue().claim.mark().equals(mark) ? next.getValue().claim : null;
     }
 

@@ -315,7 +315,7 @@ final class JobDecisions {
     }
 
     private void skip(List<Job> jobs) {
-        ends.end(OffsetRanges.of(jobs.stream()), JobEnds.Cause.SKIPPED);
+        ends.end(OffsetRanges.of(jobs), JobEnds.Cause.SKIPPED);
     }
 
     private void retry(List<Job> jobs, boolean alone) {

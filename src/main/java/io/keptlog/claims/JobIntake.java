@@ -382,14 +382,11 @@ final class JobIntake {
     /** Returns an estimate of the number of jobs that were never delivered, and so could be evicted and read again. */
     int rereadable() {
         return readJobs()
-                - Stream.of(
-                                JobCategory.RUNNING,
-                                JobCategory.RETRYING,
-                                JobCategory.BLOCKED,
-                                JobCategory.MOVED,
-                                JobCategory.REDRIVEN)
-                        .mapToInt(window::count)
-                        .sum();
+                - window.count(JobCategory.RUNNING)
+                - window.count(JobCategory.RETRYING)
+                - window.count(JobCategory.BLOCKED)
+                - window.count(JobCategory.MOVED)
+                - window.count(JobCategory.REDRIVEN);
     }
 
     /**
@@ -429,7 +426,7 @@ final class JobIntake {
         List<Job> oldest = window.all(JobCategory.MOVED, 0)
                 .limit(Math.clamp(window.count(JobCategory.MOVED) / 4, 1, 10 * AT_ONCE_MAX))
                 .toList();
-        OffsetRanges all = OffsetRanges.of(oldest.stream());
+        OffsetRanges all = OffsetRanges.of(oldest);
         ends.end(OffsetRanges.of(oldest.stream().filter(job -> job.isQueued(options))), JobEnds.Cause.HANDED_OVER);
         ends.end(all, JobEnds.Cause.LOST);
         return oldest.size();

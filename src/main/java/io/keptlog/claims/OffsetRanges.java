@@ -5,6 +5,7 @@ import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
 import com.google.common.collect.TreeRangeSet;
 import java.util.Arrays;
+import java.util.List;
 import java.util.function.LongPredicate;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -38,6 +39,14 @@ final class OffsetRanges {
             bounds[used - 1] = offset + 1;
         }
         return new OffsetRanges(Arrays.copyOf(bounds, used));
+    }
+
+    static OffsetRanges of(List<Job> jobs) {
+        var offsets = new long[jobs.size()];
+        for (int i = 0; i < offsets.length; i++) {
+            offsets[i] = jobs.get(i).offset;
+        }
+        return of(offsets);
     }
 
     static OffsetRanges of(Stream<Job> jobs) {

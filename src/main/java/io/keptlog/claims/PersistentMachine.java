@@ -196,9 +196,11 @@ final class PersistentMachine {
     }
 
     private static long bytes(List<ClaimRecord> some) {
-        return some.stream()
-                .mapToLong(record -> RECORD_OBJECT_BYTES + record.size())
-                .sum();
+        long bytes = 0;
+        for (ClaimRecord record : some) {
+            bytes += RECORD_OBJECT_BYTES + record.size();
+        }
+        return bytes;
     }
 
     /**
@@ -235,8 +237,10 @@ final class PersistentMachine {
             return false;
         }
         bytesSinceSnapshot += bytes(batch);
-        if (changes.stream().anyMatch(Change.Guard.class::isInstance)) {
-            guardEnd = writtenEnd;
+        for (Change change : changes) {
+            if (change instanceof Change.Guard) {
+                guardEnd = writtenEnd;
+            }
         }
         return true;
     }

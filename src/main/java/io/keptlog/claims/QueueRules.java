@@ -121,7 +121,7 @@ final class QueueRules {
         jobs.stream()
                 .collect(Collectors.groupingBy(job -> job.deliveries + 1))
                 .forEach((deliveries, alike) -> changes.make(new Change.Leased(
-                        OffsetRanges.of(alike.stream()), deliveries, mark, call.userId(), call.leaseMillis())));
+                        OffsetRanges.of(alike), deliveries, mark, call.userId(), call.leaseMillis())));
         return grant;
     }
 

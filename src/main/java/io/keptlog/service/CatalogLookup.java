@@ -97,11 +97,14 @@ public final class CatalogLookup {
         return switch (group) {
             case Identifier.Numeric n ->
                 n.value() > Integer.MAX_VALUE ? null : topic.groups().get((int) n.value());
-            case Identifier.Name name ->
-                topic.groups().values().stream()
-                        .filter(g -> g.name().equals(name.value()))
-                        .findFirst()
-                        .orElse(null);
+            case Identifier.Name name -> {
+                for (GroupEntry entry : topic.groups().values()) {
+                    if (entry.name().equals(name.value())) {
+                        yield entry;
+                    }
+                }
+                yield null;
+            }
         };
     }
 

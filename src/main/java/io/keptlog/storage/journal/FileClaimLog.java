@@ -9,6 +9,7 @@ import io.keptlog.storage.ClaimRecords;
 import io.keptlog.storage.OffsetStore.ConsumerOffset;
 import io.keptlog.storage.SyncTarget;
 import io.keptlog.storage.journal.OffsetRecord.Incarnation;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 
@@ -36,13 +37,15 @@ record FileClaimLog(Journal journal, OffsetTable table, Incarnation partition, C
 
     @Override
     public OptionalLong append(Position after, List<ClaimRecord> records, Deadline deadline) {
-        List<OffsetRecord> changes = records.stream()
-                .map(one -> OffsetRecord.claims(partition, group, one))
-                .toList();
-        List<byte[]> encoded = changes.stream()
-                .map(change -> OffsetRecord.encode(List.of(change)))
-                .toList();
-        journal.lockToAppend(encoded.stream().mapToLong(record -> record.length).sum(), deadline);
+        var changes = new ArrayList<OffsetRecord>(records.size());
+        var encoded = new ArrayList<byte[]>(records.size());
+        long bytes = 0;
+        for (ClaimRecord record : records) {
+            changes.add(OffsetRecord.claims(partition, group, record));
+            encoded.add(OffsetRecord.encode(List.of(changes.getLast())));
+            bytes += encoded.getLast().length;
+        }
+        journal.lockToAppend(bytes, deadline);
         try {
             if (!position().equals(after)) {
                 return OptionalLong.empty();

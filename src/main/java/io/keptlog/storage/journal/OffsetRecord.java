@@ -76,9 +76,10 @@ public record OffsetRecord(
     }
 
     public static byte[] encode(List<OffsetRecord> records) {
-        int length = records.stream()
-                .mapToInt(r -> (1 + r.nameWords().length) * BYTES + (r.claims == null ? 0 : r.claims.size()))
-                .sum();
+        int length = 0;
+        for (OffsetRecord r : records) {
+            length += (1 + r.nameWords().length) * BYTES + (r.claims == null ? 0 : r.claims.size());
+        }
         ByteBuffer bytes = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
         for (OffsetRecord r : records) {
             for (long word : r.nameWords()) {
