@@ -97,7 +97,22 @@ def field_hints(hint: Any) -> dict[str, Any]:
         declaring = next(base for base in kind.__mro__ if "_fields" in vars(base))
         annotations = annotationlib.get_annotations(declaring, format=annotationlib.Format.FORWARDREF)
         declared = {name: annotations.get(name, Any) for name in kind._fields}
-    return {name: _substitute(resolve(one, namespace), _field_arguments(hint, name)) for name, one in declared.items()}
+    return {
+        name: _substitute(resolve(one, namespace | _class_names(kind, name)), _field_arguments(hint, name))
+        for name, one in declared.items()
+    }
+
+
+def type_parameters(owner: Any) -> dict[str, Any]:
+    return {one.__name__: one for one in getattr(owner, "__type_params__", ())}
+
+
+def _class_names(kind: type, field: str) -> dict[str, Any]:
+    """Returns the type parameters and the nested classes of the class that declares a field."""
+    format = annotationlib.Format.FORWARDREF
+    owner = next((one for one in kind.__mro__ if field in annotationlib.get_annotations(one, format=format)), kind)
+    nested = {name: one for name, one in vars(owner).items() if isinstance(one, type | typing.TypeAliasType)}
+    return type_parameters(owner) | nested
 
 
 def origin(hint: Any) -> Any:
@@ -132,8 +147,10 @@ def alternatives(hint: Any) -> list[Any]:
 
 
 def meaning(hint: Any) -> Any:
-    """Returns what an alias, a NewType or a type parameter stands for. Any other annotation stands for itself."""
+    """Returns what an alias, a NewType, a Final or a type parameter stands for, and otherwise the annotation."""
     named = origin(hint)
+    if named is typing.Final and typing.get_args(hint):
+        return typing.get_args(hint)[0]
     if isinstance(named, typing.NewType):
         return named.__supertype__
     if not isinstance(named, typing.TypeAliasType | typing.TypeVar):

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 
 from ._codec import PLAIN, Codec, Converter, convert_members, unexpected, written_to_json
-from ._hints import resolve
+from ._hints import resolve, type_parameters
 from ._transport import log
 
 ARGUMENTS_MAX_BYTES = 1 << 20
@@ -20,7 +20,8 @@ class Signature:
         check_parameters(name, function)
         # By default, this would fail for a name that only a type checker knows.
         signature = inspect.signature(function, annotation_format=annotationlib.Format.FORWARDREF)
-        namespace = getattr(inspect.unwrap(function), "__globals__", {})
+        declared = inspect.unwrap(function)
+        namespace = getattr(declared, "__globals__", {}) | type_parameters(declared)
         self._name = name
         self._positional: list[str] = []
         self._required: set[str] = set()
