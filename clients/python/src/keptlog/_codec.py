@@ -116,6 +116,13 @@ class Codec:
         except pydantic.ValidationError as error:
             raise TypeError(_problem(error)) from None
 
+    def load_whole(self, value: Any) -> Any:
+        """Works like `load`, but also refuses a member that a model would ignore."""
+        loaded = self.load(value)
+        if loaded is not value and not self._names_only_json:
+            _models.refuse_unknown(loaded, value)
+        return loaded
+
     def _worst_change(self, value: Any, written: Any) -> Change | None:
         try:
             changes = list(_changes(value, self.load(written), self.hints))

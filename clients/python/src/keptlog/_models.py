@@ -6,7 +6,9 @@ So `mark` adds both to that JSON. `read` hides them from the model's validators,
 
 import collections
 import datetime
+import functools
 import json
+import operator
 import typing
 from collections.abc import Iterator, Mapping
 from typing import Any
@@ -93,6 +95,63 @@ def read(kind: type[pydantic.BaseModel], written: Any) -> Any:
     if UNSET not in text and not (']"' in text and _times.ZONED.search(text)):
         return kind.model_validate_json(text)
     return _restore(kind.model_validate_json(json.dumps(_unmarked(written))), written)
+
+
+def refuse_unknown(value: Any, written: Any) -> None:
+    """Raises TypeError for a member that a model has ignored, so that an older worker leaves a newer job alone."""
+    if not isinstance(written, dict | list):
+        return
+    if isinstance(value, pydantic.BaseModel):
+        paths = list(_unread_members(value, written, allows_unknown=False))
+        # What the model writes itself is not unknown. Only the second form runs its computed fields.
+        for round_trip in (True, False):
+            if paths:
+                own = value.model_dump(mode="json", by_alias=True, round_trip=round_trip, warnings=False)
+                paths = [path for path in paths if not _has_member(own, path)]
+        if paths:
+            raise TypeError(f"{'.'.join(map(str, paths[0]))}: this name is not expected")
+    elif has_fields(type(value)) and isinstance(written, dict):
+        for name, member in written.items():
+            refuse_unknown(getattr(value, name, None), member)
+    else:
+        for _, member, key in _members(value, written):
+            refuse_unknown(member, written[key])
+
+
+def _unread_members(value: Any, written: Any, allows_unknown: bool) -> Iterator[tuple[Any, ...]]:
+    """Yields the path of each member that no field has taken. A dataclass follows the model that contains it."""
+    if isinstance(value, pydantic.RootModel):
+        yield from _unread_members(value.root, written, allows_unknown)
+        return
+    if isinstance(value, pydantic.BaseModel):
+        allows_unknown = _allows_unknown(type(value))
+    members = _members(value, written)
+    if not allows_unknown and isinstance(written, dict) and has_fields(type(value)):
+        read = {UNSET, *(key for _, _, key in members)}
+        yield from ((key,) for key in written if key not in read)
+    for _, member, key in members:
+        if isinstance(written[key], dict | list):
+            yield from ((key, *path) for path in _unread_members(member, written[key], allows_unknown))
+
+
+@functools.lru_cache(1_024)
+def _allows_unknown(kind: type[pydantic.BaseModel]) -> bool:
+    """Says whether a model has chosen what becomes of unknown members, or may read members that are not its fields."""
+    aliases = (field.validation_alias for field in kind.model_fields.values())
+    return (
+        "extra" in kind.model_config
+        or kind.__pydantic_custom_init__
+        or any(one.info.mode != "after" for one in kind.__pydantic_decorators__.model_validators.values())
+        or any(isinstance(one, pydantic.AliasPath) for alias in aliases for one in getattr(alias, "choices", [alias]))
+    )
+
+
+def _has_member(written: Any, path: tuple[Any, ...]) -> bool:
+    try:
+        functools.reduce(operator.getitem, path, written)
+    except LookupError, TypeError:
+        return False
+    return True
 
 
 def dropped_fields(value: Any, written: Any) -> Iterator[str]:

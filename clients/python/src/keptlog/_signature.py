@@ -32,7 +32,7 @@ class Signature:
             hint = resolve(parameter.annotation, namespace)
             if parameter.kind is parameter.VAR_KEYWORD:
                 rest = Codec(hint)
-                self._dump_rest, self._load_rest = rest.dump, rest.load
+                self._dump_rest, self._load_rest = rest.dump, rest.load_whole
                 continue
             hints[parameter.name] = Optional[hint] if parameter.default is None else hint  # noqa: UP045
             if parameter.kind is parameter.POSITIONAL_OR_KEYWORD:
@@ -41,7 +41,7 @@ class Signature:
                 self._required.add(parameter.name)
         codecs = {name: Codec(hint) for name, hint in hints.items()}
         self._dump = {name: codec.dump for name, codec in codecs.items()}
-        self._load = {name: codec.load for name, codec in codecs.items()}
+        self._load = {name: codec.load_whole for name, codec in codecs.items()}
         self._result = Codec(resolve(signature.return_annotation, namespace))
 
     def encode_arguments(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
