@@ -34,7 +34,12 @@ export async function droppedMembers(
     });
   }
   readAll(await runSchema(copy));
-  return [...unread].map(({ path }) => path.join("."));
+  // Report only the outermost dropped members. Parents come before their children.
+  const paths: string[][] = [];
+  for (const { path } of unread) {
+    if (!paths.at(-1)?.every((key, index) => key === path[index])) paths.push(path);
+  }
+  return paths.map((path) => path.join("."));
 }
 
 function missingMembers(input: unknown, output: unknown, path: string[] = [], found: Member[] = []): Member[] {
@@ -42,11 +47,10 @@ function missingMembers(input: unknown, output: unknown, path: string[] = [], fo
   const kept = (typeof output === "object" && output !== null ? output : {}) as Record<string, unknown>;
   for (const key of Object.keys(input)) {
     const value = (input as Record<string, unknown>)[key];
-    if (typeof value === "object" && value !== null && key in kept) {
-      missingMembers(value, kept[key], [...path, key], found);
-    } else if (!(key in kept) && isObject(input)) {
-      found.push({ holder: input, key, path: [...path, key] });
-    }
+    const isKept = key in Object.prototype ? Object.hasOwn(kept, key) : key in kept;
+    if (!isKept && isObject(input)) found.push({ holder: input, key, path: [...path, key] });
+    // A member that a transform has moved can still lose members of its own.
+    if (typeof value === "object") missingMembers(value, isKept ? kept[key] : undefined, [...path, key], found);
   }
   return found;
 }

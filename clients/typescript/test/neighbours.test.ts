@@ -85,10 +85,18 @@ test("a member that the schema would drop does not fit, but one that it keeps or
     [z.object({ lines: z.array(line) }), { lines: [{ sku: "a" }, { sku: "b", gift: null }] }, "lines.1.gift"],
     [line.transform(({ sku }) => sku), { sku: "a", count: 2 }, "count"],
     [z.union([line, line.extend({ count: z.int() })]), { sku: "a", count: 2 }, "count"],
+    [line, { sku: "a", constructor: "b" }, "constructor"],
+    [line, { sku: "a", gift: { text: "b" } }, "gift"],
+    [z.object({ line }).transform((all) => ({ item: all.line })), { line: { sku: "a", gift: 1 } }, "line.gift"],
+    [z.record(z.string(), line).transform((all) => new Map(Object.entries(all))), { a: { sku: "a", n: 1 } }, "a.n"],
   ] as const) {
     await assert.rejects(fits(schema, input), { name: "InvalidInput", message: new RegExp(`drop ${member}\\.`) });
   }
   await fits(z.looseObject({}), { force: true });
+  await fits(
+    z.object({ line, any: z.unknown() }).transform((all) => ({ item: all.line, rest: all.any })),
+    { line: { sku: "a" }, any: { deep: [{ er: 1 }] } },
+  );
   await fits(z.object({ any: z.unknown() }), { any: { deep: [{ er: 1 }] }, absent: undefined });
   await fits(
     line.transform(({ sku }) => ({ article: sku })),
