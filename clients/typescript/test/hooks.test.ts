@@ -48,7 +48,8 @@ test("a hook can skip or mend a try, and one that forgets to await it loses neit
     if (key === "skips") return "skipped";
     if (key === "mends") return run().catch(() => "mended");
     if (key === "throws") throw new Error("in the hook");
-    void run();
+    if (key === "detaches") run().catch(() => undefined);
+    else void run();
     return key === "outlasts" ? sleep(50) : undefined;
   });
   const atOnce = queue.task("at once", () => assert.fail("at once"));
@@ -62,6 +63,7 @@ test("a hook can skip or mend a try, and one that forgets to await it loses neit
     task.send({ fails: false }, { key: "forgets" }),
     task.send({ fails: true }, { key: "outlasts" }),
     atOnce.send({}, { key: "forgets" }),
+    atOnce.send({}, { key: "detaches" }),
   ]);
   await drain(queue);
   const statuses = await Promise.all(jobs.map((job) => job.status()));
@@ -74,6 +76,7 @@ test("a hook can skip or mend a try, and one that forgets to await it loses neit
       "Error: in the handler",
       "finished",
       "Error: in the handler",
+      "AssertionError: at once",
       "AssertionError: at once",
     ],
   );

@@ -24,18 +24,14 @@ async function around(hook: AroundHook, job: RunningJob, inner: () => unknown): 
   let running = undefined as Watched | undefined;
   let hasSettled = false as boolean;
   let result: unknown;
-  const call = async (): Promise<unknown> => {
-    try {
-      return (result = await inner());
-    } finally {
-      hasSettled = true;
-    }
-  };
+  const call = async (): Promise<unknown> => (result = await inner());
   const run = (): Promise<unknown> => {
     hasSettled = false;
     running = new Watched((resolve) => resolve(call()));
-    // The error goes to the hook, or else out of this function. It must not also end the process as unhandled.
-    running.catch(() => undefined);
+    // This runs just before the hook's own callbacks. If it has not run when the hook returns, the hook has not seen
+    // the error. It also keeps the error from ending the process as unhandled.
+    const settle = (): boolean => (hasSettled = true);
+    running.then(settle, settle);
     running.isWatched = false;
     return running;
   };
