@@ -153,6 +153,21 @@ class ClientWorkerTest extends ClientFixture {
     }
 
     @Test
+    void aWorkerGivesBackTheJobsOfACallThatALaterPartitionHasRefused() {
+        direct.admin().createGroup(stream, TOPIC, GROUP, Map.of("max_deliveries", "1", "lease", "1h"));
+        store("a");
+        proxy.next("slots=", (exchange, body) -> {
+            var unused = proxy.forward(exchange, body);
+            FaultyProxy.refuse(503, "not_primary", 1).apply(exchange, body);
+        });
+
+        worker().start(this::see);
+
+        awaitFinished();
+        assertThat(seen).containsExactly("a/1");
+    }
+
+    @Test
     void aBatchWorkerClaimsNothingWhileItCouldNotExtendOrReport() {
         store("a");
         proxy.next("/work", FaultyProxy.refuse(503, "upgrade_in_progress", 0), FaultyProxy.refuse(404, "not_found", 0));

@@ -211,7 +211,8 @@ final class WorkCalls {
             boolean isIdle = claims.isEmpty() && kind == Part.Kind.CLAIM && !sent.wasShared();
             return new Verdict(sent.answer(), reply.json(), claims, isIdle ? Claim.empty(this) : null);
         } catch (IOException e) {
-            if (!(e instanceof ServerRefused refused && !refused.code().isEmpty() && refused.changedNothing())) {
+            // A 5xx tells only of the last partition that the server has tried. An earlier one may have granted jobs.
+            if (!(e instanceof ServerRefused refused && !refused.code().isEmpty() && refused.status() < 500)) {
                 noteUnanswered(callId);
             }
             throw e;
