@@ -51,9 +51,10 @@ export const forLetters = (verb) =>
 /**
  * Calls until the server has no more, and says how many jobs were changed.
  *
+ * @param {number} announced how many jobs the user has selected, or the dialog has counted
  * @param goOn gets the count so far after each call that was not the last
  */
-async function decide(at, verb, choice, goOn) {
+async function decide(at, verb, choice, announced, goOn) {
   let count = 0;
   let paused = false;
   let {bound} = choice;
@@ -64,11 +65,14 @@ async function decide(at, verb, choice, goOn) {
     paused ||= /group_paused/.test(headers.get('Keptlog-Warning'));
     more = data.more && goOn(count);
   }
-  const missed = (choice.jobs?.length ?? count) - count;
+  const missed = announced - count;
   notice(
     [
       `${format.plural(count, 'job')} ${verb.done}.`,
-      missed > 0 && `${format.count(missed)} had moved on meanwhile.`,
+      missed > 0 &&
+        (choice.jobs
+          ? `${format.count(missed)} had moved on meanwhile.`
+          : `That leaves ${format.count(missed)} of the counted jobs unchanged. Repeat this step if any still wait.`),
       paused && 'The group is paused, so they wait until it is resumed.',
     ]
       .filter(Boolean)
@@ -90,7 +94,7 @@ export async function decideSelected(at, verb, jobs, after) {
   }
   const act = async () => {
     try {
-      await decide(at, verb, {jobs: jobs.map(named)}, (sum) => sum < jobs.length);
+      await decide(at, verb, {jobs: jobs.map(named)}, jobs.length, (sum) => sum < jobs.length);
     } finally {
       after();
     }
@@ -153,7 +157,7 @@ export async function decideAll(at, group, verb, choice, after) {
         requireTypedName(typed.value, group.name);
       }
       try {
-        await decide(at, verb, {...choice, before: counted.before, bound}, (sum) => {
+        await decide(at, verb, {...choice, before: counted.before, bound}, counted.count, (sum) => {
           progress.textContent = `${format.plural(sum, 'job')} so far. Cancel stops here.`;
           // Jobs that fail again as fast as they are retried must not keep this going.
           return progress.isConnected && (isOpenEnded || sum < counted.count);

@@ -88,6 +88,20 @@ class ConsoleBoardIT extends ConsoleFixture {
     }
 
     @Test
+    void aStepThatChangesFewerJobsThanItHasCountedSaysSo() {
+        WorkGroup group = newGroup(UNORDERED).fill("taken", "skipped");
+        logIn();
+        browser.page(boardOf(group));
+        browser.button("Skip all");
+        browser.type("confirm", group.name());
+        group.claim("").expect(200);
+        browser.button("dialog", "Skip");
+
+        browser.awaitText(".notice", "1 job will not run. That leaves 1 of the counted jobs unchanged.");
+        group.get().has("/ready", 0);
+    }
+
+    @Test
     void aReaderIsToldThatTheCountOfATaskIsALowerBound() {
         WorkGroup group = newGroup(UNORDERED);
         addDeadLetters(group, EMAIL, 26);
