@@ -55,7 +55,8 @@ class NewGroupsTest {
     @CsvSource({"command, 0", "java, 0", "iggy, 2"})
     void retentionKeepsTheJobsOfANewGroupUnlessAClientOfIggyHasCreatedIt(String creator, int firstKept) {
         String topic = Client.topic(stream, "small");
-        root.createTopic(stream, "small", 1, "replicated", "max_topic_size", "1MiB", "segment_size", "1MiB");
+        // Retention deletes only segments that are on stable storage.
+        root.createTopic(stream, "small", 1, "persisted", "max_topic_size", "1MiB", "segment_size", "1MiB");
         switch (creator) {
             case "command" -> user.run("group create " + stream + " small billing");
             case "java" -> library.admin().createGroup(stream, "small", "billing", Map.of());

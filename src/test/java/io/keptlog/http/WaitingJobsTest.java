@@ -23,7 +23,9 @@ class WaitingJobsTest {
     RetentionService retention;
 
     private WorkGroup groupOfASmallTopic() {
-        return WorkGroup.create(root, root.newTopic(1, "max_topic_size", "1MiB", "segment_size", "1MiB"), "");
+        // Retention deletes only segments that are on stable storage.
+        String topic = root.newTopic(1, "durability", "persisted", "max_topic_size", "1MiB", "segment_size", "1MiB");
+        return WorkGroup.create(root, topic, "");
     }
 
     private void sendThreeSegments(WorkGroup group) {
