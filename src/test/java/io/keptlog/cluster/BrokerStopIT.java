@@ -3,6 +3,7 @@ package io.keptlog.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.cluster.ownership.LossyLink;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.TimeLimit;
@@ -19,9 +20,12 @@ class BrokerStopIT {
     @Test
     void aBrokerThatLosesZooKeeperWithItsSigtermExitsInTime(@TempDir Path directory) throws Exception {
         try (var cluster = new LocalCluster(directory, 2);
+                // The bookies keep ZooKeeper, because BookKeeper's client tries for ever if it is closed while it
+                // reconnects.
+                var link = new LossyLink(cluster.zooKeeperPort());
                 var broker = ServerProcess.start(
                         directory.resolve("broker"),
-                        "--keptlog.cluster.metadata-uri=" + cluster.metadataUri(),
+                        "--keptlog.cluster.metadata-uri=" + link.uri(),
                         "--keptlog.cluster.session-timeout=20s",
                         "--keptlog.write-timeout=" + LocalCluster.WRITE_TIMEOUT_SECONDS + "s")) {
             Client client = broker.client();
@@ -29,14 +33,8 @@ class BrokerStopIT {
             for (int partition = 0; partition < PARTITIONS; partition++) {
                 client.produce(topic, partition, "kept");
             }
-            cluster.stopZooKeeper();
-            try {
-                assertThat(broker.terminate(TimeLimit.of(Duration.ofSeconds(15))))
-                        .isEqualTo(143);
-            } finally {
-                // The bookies would wait for it when they stop.
-                cluster.restartZooKeeper();
-            }
+            link.cut();
+            assertThat(broker.terminate(TimeLimit.of(Duration.ofSeconds(15)))).isEqualTo(143);
         }
     }
 }

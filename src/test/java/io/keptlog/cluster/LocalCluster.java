@@ -55,15 +55,13 @@ public final class LocalCluster implements AutoCloseable {
     private static final String HOST = "127.0.0.1";
 
     private final Path directory;
-    private LocalZooKeeper zooKeeper;
-    private final int zooKeeperPort;
+    private final LocalZooKeeper zooKeeper;
     private final List<LocalBookie> bookies = new ArrayList<>();
     private String peerHost = HOST;
 
     public LocalCluster(Path directory, int bookieCount) throws Exception {
         this.directory = directory;
         zooKeeper = new LocalZooKeeper(directory.resolve("zookeeper"), HOST, 0);
-        zooKeeperPort = zooKeeper.port();
         LocalBookie.format(bookKeeperUri());
         for (int i = 0; i < bookieCount; i++) {
             addBookie(true);
@@ -148,16 +146,8 @@ public final class LocalCluster implements AutoCloseable {
         return bookies;
     }
 
-    public void stopZooKeeper() {
-        zooKeeper.close();
-    }
-
-    public void restartZooKeeper() throws Exception {
-        zooKeeper = new LocalZooKeeper(directory.resolve("zookeeper"), HOST, zooKeeperPort);
-    }
-
     public int zooKeeperPort() {
-        return zooKeeperPort;
+        return zooKeeper.port();
     }
 
     public long metadataRequests() {
