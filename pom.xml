@@ -11,7 +11,7 @@
 
   <groupId>io.keptlog</groupId>
   <artifactId>keptlog</artifactId>
-  <version>0.9.0</version>
+  <version>0.10.0</version>
   <name>Keptlog</name>
   <description>A message log over HTTP whose every acknowledgement says what it has survived.</description>
   <licenses>

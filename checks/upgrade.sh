@@ -2,12 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # Upgrades three nodes in turn under load, and compares every acknowledged write afterwards.
 #
-#   checks/upgrade.sh [JAR]      begins with this jar, or with 0.8.0, which it builds from the repository's history and keeps in target/older
+#   checks/upgrade.sh [JAR]      begins with this jar, or with 0.9.0, which it builds from the repository's history and keeps in target/older
 #   checks/upgrade.sh build      only builds that release
 #
 # Build the jar and the tests before: mvn package -DskipTests -Dmaven.test.skip=false.
 set -euo pipefail
-release=e79b8287
+release=143b8f37
 older=
 [ "${1:-build}" = build ] || older=$(readlink -f "$1")
 cd "$(dirname "$0")/.."

@@ -6,7 +6,7 @@
 
   <groupId>io.keptlog</groupId>
   <artifactId>keptlog-clients</artifactId>
-  <version>0.9.0</version>
+  <version>0.10.0</version>
   <packaging>pom</packaging>
   <name>Keptlog clients</name>
   <description>The libraries with which Java applications use Keptlog.</description>

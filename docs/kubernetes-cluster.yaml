@@ -10,7 +10,7 @@
 # A change replaces no ZooKeeper server or bookie by itself. Delete their pods one at a time, and run 'keptlog cluster status --wait' before
 # each. A drain evicts a bookie only while that command would succeed. If it has already evicted a ZooKeeper server or a broker that
 # cannot start elsewhere, it waits until you uncordon the machine.
-# Brokers older than 0.8.0 must all stop before you apply this file (docs/upgrading.md).
+# Brokers older than 0.9.0 must all stop before you apply this file (docs/upgrading.md).
 # Metrics need a login: docs/kubernetes-monitoring.yaml has the scrape.
 apiVersion: v1
 kind: Service
@@ -199,7 +199,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: guard
-          image: keptlog:0.9.0
+          image: keptlog:0.10.0
           command: [sleep, infinity]
           env:
             - {name: NODES, value: broker}
@@ -436,7 +436,7 @@ spec:
                   matchLabels: {app: keptlog}
       containers:
         - name: keptlog
-          image: keptlog:0.9.0
+          image: keptlog:0.10.0
           ports:
             - {name: http, containerPort: 3000}
             - {name: peer, containerPort: 3100}

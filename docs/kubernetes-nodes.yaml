@@ -7,7 +7,7 @@
 #   kubectl exec node-0 -- keptlog cluster status --wait
 #
 # Pods are never replaced by themselves, not even by 'kubectl rollout restart'. After a change, such as a new image, run this loop. Like a
-# drain, it takes the next node only when the cluster could lose one. A cluster older than 0.8.0 needs a full stop instead (docs/upgrading.md).
+# drain, it takes the next node only when the cluster could lose one. A cluster older than 0.9.0 needs a full stop instead (docs/upgrading.md).
 #
 #   namespace=$(kubectl get statefulset node -o jsonpath='{.metadata.namespace}')
 #   for pod in $(kubectl get pods -l app=keptlog -o jsonpath='{.items[*].metadata.name}'); do
@@ -96,7 +96,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: guard
-          image: keptlog:0.9.0
+          image: keptlog:0.10.0
           command: [sleep, infinity]
           env:
             - {name: NODES, value: nodes}
@@ -162,7 +162,7 @@ spec:
                 matchLabels: {app: keptlog}
       containers:
         - name: keptlog
-          image: keptlog:0.9.0
+          image: keptlog:0.10.0
           ports:
             - {name: http, containerPort: 3000}
           env:

@@ -50,7 +50,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: keptlog
-          image: keptlog:0.9.0
+          image: keptlog:0.10.0
           ports:
             - {name: http, containerPort: 3000}
           env:

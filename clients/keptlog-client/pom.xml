@@ -5,7 +5,7 @@
   <parent>
     <groupId>io.keptlog</groupId>
     <artifactId>keptlog-clients</artifactId>
-    <version>0.9.0</version>
+    <version>0.10.0</version>
   </parent>
 
   <!-- Its tests need a server, so they are with the server's: src/test/java/io/keptlog/client. -->

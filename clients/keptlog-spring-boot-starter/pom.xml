@@ -5,7 +5,7 @@
   <parent>
     <groupId>io.keptlog</groupId>
     <artifactId>keptlog-clients</artifactId>
-    <version>0.9.0</version>
+    <version>0.10.0</version>
   </parent>
 
   <artifactId>keptlog-spring-boot-starter</artifactId>

@@ -72,22 +72,22 @@ class ArchiveFixtureTest {
                     throw new IOException("403 AccessDenied");
                 }
             };
-            assertThatThrownBy(machine::commit).hasMessageContainingAll("format 9", "AccessDenied");
+            assertThatThrownBy(machine::commit).hasMessageContainingAll("format 10", "AccessDenied");
             assertThat(store.objects).containsOnlyKeys(ArchiveMarker.KEY);
 
             store.heal();
             Machine.Contents committed = machine.commit();
-            assertThat(store.objects.get(ArchiveMarker.KEY)).asString(UTF_8).isEqualTo("9\n" + id + "\n");
+            assertThat(store.objects.get(ArchiveMarker.KEY)).asString(UTF_8).isEqualTo("10\n" + id + "\n");
 
             store.objects.put(ArchiveMarker.KEY, ("1\n" + id + "\n").getBytes(UTF_8));
             assertThat(Machine.restored(store)).isEqualTo(committed);
             assertThat(store.objects.get(ArchiveMarker.KEY)).asString(UTF_8).startsWith("1\n");
 
             Machine.restored(store, new RestoreRequest(Machine.DATA, null, null, false, true));
-            assertThat(store.objects.get(ArchiveMarker.KEY)).asString(UTF_8).startsWith("9\n");
+            assertThat(store.objects.get(ArchiveMarker.KEY)).asString(UTF_8).startsWith("10\n");
         }
-        store.objects.put(ArchiveMarker.KEY, ("10\n" + id + "\n").getBytes(UTF_8));
-        assertThatThrownBy(() -> Machine.restored(store)).hasMessageContaining("format 10");
+        store.objects.put(ArchiveMarker.KEY, ("11\n" + id + "\n").getBytes(UTF_8));
+        assertThatThrownBy(() -> Machine.restored(store)).hasMessageContaining("format 11");
     }
 
     private static String describe(StoreNode node) {

@@ -491,7 +491,7 @@ class ClusterRestoreTest {
             if (writer.isReserved()) {
                 assertThatThrownBy(() -> new ClusterCatalog(metadata, InstantSource.system(), QuorumPolicy.DEFAULT, 4))
                         .as("the catalog of the last release")
-                        .hasMessageContaining("has format 11");
+                        .hasMessageContaining("has format 12");
                 assertThatThrownBy(() -> cluster.startBroker("early", null)).hasMessageContaining("unfinished restore");
             }
         }

@@ -50,7 +50,7 @@ class ClusterCompatibilityIT {
                     CompatibilityTest.ANOTHER_BOOT,
                     client -> LocalCluster.awaitSyncedBookies(client, 2),
                     difference -> difference.endsWith("/replication_factor is 2 instead of 1"));
-            assertThat(stored.catalogFormat()).isEqualTo(Format.MANAGE_JOBS.catalogVersion());
+            assertThat(stored.catalogFormat()).isEqualTo(Format.BEGUN_JOBS.catalogVersion());
         }
     }
 }

@@ -26,7 +26,7 @@ public record ArchiveMarker(String id) {
      * The newest version of the archive's format. An archive of version N may have the frames and journal records of a
      * data directory of version N + 1.
      */
-    static final int VERSION = 9;
+    static final int VERSION = 10;
     /**
      * The oldest version that this build reads. Its content is also valid in the newest version, so an upgrade only
      * changes the number.

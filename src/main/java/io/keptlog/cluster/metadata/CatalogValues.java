@@ -21,9 +21,9 @@ import java.util.zip.GZIPOutputStream;
  */
 public final class CatalogValues {
     /** The newest format that this build can read and write, and that of a new cluster. docs/formats.md lists the formats. */
-    public static final int FORMAT = 11;
+    public static final int FORMAT = 12;
     /** The format of the previous release, which is the oldest one that a running broker works with. */
-    public static final int PREVIOUS_FORMAT = 10;
+    public static final int PREVIOUS_FORMAT = 11;
     /** The format that the list of revoked sessions names. Its layout has not changed since, so every broker can read it. */
     static final int FORMAT_OF_SESSIONS = 2;
     /** The first format, which stored the whole catalog in one value. */

@@ -40,7 +40,7 @@ public final class FormatUpgrade implements AutoCloseable {
     public static final Duration OLD_SESSIONS_MAX = Duration.ofSeconds(90);
 
     private static final Logger LOG = LoggerFactory.getLogger(FormatUpgrade.class);
-    private static final String PREVIOUS_RELEASE = "0.8.0";
+    private static final String PREVIOUS_RELEASE = "0.9.0";
     private static final int SESSIONS_POLL_MILLIS = 250;
     private static final int LIST_BOOKIES_MILLIS = 5_000;
 

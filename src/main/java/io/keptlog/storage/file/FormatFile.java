@@ -20,7 +20,7 @@ import java.util.regex.Pattern;
  */
 final class FormatFile {
     /** {@code storage.Format} says what each version adds. */
-    static final int VERSION = 10;
+    static final int VERSION = 11;
     /** Everything in this version and the later ones is valid in the newest one, so only the number has to change. */
     private static final int OLDEST_VERSION = 1;
 

@@ -460,7 +460,7 @@ class ClusterCatalogTest {
         new Brokers(metadata, new Broker("1", "new", "a:1", "a:2", CatalogValues.FORMAT), 10_000, address -> {})
                 .keepAlive();
 
-        assertThat(Format.values()).noneMatch(upgraded::uses);
+        assertThat(upgraded.uses(Format.BEGUN_JOBS)).isFalse();
         assertThat(previous.refresh().revokedSessions()).containsOnlyKeys("0.ended");
         assertThat(metadata.get("/keptlog/brokers/1").text()).contains("\"awaitsBrokers\":true");
 

@@ -125,7 +125,7 @@ class FormatUpgradeTest {
 
         assertThatThrownBy(() -> upgrade.raiseAfterFullStop(Duration.ZERO))
                 .hasFieldOrPropertyWithValue("code", ErrorCode.INVALID_CONFIGURATION)
-                .hasMessageContainingAll("before 0.8.0: one:3100. ", "Stop all brokers");
+                .hasMessageContainingAll("before 0.9.0: one:3100. ", "Stop all brokers");
         assertThat(catalog(NEW).format()).isEqualTo(OLD - 1);
     }
 

@@ -58,7 +58,7 @@ class DataDirectoryTest {
             assertThat(data.damage()).isEmpty();
             assertThat(data.made("catalog")).isFalse();
         }
-        assertThat(content("format")).isEqualTo("10\n");
+        assertThat(content("format")).isEqualTo("11\n");
         files = files.powerCut(new Random(seed));
         try (DataDirectory data = open()) {
             assertThat(data.epoch()).isEqualTo(2);
@@ -135,7 +135,7 @@ class DataDirectoryTest {
                 assertThat(data.made("catalog")).isTrue();
             }
             files = files.powerCut(new Random(seed));
-            assertThat(content("format")).isEqualTo("10\ncatalog\n");
+            assertThat(content("format")).isEqualTo("11\ncatalog\n");
         }
     }
 
@@ -157,8 +157,8 @@ class DataDirectoryTest {
     @Test
     void formatsThatAreNotThisProgramsAreRefused() throws IOException {
         open().close();
-        put("format", "11\n");
-        refusedWith("format 11", "newer");
+        put("format", "12\n");
+        refusedWith("format 12", "newer");
         put("format", "0\n");
         refusedWith("older format 0", "convert");
         for (String garbage : new String[] {"", "1", "x\n", "1\n\u0000\n", "\0\0\0\0", "99999999999999\n", "1\r\n"}) {
@@ -191,7 +191,7 @@ class DataDirectoryTest {
             data.markMade("catalog");
         }
         files = files.powerCut(new Random(seed));
-        assertThat(content("format")).isEqualTo("10\ncatalog\noffsets\n");
+        assertThat(content("format")).isEqualTo("11\ncatalog\noffsets\n");
         try (DataDirectory data = open()) {
             assertThat(data.made("catalog")).isTrue();
             assertThat(data.made("reports")).isFalse();
