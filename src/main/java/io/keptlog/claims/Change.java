@@ -201,19 +201,13 @@ sealed interface Change {
     /** The results of the jobs at these offsets have moved from the group's records to its result log, which now has this index. */
     record ResultsLogged(OffsetRanges offsets, ResultIndex index) implements Change {}
 
-    /**
-     * These jobs may have been finished with results that could not be kept. Until
-     * {@link io.keptlog.storage.Format#MANAGE_JOBS} is in use, the offsets must be one range from 0 on.
-     */
+    /** These jobs may have been finished with results that could not be kept. */
     record ResultsDropped(OffsetRanges offsets) implements Change {}
 
-    /** Replaces the group's last loss of results. It exists only from {@link io.keptlog.storage.Format#MANAGE_JOBS} on. */
+    /** Replaces the group's last loss of results. */
     record ResultsLost(ResultLoss loss) implements Change {}
 
-    /**
-     * Some last jobs begin to wait for their batches, and others stop. Last jobs exist only from
-     * {@link io.keptlog.storage.Format#MANAGE_JOBS} on, and so do this change and the next one.
-     */
+    /** Some last jobs begin to wait for their batches, and others stop. */
     record Holds(OffsetRanges held, OffsetRanges freed, long wallMillis) implements Derived {}
 
     /** The last jobs note this end for these jobs of their batches, whose {@link Finished} follows. */
@@ -224,7 +218,7 @@ sealed interface Change {
 
     /**
      * These messages lie beyond the window's end, and stay skipped although a reset has moved the group back before
-     * them. The change replaces the earlier one, and exists only from {@link io.keptlog.storage.Format#MANAGE_JOBS} on.
+     * them. The change replaces the earlier one.
      *
      * @param epoch of the log at the reset. If a recovery later truncates the log, other messages get those offsets
      */
@@ -237,8 +231,7 @@ sealed interface Change {
     }
 
     /**
-     * The server has skipped these jobs. The change is in the same record as their {@link Finished}. Like the next two,
-     * it exists only from {@link io.keptlog.storage.Format#MANAGE_JOBS} on.
+     * The server has skipped these jobs. The change is in the same record as their {@link Finished}.
      *
      * @param bits one for each offset from {@code from} on, within one block of the {@link SkipHistory}
      */

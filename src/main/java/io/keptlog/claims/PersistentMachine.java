@@ -7,11 +7,9 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.StartOffset;
 import io.keptlog.domain.message.Slice.Gap;
-import io.keptlog.storage.Catalog;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.ClaimLog.Position;
 import io.keptlog.storage.ClaimRecord;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.util.ArrayList;
 import java.util.List;
@@ -60,7 +58,6 @@ final class PersistentMachine {
     final @Nullable List<StartOffset> starts;
 
     private final ClaimLog records;
-    private final Catalog catalog;
     private Position position;
     private long keepFrom = 1;
     private long snapshotBytes;
@@ -86,7 +83,6 @@ final class PersistentMachine {
             ClaimEnvironment environment,
             Now now) {
         this.records = records;
-        this.catalog = environment.catalog();
         this.readOnly = readOnly;
         this.starts = group.entry().starts();
         GroupOptions options = group.options();
@@ -285,13 +281,7 @@ final class PersistentMachine {
         ClaimState state = machine.state();
         var bodies = new ArrayList<>(state.window.packAll());
         var changes = new ArrayList<>(state.snapshotBesidesPages());
-        if (!catalog.uses(Format.MANAGE_JOBS)) {
-            // A later result leaves a hole in the dropped offsets, and the previous release knows only one range.
-            changes.replaceAll(change -> change instanceof Change.ResultsDropped dropped
-                    ? new Change.ResultsDropped(
-                            OffsetRanges.range(0, dropped.offsets().end()))
-                    : change);
-        } else if (!bodies.isEmpty()) {
+        if (!bodies.isEmpty()) {
             changes.addFirst(new Change.Chained(machine.options().order()));
         }
         bodies.addAll(ChangeCodec.encode(now.wallMillis(), changes, SNAPSHOT_PART_BYTES));

@@ -15,16 +15,9 @@ final class ResultRecorder {
     private final ResultTable table;
     private final PendingChanges changes;
 
-    /** Whether {@link io.keptlog.storage.Format#MANAGE_JOBS} is in use. */
-    private boolean manageJobsFormat;
-
     ResultRecorder(ResultTable table, PendingChanges changes) {
         this.table = table;
         this.changes = changes;
-    }
-
-    void useManageJobsFormat(boolean inUse) {
-        manageJobsFormat = inUse;
     }
 
     /**
@@ -50,7 +43,7 @@ final class ResultRecorder {
         }
         // Where the results of later jobs have expired or been dropped, the lack of a result proves nothing. If the log
         // has no room for the notes, those jobs merely show their results as gone.
-        if (manageJobsFormat && table.heapBytes() < 2L * ResultStore.PENDING_MAX_BYTES) {
+        if (table.heapBytes() < 2L * ResultStore.PENDING_MAX_BYTES) {
             for (long offset : done.toArray()) {
                 if (offset < table.index().endOffset() || table.mayBeDropped(offset)) {
                     byOffset.putIfAbsent(offset, JobResult.nothing(nowMillis));
@@ -64,19 +57,17 @@ final class ResultRecorder {
 
     private void drop(OffsetRanges offsets, ResultLoss.Cause cause) {
         if (!offsets.isEmpty()) {
-            changes.make(new Change.ResultsDropped(manageJobsFormat ? offsets : OffsetRanges.range(0, offsets.end())));
+            changes.make(new Change.ResultsDropped(offsets));
             noteLoss(cause);
         }
     }
 
     void noteLoss(ResultLoss.Cause cause) {
-        if (manageJobsFormat) {
-            changes.make(new Change.ResultsLost(new ResultLoss(changes.now().wallMillis(), cause)));
-        }
+        changes.make(new Change.ResultsLost(new ResultLoss(changes.now().wallMillis(), cause)));
     }
 
     /** Records that the result log has this index, which also finds the results of these jobs. */
     void logged(OffsetRanges offsets, ResultIndex index) {
-        changes.make(new Change.ResultsLogged(offsets, manageJobsFormat ? index : index.untrusted()));
+        changes.make(new Change.ResultsLogged(offsets, index));
     }
 }

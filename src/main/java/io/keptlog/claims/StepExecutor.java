@@ -11,7 +11,6 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.Ending;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.storage.ClaimLog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.carry.CarryLog;
 import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
@@ -129,8 +128,6 @@ final class StepExecutor {
                     current.machine.state().window.lines.allowKeyBytes(chargedKeyBytes + memory.roomForKeys(owner));
                     current.machine.advance(now, group.options(), memory.isShortFor(owner));
                     current.machine.ends.history.beginIfNew();
-                    current.machine.ends.results.useManageJobsFormat(
-                            environment.catalog().uses(Format.MANAGE_JOBS));
                     if (caller == Caller.CLAIMER || caller == Caller.WORKER) {
                         current.machine.beginReplayedLeases();
                     }

@@ -8,18 +8,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.annotation.JsonDeserialize;
-import tools.jackson.databind.annotation.JsonSerialize;
 import tools.jackson.databind.node.NullNode;
 import tools.jackson.databind.node.ObjectNode;
 import tools.jackson.databind.util.StdConverter;
 
 /**
  * Permissions in the catalog's JSON, which has two forms. The form without the member {@code manageJobs} is that of the
- * formats before {@link Format#MANAGE_JOBS}. In it, reading includes {@code poll_messages}, so decoding grants that to
- * every reader. The upgrade therefore needs no step of its own, whether the JSON comes from a journal, from an archive,
- * or from an older broker of the same cluster.
- *
- * <p>Permissions that mean the same in both forms are written in the earlier one, which older brokers can read.
+ * releases before 0.9.0. In it, reading includes {@code poll_messages}, so decoding grants that to every reader. The
+ * upgrade therefore needs no step of its own, whether the JSON comes from a journal, from an archive or from ZooKeeper.
  *
  * @param beforeUpgrade the permissions as they were stored if decoding has added to them, and otherwise null
  */
@@ -46,7 +42,7 @@ record StoredPermissions(@Nullable Permissions permissions, @Nullable Permission
             return NullNode.getInstance();
         }
         JsonNode json = CatalogJson.Mapper.MAPPER.valueToTree(beforeUpgrade == null ? permissions : beforeUpgrade);
-        if (permissions.fitEarlierFormats()) {
+        if (beforeUpgrade != null) {
             levels(json).forEach(level -> level.remove(MANAGE_JOBS));
         }
         return json;
@@ -66,20 +62,9 @@ record StoredPermissions(@Nullable Permissions permissions, @Nullable Permission
     /** The change {@code permissions_changed} in the catalog's JSON. */
     @JsonDeserialize(converter = ChangeFromStored.class)
     interface ConvertedChange {
-        @JsonSerialize(converter = ToStored.class)
-        @Nullable
-        Permissions permissions();
-
         @JsonIgnore
         @Nullable
         Permissions beforeUpgrade();
-    }
-
-    static final class ToStored extends StdConverter<Permissions, JsonNode> {
-        @Override
-        public JsonNode convert(Permissions permissions) {
-            return new StoredPermissions(permissions, null).encode();
-        }
     }
 
     record StoredChange(int userId, JsonNode permissions) {}

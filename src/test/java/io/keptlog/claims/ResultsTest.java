@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.google.common.collect.Range;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
@@ -27,7 +26,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.LongFunction;
 import java.util.stream.LongStream;
@@ -274,8 +272,7 @@ class ResultsTest {
     }
 
     @Test
-    void duringAnUpgradeASnapshotHasDroppedResultsAsThePreviousReleaseReadsThem() {
-        node.catalog.upgrading(true);
+    void aSnapshotKeepsALateResultBesideDroppedOnes() {
         node.produce(new String[43]);
         node.ack(node.claim(1));
         Grant late = node.claim(1);
@@ -293,15 +290,6 @@ class ResultsTest {
         node.tick();
         assertThat(recordBytes()).isLessThan(JobValue.RESULT_MAX_BYTES);
 
-        assertThat(node.offsets.claims(node.spec, 0).replay().records().stream()
-                        .filter(record -> !JobCodec.isPage(record.body()))
-                        .flatMap(record -> ChangeCodec.decode(record.body()).changes().stream())
-                        .filter(Change.ResultsDropped.class::isInstance)
-                        .map(change -> ((Change.ResultsDropped) change)
-                                .offsets()
-                                .toRangeSet()
-                                .asRanges()))
-                .containsOnly(Set.of(Range.closedOpen(0L, 23L)));
         node.kill();
         assertThat(result(1)).isEqualTo("late");
         assertThat(result(22)).isEqualTo(GONE);

@@ -3,10 +3,7 @@ package io.keptlog.storage;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.keptlog.domain.ErrorCode;
-import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.Permissions;
@@ -24,7 +21,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 
-/** Readers of earlier formats keep what they could do, and a cluster stores nothing that its older brokers would misread. */
+/** Readers of earlier formats keep what they could do. */
 class StoredPermissionsTest {
     private static final String OF_080 =
             """
@@ -82,32 +79,6 @@ class StoredPermissionsTest {
         assertThat(CatalogJson.decode(CatalogJson.encode(change))).isEqualTo(change);
         assertThat(ofAnn(CatalogJson.decodeState(CatalogJson.encode(WITH_ANN.apply(change)))))
                 .isEqualTo(reader);
-    }
-
-    @Test
-    void duringAnUpgradeOnlyPermissionsThatOlderBrokersUnderstandAreStored() {
-        try (var node = StoreNode.simulated()) {
-            var catalog = new UpgradingCatalog(node.catalog);
-            catalog.upgrading(true);
-            var users = new UserService(catalog, ServiceFixture.NO_HASHING, InstantSource.system());
-            users.createRoot("root", "word");
-            int id = users.create("ann", "word", true, onATopic(new TopicPermissions(false, true, true, false)))
-                    .id();
-            assertThat(new String(CatalogJson.encode(catalog.state()), UTF_8)).doesNotContain("manageJobs");
-
-            for (TopicPermissions topic : new TopicPermissions[] {
-                new TopicPermissions(false, true, false, false), new TopicPermissions(false, false, false, false, true)
-            }) {
-                catalog.upgrading(true);
-                assertThatThrownBy(() -> users.changePermissions(id, onATopic(topic)))
-                        .isInstanceOfSatisfying(KeptlogException.class, e -> assertThat(e.code())
-                                .isEqualTo(ErrorCode.UPGRADE_IN_PROGRESS));
-                catalog.upgrading(false);
-                assertThat(users.changePermissions(id, onATopic(topic))).isEmpty();
-                assertThat(ofAnn(CatalogJson.decodeState(CatalogJson.encode(catalog.state()))))
-                        .isEqualTo(onATopic(topic));
-            }
-        }
     }
 
     @Test

@@ -249,13 +249,6 @@ public record Permissions(GlobalPermissions global, @Nullable Map<Integer, Strea
         return changed;
     }
 
-    /** Whether a release that lacks manage_jobs, and in which reading includes poll_messages, gives them the same meaning. */
-    public boolean fitEarlierFormats() {
-        return !global.manageJobs
-                && orEmpty(streams).values().stream().noneMatch(StreamPermissions::namesManageJobs)
-                && equals(withPollForReaders());
-    }
-
     /** Adds manage_jobs wherever the other permissions name it. */
     public Permissions withManageJobsOf(Permissions other) {
         var all = new TreeMap<>(orEmpty(streams));

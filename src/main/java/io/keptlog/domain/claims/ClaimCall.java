@@ -98,8 +98,7 @@ public sealed interface ClaimCall<R> {
     }
 
     /**
-     * Claims jobs for the free slots of a worker that reports an outcome for each job. Brokers know this call and the
-     * next one from the format {@code MANAGE_JOBS} on.
+     * Claims jobs for the free slots of a worker that reports an outcome for each job.
      *
      * @param slots the most jobs to take without prefetching. All of them can start at once
      * @param prefetch further jobs, which the worker may never begin
@@ -259,10 +258,7 @@ public sealed interface ClaimCall<R> {
         }
     }
 
-    /**
-     * Does {@link FindJob} for several jobs in one step. Brokers know this call and the next two from the format {@code
-     * MANAGE_JOBS} on.
-     */
+    /** Does {@link FindJob} for several jobs in one step. */
     record FindJobs(List<FindJob> jobs) implements ClaimCall<JobStatuses> {
         @Override
         public Class<JobStatuses> replyType() {
@@ -423,7 +419,7 @@ public sealed interface ClaimCall<R> {
 
     /**
      * Lists the jobs in the first part of a range whose results are still kept, because retention must keep their
-     * messages too. Brokers know this call and the next one from the format {@code MANAGE_JOBS} on.
+     * messages too.
      */
     record ListResults(long fromOffset, long toOffset) implements ClaimCall<ResultOffsets> {
         @Override
@@ -455,8 +451,7 @@ public sealed interface ClaimCall<R> {
 
     /**
      * Skips the jobs of this task and name that are neither running nor dead. If the reply has a next offset, the group
-     * has not read to the log's end yet, and the call must be repeated. Brokers know this call from the format
-     * {@code MANAGE_JOBS} on.
+     * has not read to the log's end yet, and the call must be repeated.
      *
      * @param task null for the jobs that have none
      */
@@ -469,7 +464,7 @@ public sealed interface ClaimCall<R> {
 
     /**
      * Makes the group remove the copies that must still leave its dead letter queues, and durably forget them. Always
-     * returns true. It is sent only from the format {@code MANAGE_JOBS} on.
+     * returns true.
      */
     record FinishRemovals() implements ClaimCall<Boolean> {
         @Override

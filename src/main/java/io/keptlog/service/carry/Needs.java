@@ -18,7 +18,6 @@ import io.keptlog.domain.claims.Unfinished;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.service.Micros;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.InstantSource;
 import java.util.Arrays;
@@ -119,17 +118,13 @@ public final class Needs {
                 unseen = Math.min(unseen, one.unseenOffset());
             }
             // This question comes second, so that a job that ends between the two is in one of the replies.
-            if (fromOffset < end && keepsResults(group)) {
+            if (fromOffset < end && group.protectsJobs()) {
                 ResultOffsets results = results(partition, group, fromOffset, end);
                 Arrays.stream(results.offsets()).forEach(withResults);
                 end = Math.min(end, results.endOffset());
             }
         }
         return new Page(before(end, offsets), before(end, withResults), end, unseen, copies, dueAfterMillis);
-    }
-
-    private boolean keepsResults(GroupEntry group) {
-        return group.protectsJobs() && catalog.uses(Format.MANAGE_JOBS);
     }
 
     private ResultOffsets results(PartitionSpec partition, GroupEntry group, long fromOffset, long toOffset) {
@@ -143,7 +138,7 @@ public final class Needs {
     /** Records a loss in each group that has results in this range, because their jobs are about to be deleted. */
     void giveUpResults(TopicEntry topic, PartitionSpec partition, long fromOffset, long toOffset) {
         for (GroupEntry group : topic.groups().values()) {
-            if (keepsResults(group)
+            if (group.protectsJobs()
                     && results(partition, group, fromOffset, toOffset).offsets().length > 0) {
                 boolean unused = router.call(
                         partition,

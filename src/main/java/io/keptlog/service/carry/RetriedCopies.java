@@ -18,7 +18,6 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions.DeadLetterTopic;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.time.Duration;
 
 /**
@@ -50,7 +49,7 @@ public final class RetriedCopies {
 
     /** Stores that the partition needs no copies, so that no later start searches it again. */
     void storeIndependence(PartitionSpec source) {
-        if (isStored(source) || !catalog.uses(Format.MANAGE_JOBS)) {
+        if (isStored(source)) {
             return;
         }
         PartitionRef ref = source.ref();

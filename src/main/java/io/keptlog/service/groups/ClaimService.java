@@ -22,7 +22,6 @@ import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.Arrays;
@@ -190,11 +189,7 @@ public final class ClaimService {
 
     /** Lets the group store decisions about its jobs, such as a cancellation, although no worker may have claimed yet. */
     Group beginDecisions(GroupName name) {
-        // A broker of the previous release cannot read a group whose order is open.
-        return note(
-                name,
-                GroupEntry::claimed,
-                catalog.uses(Format.MANAGE_JOBS) ? GroupEntry::afterFirstDecision : GroupEntry::afterFirstClaim);
+        return note(name, GroupEntry::claimed, GroupEntry::afterFirstDecision);
     }
 
     private Group note(GroupName name, Predicate<GroupEntry> isNoted, UnaryOperator<GroupEntry> noted) {

@@ -11,13 +11,11 @@ import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.Repeatable;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.read.OffsetService;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.carry.CarryLog;
 import java.time.Duration;
@@ -37,7 +35,7 @@ public final class GroupReset {
     private static final String TO = "to";
     /** A purge must also work where the group cannot be loaded. Its balance then begins again. */
     private static final Set<ErrorCode> PURGED_BY_OFFSET =
-            Set.of(ErrorCode.UPGRADE_IN_PROGRESS, ErrorCode.SERVER_BUSY, ErrorCode.PARTITION_DAMAGED);
+            Set.of(ErrorCode.SERVER_BUSY, ErrorCode.PARTITION_DAMAGED);
 
     private final GroupService groups;
     private final OffsetService offsets;
@@ -78,9 +76,6 @@ public final class GroupReset {
             throw nothingToRepeat();
         }
         boolean hasJobs = group.entry().storesJobs();
-        if (hasJobs) {
-            new FormatGate(catalog).require(Format.MANAGE_JOBS, "Resets of queues and of groups that have claimed");
-        }
         Repeatable found = logs(group)
                 .map(log -> hasJobs
                         ? call(group, log, new ClaimCall.Repeat(start.micros(), includeSkipped, true))

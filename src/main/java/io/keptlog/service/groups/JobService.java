@@ -19,12 +19,10 @@ import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.service.CatalogLookup;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.groups.ClaimService.Group;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -243,7 +241,7 @@ public final class JobService {
     /**
      * @param more whether the time was over before all jobs were looked at
      * @param bound the jobs that a dry run has counted, or those that another call has not reached. It is null for named
-     *     jobs, for a call that is complete, and during an upgrade
+     *     jobs, and for a call that is complete
      */
     public record Outcome(long count, boolean more, boolean groupIsPaused, @Nullable JobBound bound) {}
 
@@ -257,10 +255,6 @@ public final class JobService {
 
     private Outcome decideInSteps(GroupName name, Action action, Selection selection, boolean dryRun) {
         Group group = Group.find(catalog.state(), name);
-        var format = new FormatGate(catalog);
-        if (selection.before != null || !selection.groupCanChoose()) {
-            format.require(Format.MANAGE_JOBS, "Decisions by a task, a bound, a time or an offset");
-        }
         Map<PartitionSpec, JobChoice> choices = choices(group, selection);
         boolean paused = group.entry().options().paused();
         if (!dryRun && !group.entry().claimed()) {
@@ -283,7 +277,7 @@ public final class JobService {
                     1);
         }
         boolean more = !inTime || (limit != null && (!dryRun || selection.before != null));
-        boolean hasBound = (dryRun || more) && selection.named == null && format.isOpen(Format.MANAGE_JOBS);
+        boolean hasBound = (dryRun || more) && selection.named == null;
         return new Outcome(decision.count(), more, paused, hasBound ? decision.bound() : null);
     }
 

@@ -16,7 +16,6 @@ import io.keptlog.domain.claims.JobValue;
 import io.keptlog.domain.claims.Reported;
 import io.keptlog.domain.claims.Worker;
 import io.keptlog.service.CatalogLookup;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.groups.ClaimService.ClaimRequest;
 import io.keptlog.service.groups.ClaimService.Claimed;
@@ -24,7 +23,6 @@ import io.keptlog.service.groups.ClaimService.Group;
 import io.keptlog.service.groups.WorkFinder.Taken;
 import io.keptlog.service.send.ParallelTasks;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -106,7 +104,6 @@ public final class WorkService {
 
     /** Applies a report. If it throws, it has changed nothing. */
     public Verdict report(Report report, Slots slots) {
-        new FormatGate(catalog).require(Format.MANAGE_JOBS, "Calls of POST …/work");
         ClaimRequest wanted = slots.wanted;
         boolean claimsJobs = wanted.maxMessages() > 0 || !report.unanswered.isEmpty();
         Group group = claimsJobs ? claims.searchFor(wanted, false).group() : Group.find(catalog.state(), wanted.name());

@@ -12,7 +12,6 @@ import io.keptlog.service.Micros;
 import io.keptlog.service.retention.ResultLogs.Results;
 import io.keptlog.service.retention.SegmentAges.AgedSegment;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -216,12 +215,11 @@ public final class ResultEviction {
     /** Returns whether the group has recorded the loss. */
     private boolean noteLoss(Results results) {
         try {
-            return catalog.uses(Format.MANAGE_JOBS)
-                    && router.call(
-                            results.partition(),
-                            results.group().id(),
-                            new ClaimCall.NoteResultLoss(ResultLoss.Cause.DISK_SPACE),
-                            Deadline.in(WRITE_WAIT));
+            return router.call(
+                    results.partition(),
+                    results.group().id(),
+                    new ClaimCall.NoteResultLoss(ResultLoss.Cause.DISK_SPACE),
+                    Deadline.in(WRITE_WAIT));
         } catch (KeptlogException e) {
             LOG.debug(
                     "A loss of results is not recorded: partition={}: {}",

@@ -14,10 +14,8 @@ import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.ScheduleStamp;
 import io.keptlog.domain.message.TaskName;
 import io.keptlog.service.CatalogLookup;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.Senders;
 import io.keptlog.service.send.TaskPayloads;
-import io.keptlog.storage.Format;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -40,8 +38,6 @@ public final class ScheduleRules {
      * remember.
      */
     public static final int SCHEDULES_PER_TOPIC_MAX = 10_000;
-    /** A broker before 0.9.0 remembers the last jobs of only a few more schedules than these. */
-    private static final int BEFORE_THE_UPGRADE_MAX = 1_000;
     /** The limit for the payload, key, headers and content type of one schedule together. */
     public static final int JOB_MAX_CHARS = 32 << 10;
     /** The limit for those texts in all schedules of a topic together. Every server keeps them in memory. */
@@ -57,11 +53,9 @@ public final class ScheduleRules {
     private static final String USE_CRON =
             " To follow the calendar, set 'cron' in place of 'every', for example to @monthly or @yearly.";
 
-    private final FormatGate format;
     private final InstantSource clock;
 
-    public ScheduleRules(FormatGate format, InstantSource clock) {
-        this.format = format;
+    public ScheduleRules(InstantSource clock) {
         this.clock = clock;
     }
 
@@ -92,13 +86,10 @@ public final class ScheduleRules {
     public ScheduleEntry set(
             CatalogState state, TopicEntry topic, String name, Written written, Declarer declarer, int userId) {
         ScheduleEntry old = topic.schedules().get(name);
-        if (declarer == Declarer.RUNTIME) {
-            format.require(Format.MANAGE_JOBS, "Schedules that are set at run time");
-        }
         if (old != null) {
             requireOwn(old, declarer, written.task);
         }
-        boolean declares = declarer != Declarer.NONE && format.isOpen(Format.MANAGE_JOBS);
+        boolean declares = declarer != Declarer.NONE;
         boolean staysPaused = old != null && old.settings().paused() && !(declares && old.dropped());
         Settings settings = check(written, Objects.requireNonNullElse(written.paused, staysPaused));
         TaskPayloads.check(topic, settings.task(), settings.payload());
@@ -211,9 +202,6 @@ public final class ScheduleRules {
                 paused,
                 written.expires == null ? JobOptions.NEVER : JobOptions.parseExpires(written.expires),
                 written.unique);
-        if (written.expires != null || written.unique) {
-            format.require(Format.MANAGE_JOBS, "Schedules with 'expires' or 'unique'");
-        }
         requireSendable(settings);
         if (cron != null && new CronTimetable(cron, zone).next(clock.millis()).isEmpty()) {
             throw invalid("'cron' never fires, because none of its months has such a day.", "cron");
@@ -357,9 +345,6 @@ public final class ScheduleRules {
     }
 
     private void requireRoom(TopicEntry topic, Settings settings) {
-        if (topic.schedules().size() >= BEFORE_THE_UPGRADE_MAX) {
-            format.require(Format.MANAGE_JOBS, "More than " + BEFORE_THE_UPGRADE_MAX + " schedules in a topic");
-        }
         if (topic.schedules().size() >= SCHEDULES_PER_TOPIC_MAX) {
             throw invalid(
                     "A topic can have at most " + SCHEDULES_PER_TOPIC_MAX + " schedules; delete one first.", "name");

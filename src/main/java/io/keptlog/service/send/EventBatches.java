@@ -18,13 +18,11 @@ import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.RecordLayout;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.Micros;
 import io.keptlog.service.send.EventSendService.SendRequest;
 import io.keptlog.service.send.ProduceService.Content;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.service.send.ProduceService.Receipt;
-import io.keptlog.storage.Format;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -57,7 +55,6 @@ public final class EventBatches implements EventSink, AutoCloseable {
     private final IntFunction<BatchBuilder> builders;
     private final LongConsumer memory;
     private final InstantSource clock;
-    private final FormatGate format;
     /** For each collected event its partition in the high half and its position in the low half, so that sorting keeps the order. */
     private long[] places = new long[1];
 
@@ -111,15 +108,13 @@ public final class EventBatches implements EventSink, AutoCloseable {
             PartitionAppends appends,
             IntFunction<BatchBuilder> builders,
             LongConsumer memory,
-            InstantSource clock,
-            FormatGate format) {
+            InstantSource clock) {
         this.topic = topic;
         this.request = request;
         this.appends = appends;
         this.builders = builders;
         this.memory = memory;
         this.clock = clock;
-        this.format = format;
     }
 
     @Override
@@ -209,7 +204,6 @@ public final class EventBatches implements EventSink, AutoCloseable {
         }
         if (changed) {
             noteKey(next, index);
-            requireFormat(next.jobOptions());
             requireNoLetterForOtherGroups(next);
             attributesAreEncoded = false;
             attributes = next;
@@ -283,12 +277,6 @@ public final class EventBatches implements EventSink, AutoCloseable {
             now = clock.instant();
         }
         return now;
-    }
-
-    private void requireFormat(JobOptions options) {
-        if (!options.isEmpty()) {
-            format.require(Format.MANAGE_JOBS, "Jobs with 'expires', 'unique', 'replace' or 'last'");
-        }
     }
 
     private boolean eachKeyChooses() {
@@ -420,7 +408,6 @@ public final class EventBatches implements EventSink, AutoCloseable {
         int count = collected == null ? 0 : collected.count();
         if (request.last()) {
             JobOptions ofLast = JobBatchRules.optionsOfLast(count, attributes.jobOptions());
-            requireFormat(ofLast);
             Objects.requireNonNull(collected)
                     .replaceLastAttributes((int) places[count - 1], attributes.withJobOptions(ofLast));
         }

@@ -11,7 +11,6 @@ import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.JobOptions;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.storage.Catalog;
 import java.time.Instant;
@@ -130,7 +129,7 @@ public final class EventSendService {
     /**
      * @param beforeAppend throws when the caller may no longer send
      * @param memory is told before the request takes this many bytes more than its body; throws when there are none
-     * @throws KeptlogException UPGRADE_IN_PROGRESS, and what is wrong with the topic, the partition or the durability
+     * @throws KeptlogException what is wrong with the topic, the partition or the durability
      */
     public EventBatches begin(SendRequest request, Runnable beforeAppend, LongConsumer memory) {
         return newBatches(
@@ -165,7 +164,6 @@ public final class EventSendService {
                         produce, request.stream(), request.topic(), request.partitioning(), options, beforeAppend),
                 builders,
                 memory,
-                clock,
-                new FormatGate(catalog));
+                clock);
     }
 }

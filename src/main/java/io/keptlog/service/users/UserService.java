@@ -11,11 +11,9 @@ import io.keptlog.domain.catalog.Identity;
 import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.ChangeWarnings.Notice;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.Micros;
 import io.keptlog.service.Senders;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.nio.charset.StandardCharsets;
 import java.time.InstantSource;
 import java.util.List;
@@ -388,12 +386,6 @@ public final class UserService {
             return null;
         }
         Permissions granting = wanted.withoutEmptyGrants();
-        if (!granting.fitEarlierFormats()) {
-            new FormatGate(catalog)
-                    .require(
-                            Format.MANAGE_JOBS,
-                            "Permissions that have manage_jobs, or that allow reading without poll_messages,");
-        }
         if (granting.streams() != null) {
             requireFew(granting.streams(), "streams", "permissions.streams");
             granting.streams().forEach((id, stream) -> {

@@ -11,7 +11,6 @@ import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.AllBrokers;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.io.IOException;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -28,12 +27,6 @@ public final class FailureService {
 
     private static final int ASKING_MAX_MILLIS = 3_000;
     private static final int REPLY_MAX_CHARS = 4 << 20;
-
-    /** The failures of this many jobs are at most as large as one reply. */
-    private static final int ASKED_SINGLY_MAX = REPLY_MAX_CHARS / (LISTED_MAX * Failure.DETAIL_MAX_BYTES);
-
-    /** No further job is asked for with less time than this, because it would seem to have no failures. */
-    private static final long ONE_QUERY_NANOS = 500_000_000;
 
     private final Catalog catalog;
     private final DetailFiles log;
@@ -99,28 +92,13 @@ public final class FailureService {
     }
 
     Found find(NamedGroup group, PartitionSpec partition, long offset, Deadline deadline) {
-        return find(
-                group, new FailureCodec.Job(partition.ref().partitionId(), partition.incarnation(), offset), deadline);
-    }
-
-    private Found find(NamedGroup group, FailureCodec.Job job, Deadline deadline) {
-        AllBrokers.Replies<Found> all =
-                query.ask(new Job(group.fileName(), job.partitionId(), job.incarnation(), job.offset()), deadline);
+        var job = new Job(group.fileName(), partition.ref().partitionId(), partition.incarnation(), offset);
+        AllBrokers.Replies<Found> all = query.ask(job, deadline);
         return new Found(newest(all.replies().stream().map(Found::failures)), all.complete());
     }
 
     /** Returns the failures of each of the first jobs. It leaves out the later jobs if those failures are large. */
     OfJobs findFirst(NamedGroup group, List<FailureCodec.Job> jobs, Deadline deadline) {
-        if (!catalog.uses(Format.MANAGE_JOBS)) {
-            // A broker before 0.9.0 must be asked for each job.
-            List<Found> found = new ArrayList<>();
-            do {
-                found.add(find(group, jobs.get(found.size()), deadline));
-            } while (found.size() < Math.min(jobs.size(), ASKED_SINGLY_MAX)
-                    && deadline.remainingNanos() > ONE_QUERY_NANOS);
-            return new OfJobs(
-                    found.stream().map(Found::failures).toList(), found.stream().allMatch(Found::complete));
-        }
         AllBrokers.Replies<OfJobs> all = queryForMany.ask(new Jobs(group.fileName(), jobs), deadline);
         int answered = all.replies().stream()
                 .mapToInt(reply -> reply.failures.size())

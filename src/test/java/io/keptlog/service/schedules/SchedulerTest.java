@@ -3,7 +3,6 @@ package io.keptlog.service.schedules;
 
 import static io.keptlog.service.ServiceFixture.id;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
@@ -18,16 +17,12 @@ import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.ScheduleStamp;
 import io.keptlog.domain.message.Slice;
-import io.keptlog.service.FormatGate;
-import io.keptlog.service.Refusal;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.groups.JobLookup;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.users.UserService;
-import io.keptlog.storage.CatalogJson;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.StoreNode;
-import io.keptlog.storage.UpgradingCatalog;
 import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -78,7 +73,7 @@ class SchedulerTest {
 
     private ScheduleService service() {
         var withoutGroups = new JobLookup(server.catalogStore, server.openLogs, null, null);
-        var rules = new ScheduleRules(new FormatGate(server.catalogStore), server.clock);
+        var rules = new ScheduleRules(server.clock);
         return new ScheduleService(
                 server.catalogStore, rules, store, scheduler, server.produce, withoutGroups, server.clock);
     }
@@ -425,54 +420,15 @@ class SchedulerTest {
     }
 
     @Test
-    void aClusterTakesNoExpiringOrUniqueScheduleUntilAllItsBrokersAreUpgraded() {
-        var cluster = new UpgradingCatalog(server.catalogStore);
-        var rules = new ScheduleRules(new FormatGate(cluster), server.clock);
-        cluster.upgrading(true);
-        for (boolean unique : List.of(true, false)) {
-            var written = new ScheduleRules.Written(
-                    "@daily", null, null, null, "x", null, Map.of(), null, null, unique ? null : "1m", unique);
-            Refusal.expect(
-                    ErrorCode.UPGRADE_IN_PROGRESS,
-                    () -> rules.set(cluster.state(), topic(), "a", written, Declarer.NONE, UserEntry.ROOT_ID));
-        }
-    }
-
-    @Test
-    void aClusterStoresNoDeclarerUntilAllItsBrokersAreUpgraded() {
-        var cluster = new UpgradingCatalog(server.catalogStore);
-        var rules = new ScheduleRules(new FormatGate(cluster), server.clock);
-        var written =
-                new ScheduleRules.Written("@daily", null, null, null, "x", null, Map.of(), null, null, null, false);
-        for (boolean upgrading : List.of(true, false)) {
-            cluster.upgrading(upgrading);
-            ScheduleEntry entry = rules.set(cluster.state(), topic(), "a", written, Declarer.CODE, UserEntry.ROOT_ID);
-            var change = new CatalogChange.ScheduleSaved(0, 0, entry);
-
-            String stored = new String(CatalogJson.encode(change), StandardCharsets.UTF_8);
-            assertThat(stored.contains("declarer")).isEqualTo(!upgrading);
-            assertThat(stored).doesNotContain("dropped");
-            assertThat(CatalogJson.decode(CatalogJson.encode(change))).isEqualTo(change);
-        }
-    }
-
-    @Test
-    void schedulesBeyondTheSlotsOfEarlierReleasesWaitForTheUpgradeAndThenKeepTheirOwnLastJobs() {
-        var cluster = new UpgradingCatalog(server.catalogStore);
-        var rules = new ScheduleRules(new FormatGate(cluster), server.clock);
+    void schedulesBeyondTheSlotsOfEarlierReleasesKeepTheirOwnLastJobs() {
+        var rules = new ScheduleRules(server.clock);
         var written = new ScheduleRules.Written(null, "1h", null, null, "x", null, Map.of(), null, null, null, false);
         int count = ScheduleStamp.ID_STEP + 10;
         for (int i = 0; i < count; i++) {
             ScheduleEntry entry =
-                    rules.set(cluster.state(), topic(), "s" + i, written, Declarer.RUNTIME, UserEntry.ROOT_ID);
+                    rules.set(server.catalogStore.state(), topic(), "s" + i, written, Declarer.RUNTIME, UserEntry.ROOT_ID);
             server.catalogStore.change(state -> new CatalogChange.ScheduleSaved(0, 0, entry));
         }
-        cluster.upgrading(true);
-        assertThatThrownBy(() -> rules.set(cluster.state(), topic(), "more", written, Declarer.NONE, UserEntry.ROOT_ID))
-                .hasMessageContaining("More than 1000 schedules");
-        assertThatThrownBy(
-                        () -> rules.set(cluster.state(), topic(), "s0", written, Declarer.RUNTIME, UserEntry.ROOT_ID))
-                .hasMessageContaining("every broker");
 
         runAfter("PT1H");
         scheduler = newScheduler();

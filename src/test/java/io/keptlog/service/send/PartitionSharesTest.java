@@ -40,7 +40,7 @@ class PartitionSharesTest {
         server.aTopic(3, Map.of());
     }
 
-    private EventBatches collected(Runnable beforeAppend, JobOptions options, boolean last) {
+    private EventBatches collected(Runnable beforeAppend) {
         var request = new SendRequest(
                 id(0),
                 id(0),
@@ -52,19 +52,19 @@ class PartitionSharesTest {
                 null,
                 null,
                 JobOptions.NONE,
-                last,
+                false,
                 true);
         EventBatches batches = events.begin(request, beforeAppend, bytes -> {});
         batches.body(new byte[1], 1);
         for (int i = 1; i <= EVENTS; i++) {
             var attributes = EventAttributes.NONE.withKey(("k" + i).getBytes(UTF_8));
-            batches.add(attributes.withJobOptions(options), new byte[1], 0, 1, 0, i);
+            batches.add(attributes, new byte[1], 0, 1, 0, i);
         }
         return batches;
     }
 
     private List<StoredEvent> send(Runnable beforeAppend) {
-        try (EventBatches batches = collected(beforeAppend, JobOptions.NONE, false)) {
+        try (EventBatches batches = collected(beforeAppend)) {
             batches.finish();
             return batches.await().listed();
         }
@@ -104,22 +104,11 @@ class PartitionSharesTest {
 
     @Test
     void aFirstTryThatItsRepeatHasOvertakenStoresNothing() {
-        try (EventBatches delayed = collected(() -> {}, JobOptions.NONE, false)) {
+        try (EventBatches delayed = collected(() -> {})) {
             addTwoPartitions();
             assertThat(send(() -> {})).hasSize(EVENTS).noneMatch(StoredEvent::isRepeat);
             Refusal.expect(ErrorCode.TRANSIENT_NOT_ACCEPTED, delayed::finish);
         }
         assertThat(stored(5)).isEqualTo(EVENTS);
-    }
-
-    @Test
-    void aClusterStoresNoJobOptionsUntilAllItsBrokersAreUpgraded() {
-        server.catalogStore.upgrading(true);
-        Refusal.expect(ErrorCode.UPGRADE_IN_PROGRESS, () -> collected(() -> {}, JobOptions.NONE.withExpires(1), false));
-        try (EventBatches batch = collected(() -> {}, JobOptions.NONE, true)) {
-            Refusal.expect(ErrorCode.UPGRADE_IN_PROGRESS, batch::finish);
-        }
-        assertThat(stored(3)).isZero();
-        assertThat(send(() -> {})).hasSize(EVENTS);
     }
 }
