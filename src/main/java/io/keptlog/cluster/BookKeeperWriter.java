@@ -35,7 +35,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
@@ -143,17 +142,7 @@ public final class BookKeeperWriter implements ClusterWriter {
 
     /** Reads the catalog of a cluster that is not {@link #isNew new}. */
     public CatalogState storedCatalog(InstantSource clock) {
-        return readCatalog(clock).state();
-    }
-
-    /** Like {@link #storedCatalog}, but empty if the catalog has this release's format. */
-    public Optional<CatalogState> earlierCatalog(InstantSource clock) {
-        ClusterCatalog catalog = readCatalog(clock);
-        return catalog.format() < CatalogValues.FORMAT ? Optional.of(catalog.state()) : Optional.empty();
-    }
-
-    private ClusterCatalog readCatalog(InstantSource clock) {
-        return new ClusterCatalog(metadata, clock, QuorumPolicy.DEFAULT, CatalogValues.FORMAT);
+        return new ClusterCatalog(metadata, clock, QuorumPolicy.DEFAULT, CatalogValues.FORMAT).state();
     }
 
     public boolean hasArchived() {

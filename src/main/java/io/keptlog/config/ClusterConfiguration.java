@@ -46,7 +46,6 @@ import io.keptlog.storage.PartitionLogs;
 import io.keptlog.storage.PartitionOwners;
 import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.Replication;
-import io.keptlog.storage.UpgradeCheck;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.time.InstantSource;
 import java.util.List;
@@ -73,7 +72,6 @@ public class ClusterConfiguration {
             Environment environment,
             SslBundles bundles,
             Certificates certificates,
-            UpgradeCheck upgradeCheck,
             @Qualifier("instantSource") InstantSource clock,
             Optional<Node> node) {
         RepeatedWarnings.limit();
@@ -91,7 +89,6 @@ public class ClusterConfiguration {
             if (archive != null && properties.sqs().masterSecret() == null) {
                 beforeJoining.requireProtectedKeys(archive);
             }
-            upgradeCheck.run(beforeJoining::earlierCatalog);
             return BookKeeperStore.open(settings, clock);
         };
         // A node has reached its ZooKeeper already, so the address cannot be wrong.

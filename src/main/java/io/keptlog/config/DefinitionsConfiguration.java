@@ -2,11 +2,8 @@
 package io.keptlog.config;
 
 import io.keptlog.domain.DevelopmentMode;
-import io.keptlog.domain.ErrorCode;
-import io.keptlog.domain.KeptlogException;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.inboxes.InboxController;
-import io.keptlog.lifecycle.ArchiveBesideKeys;
 import io.keptlog.lifecycle.BackgroundWork;
 import io.keptlog.lifecycle.Stage;
 import io.keptlog.service.catalog.CatalogService;
@@ -17,7 +14,6 @@ import io.keptlog.service.definitions.InboxPlanner;
 import io.keptlog.service.definitions.SchedulePlanner;
 import io.keptlog.service.definitions.SnsPlanner;
 import io.keptlog.service.definitions.StartupDefinitions;
-import io.keptlog.service.definitions.StricterRules;
 import io.keptlog.service.definitions.TopicPlanner;
 import io.keptlog.service.definitions.UserPlanner;
 import io.keptlog.service.inboxes.InboxService;
@@ -25,7 +21,6 @@ import io.keptlog.service.status.ClusterService;
 import io.keptlog.settings.KeptlogProperties;
 import io.keptlog.settings.ProcessVariables;
 import io.keptlog.settings.ServerAddress;
-import io.keptlog.storage.UpgradeCheck;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -88,27 +83,6 @@ class DefinitionsConfiguration {
             }
         };
         return new BackgroundWork("definitions", Stage.DEFINITIONS, apply, definitions::close);
-    }
-
-    /** After the upgrade, a server with data would start without its file, and the earlier release could not come back. */
-    @Bean
-    UpgradeCheck definitionsBeforeUpgrade(KeptlogProperties properties, Optional<DevelopmentMode> development) {
-        Path file = properties.definitions();
-        if (file == null) {
-            return earlierCatalog -> {};
-        }
-        boolean forDevelopment = development.isPresent();
-        boolean exposesKeys = properties.sqs().masterSecret() == null && ArchiveBesideKeys.hasArchive(properties);
-        return earlierCatalog -> earlierCatalog.get().ifPresent(stored -> {
-            try {
-                StricterRules.check(read(file, forDevelopment), forDevelopment, stored, exposesKeys);
-            } catch (KeptlogException e) {
-                throw new KeptlogException(
-                        ErrorCode.INVALID_CONFIGURATION,
-                        "The data was not upgraded, because the definitions file (keptlog.definitions) is refused. "
-                                + e.reason());
-            }
-        });
     }
 
     private static DefinitionsFile read(Path file, boolean forDevelopment) {

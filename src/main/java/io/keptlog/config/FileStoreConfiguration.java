@@ -24,14 +24,12 @@ import io.keptlog.settings.OpenFileLimit;
 import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.PartitionLogs;
 import io.keptlog.storage.RecoveryReports.QuarantineFiles;
-import io.keptlog.storage.UpgradeCheck;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.journal.FileCatalog;
 import io.keptlog.storage.journal.FileOffsetStore;
 import io.keptlog.storage.journal.FileRecoveryReports;
 import io.keptlog.storage.journal.Journal.JournalEnvironment;
-import io.keptlog.storage.journal.JournalImages;
 import io.keptlog.storage.log.LogManager;
 import io.keptlog.storage.log.LogSettings;
 import io.keptlog.storage.log.Scrubber;
@@ -40,12 +38,9 @@ import io.keptlog.storage.log.recovery.CatalogView;
 import io.keptlog.storage.log.recovery.QuarantineDirectory;
 import io.keptlog.storage.tools.ResultLogRepair;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.DependsOn;
@@ -57,8 +52,6 @@ import org.springframework.context.annotation.DependsOn;
  */
 @Configuration(proxyBeanMethods = false)
 public class FileStoreConfiguration {
-    private static final Logger LOG = LoggerFactory.getLogger(FileStoreConfiguration.class);
-
     @Bean
     FileLayer fileLayer() {
         return FileLayer.system();
@@ -70,7 +63,6 @@ public class FileStoreConfiguration {
             FileLayer files,
             KeptlogProperties properties,
             Optional<DevelopmentMode> development,
-            UpgradeCheck upgradeCheck,
             InstantSource clock) {
         if (development.isEmpty() && files.exists(properties.dataDir().resolve(DevelopmentMode.DIRECTORY))) {
             throw new DataDirectory.DataDirectoryException(
@@ -84,19 +76,7 @@ public class FileStoreConfiguration {
                 ArchiveBesideKeys.check(files, properties.dataDir(), archive.url());
             }
         }
-        Path directory = properties.dataDir();
-        return DataDirectory.open(
-                files, directory, clock, () -> upgradeCheck.run(() -> storedCatalog(files, directory)));
-    }
-
-    private static Optional<CatalogState> storedCatalog(FileLayer files, Path directory) {
-        try {
-            return Optional.of(JournalImages.catalog(JournalImages.readCatalog(files, directory)));
-        } catch (IOException | IllegalArgumentException | IllegalStateException e) {
-            // Opening the store reports the damage.
-            LOG.warn("The definitions file cannot be checked before the upgrade: {}", e.getMessage());
-            return Optional.empty();
-        }
+        return DataDirectory.open(files, properties.dataDir(), clock);
     }
 
     @Bean

@@ -11,12 +11,10 @@ import io.keptlog.cluster.support.NodeAddress;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.ShellWords;
-import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.settings.KeptlogProperties.Archiving.OnEmpty;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import java.time.Duration;
 import java.time.InstantSource;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -66,13 +64,6 @@ public final class EmptyCluster {
                 NewArchive.requireProtectedKeys(
                         cluster.storedCatalog(clock), ArchiveUrl.parse(archiveUrl), cluster.hasArchived());
             }
-        }
-    }
-
-    /** Reads the catalog if the cluster has not been upgraded to this release's format. */
-    public Optional<CatalogState> earlierCatalog() {
-        try (var cluster = new BookKeeperWriter(BookKeeperWriter.Settings.of(settings), Deadline.in(CONNECT_MAX))) {
-            return cluster.isNew() ? Optional.empty() : cluster.earlierCatalog(clock);
         }
     }
 

@@ -168,20 +168,6 @@ class ClientWorkerTest extends ClientFixture {
     }
 
     @Test
-    void aBatchWorkerClaimsNothingWhileItCouldNotExtendOrReport() {
-        store("a");
-        proxy.next("/work", FaultyProxy.refuse(503, "upgrade_in_progress", 0), FaultyProxy.refuse(404, "not_found", 0));
-
-        Worker worker = worker().startBatch(events -> events.forEach(this::see));
-
-        assertThat(worker.termination())
-                .failsWithin(PATIENCE)
-                .withThrowableThat()
-                .withMessageContaining("0.9.0 or later");
-        assertThat(proxy.count("/claims")).isZero();
-    }
-
-    @Test
     void aServerThatStopsIsAnOutageOnlyIfNoOtherTakesOver() {
         store("a");
         var nanos = new AtomicLong();

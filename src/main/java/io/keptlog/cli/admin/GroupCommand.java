@@ -249,7 +249,6 @@ public final class GroupCommand {
             if (!sure && !dryRun) {
                 throw new Misuse("Nothing was changed. Add --yes to reset " + title() + ", which runs jobs again.");
             }
-            // A server before 0.9.0 would discard jobs. It refuses include_skipped, so that member is always sent.
             Map<String, Object> body =
                     Map.of("to", to.replaceFirst(" ago$", ""), "include_skipped", includeSkipped, "dry_run", dryRun);
             change(client, "POST", "/reset", body);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ownership;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import io.keptlog.cluster.metadata.ChangeWatch;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.domain.Deadline;
@@ -472,11 +471,5 @@ public final class Brokers {
      * @param peerAddress {@code host:port} for other brokers
      * @param catalogFormat the newest format of the catalog that the broker knows
      */
-    public record Broker(String id, String name, String httpAddress, String peerAddress, int catalogFormat) {
-        /** A broker of 0.8.0 trusts its copy of the catalog only if all other registrations have this member. */
-        @JsonProperty
-        boolean awaitsBrokers() {
-            return true;
-        }
-    }
+    public record Broker(String id, String name, String httpAddress, String peerAddress, int catalogFormat) {}
 }

@@ -3,7 +3,6 @@ package io.keptlog.domain.claims;
 
 import java.util.Map;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The reply to {@link ClaimCall.ListEnded}.
@@ -12,13 +11,8 @@ import org.jspecify.annotations.Nullable;
  *     before the group's start
  * @param searchedFrom the group has looked at all offsets from this one on, so the next call goes on below it
  * @param historyMillis see {@link JobStatus}
- * @param skips why the server has skipped some of these jobs, by offset; null from a broker before 0.9.0
- * @param maybeSkipped those of the offsets whose jobs are not known to be done if they have a name or an expiry; null
- *     from a broker before 0.9.0
+ * @param skips why the server has skipped some of these jobs, by offset
+ * @param maybeSkipped those of the offsets whose jobs are not known to be done if they have a name or an expiry
  */
 public record EndedOffsets(
-        long[] offsets,
-        long searchedFrom,
-        long historyMillis,
-        @Nullable Map<Long, Skip> skips,
-        @Nullable Set<Long> maybeSkipped) {}
+        long[] offsets, long searchedFrom, long historyMillis, Map<Long, Skip> skips, Set<Long> maybeSkipped) {}

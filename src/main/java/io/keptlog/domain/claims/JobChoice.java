@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param reason a part of the job's reason, in any case
  * @param state without it, ready jobs are left out, unless they are named by {@code offsets} or {@code alsoReady} is true
  * @param beforeOffset only the jobs before it. Without a state, these are the backlog: all but the running and the
- *     scheduled jobs, and the moved dead letters. A broker before 0.9.0 would ignore it
+ *     scheduled jobs, and the moved dead letters
  */
 public record JobChoice(
         @Nullable List<Long> offsets,

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.claims;
 
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,10 +12,10 @@ import org.jspecify.annotations.Nullable;
  * @param hinderedPartitions those that have a {@link Progress#hindrance}
  * @param atLimit whether jobs wait for the {@code rate_limit} or {@code max_in_flight} of the group
  * @param limited ready jobs and due retries that wait for the limit of their key
- * @param stalled those of them whose key has long been full of running jobs, which may hang; null from a broker before 0.9.0
- * @param resultLoss the last one of the past day; null if there was none, and from a broker before 0.9.0
- * @param awaitingBatch those of the held jobs that are last jobs and wait for their batches; null from a broker before 0.9.0
- * @param behindDead those of the held jobs that wait behind a dead letter; null from a broker before 0.9.0
+ * @param stalled those of them whose key has long been full of running jobs, which may hang
+ * @param resultLoss the last one of the past day; null if there was none
+ * @param awaitingBatch those of the held jobs that are last jobs and wait for their batches
+ * @param behindDead those of the held jobs that wait behind a dead letter
  */
 public record JobCounts(
         long scheduled,
@@ -28,30 +27,21 @@ public record JobCounts(
         boolean atLimit,
         Balance balance,
         long limited,
-        @Nullable Long stalled,
+        long stalled,
         @Nullable ResultLoss resultLoss,
-        @Nullable Long awaitingBatch,
-        @Nullable Long behindDead) {
+        long awaitingBatch,
+        long behindDead) {
     public static final JobCounts NONE = ofUnread(0);
 
     /** Returns the counts of a consumer that has never claimed, and has so many messages left to read. */
     public static JobCounts ofUnread(long messages) {
         return new JobCounts(
-                0, 0, 0, 0, 0, 0, false, new Balance(messages, 0, 0, 0, 0, 0, messages), 0, 0L, null, 0L, 0L);
+                0, 0, 0, 0, 0, 0, false, new Balance(messages, 0, 0, 0, 0, 0, messages), 0, 0, null, 0, 0);
     }
 
     /** Returns how many of the held jobs wait behind a dead or retrying job of their key. */
     public long heldByKey() {
-        return held - Objects.requireNonNullElse(awaitingBatch, 0L);
-    }
-
-    /** Returns how many of the held jobs wait behind a dead letter. A broker before 0.9.0 does not count them. If it has a dead letter, every job that is held by its key counts. */
-    public long heldByDead() {
-        return Objects.requireNonNullElse(behindDead, dead == 0 ? 0 : heldByKey());
-    }
-
-    public long stalledJobs() {
-        return Objects.requireNonNullElse(stalled, 0L);
+        return held - awaitingBatch;
     }
 
     /** Returns whether jobs wait for a limit of the group, or of their key. */
@@ -87,9 +77,9 @@ public record JobCounts(
                 atLimit || other.atLimit,
                 balance.plus(other.balance),
                 limited + other.limited,
-                stalledJobs() + other.stalledJobs(),
+                stalled + other.stalled,
                 ResultLoss.later(resultLoss, other.resultLoss),
-                held + other.held - heldByKey() - other.heldByKey(),
-                heldByDead() + other.heldByDead());
+                awaitingBatch + other.awaitingBatch,
+                behindDead + other.behindDead);
     }
 }

@@ -11,7 +11,6 @@ import io.keptlog.service.sns.SnsRules;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.TreeMap;
 
 /** Drafts the SNS topics of a file, with their subscriptions. */
@@ -74,15 +73,11 @@ public final class SnsPlanner {
                 old == null,
                 Draft.differences(old == null ? Map.of() : SnsRules.attributesOf(old), values));
         draft.leaves(resource, values.keySet(), declared.members().keySet());
-        requireQueue(declared, stream.queues().keySet());
-        return changed;
-    }
-
-    static void requireQueue(Entry subscription, Set<String> queues) {
-        if (!queues.contains(subscription.name())) {
-            throw subscription.invalid(
+        if (!stream.queues().containsKey(declared.name())) {
+            throw declared.invalid(
                     "The stream has no such queue, so the subscription would drop its copies. Declare it under 'queues'.");
         }
+        return changed;
     }
 
     private static StreamEntry saved(Entry declared, SnsTopicEntry topic, StreamEntry stream, Draft draft) {

@@ -216,7 +216,7 @@ public final class UserPlanner {
         return declared.located(() -> user.withIdentities(identities.checked(user, toCheck)));
     }
 
-    static IdentityService.Wanted wanted(Entry declared) {
+    private static IdentityService.Wanted wanted(Entry declared) {
         var identity = new Identity(
                 Strings.nullToEmpty(declared.text(Shape.ISSUER)),
                 new TreeMap<>(declared.get(Shape.CLAIMS).texts()));

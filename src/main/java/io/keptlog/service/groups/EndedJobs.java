@@ -24,7 +24,6 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -174,8 +173,8 @@ public final class EndedJobs {
                     log.spec(), group.entry(), new ClaimCall.ListEnded(filter.end, fromOffset, toOffset, batch));
             batch = Math.min(JobService.JOBS_MAX, 2 * batch);
             historyMillis = found.historyMillis();
-            skips = Objects.requireNonNullElse(found.skips(), Map.of());
-            maybeSkipped = Objects.requireNonNullElse(found.maybeSkipped(), Set.of());
+            skips = found.skips();
+            maybeSkipped = found.maybeSkipped();
             toOffset = found.searchedFrom();
             boolean isEmpty = found.offsets().length == 0;
             if (isEmpty && toOffset <= fromOffset) {

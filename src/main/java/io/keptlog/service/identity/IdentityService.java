@@ -189,7 +189,7 @@ public final class IdentityService implements AutoCloseable {
     }
 
     /** @throws KeptlogException BAD_REQUEST: the identity is {@link #isBroad broad} without saying so */
-    public static void requireNarrow(Wanted wanted) {
+    private static void requireNarrow(Wanted wanted) {
         if (isBroad(wanted.identity) && !wanted.allowAnybody) {
             throw invalid("Anybody with an account at the issuer may be able to match the identity " + wanted.identity
                     + ". Add a claim that names who is meant, such as 'sub' or 'groups'. If everybody there is meant,"

@@ -154,22 +154,6 @@ public final class ScheduleRules {
                 : old;
     }
 
-    /**
-     * Makes those checks of {@link #set} that concern only the times.
-     *
-     * @throws KeptlogException BAD_REQUEST
-     */
-    public static void requireClearTimes(@Nullable String cron, @Nullable String every, @Nullable ScheduleEntry old) {
-        if (cron != null) {
-            String expression = withSingleSpaces(cron);
-            var unused = CronFields.parse(expression);
-            requireStepsWithinFields(expression, old);
-        }
-        if (every != null) {
-            var unused = everyMillis(every);
-        }
-    }
-
     /** A stored expression stays valid, so that the schedule's other settings can still be changed. */
     private static void requireStepsWithinFields(String cron, @Nullable ScheduleEntry old) {
         if (old != null && cron.equals(old.settings().cron())) {

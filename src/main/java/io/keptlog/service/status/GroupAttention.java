@@ -131,7 +131,7 @@ public final class GroupAttention {
                 found.add(critical(
                         Reason.BLOCKED,
                         "blocked by " + count(blocking, "dead letter") + ", with "
-                                + count(lag.jobs().heldByDead(), "job") + " held"));
+                                + count(lag.jobs().behindDead(), "job") + " held"));
             }
             if (lag.lost() > 0) {
                 found.add(critical(Reason.LOST, "lost " + count(lag.lost(), "message")));
@@ -162,7 +162,7 @@ public final class GroupAttention {
             long waiting = lag.ready()
                     + lag.dueRetries()
                     - lag.jobs().limited()
-                    + lag.jobs().stalledJobs();
+                    + lag.jobs().stalled();
             if (waiting <= 0 || lag.readyAgeMillis() < WITHOUT_WORKER_MAX.toMillis()) {
                 return Optional.empty();
             }
@@ -172,7 +172,7 @@ public final class GroupAttention {
                 return ofDeadLetterQueue(lag.messages() + lag.jobs().scheduled(), itsSources);
             }
             String jobs = count(waiting, "job") + " waiting for up to " + span(lag.readyAgeMillis());
-            if (lag.jobs().stalledJobs() > 0 && lag.readyAgeMillis() >= WAIT_MAX.toMillis()) {
+            if (lag.jobs().stalled() > 0 && lag.readyAgeMillis() >= WAIT_MAX.toMillis()) {
                 return Optional.of(
                         warning(Reason.BEHIND, jobs + ", because unfinished jobs fill max_in_flight_per_key"));
             }
@@ -205,7 +205,7 @@ public final class GroupAttention {
 
     /** The dead letters that are still in their partitions block a group only while jobs wait behind one of them. */
     private static long blockingLetters(Lag lag) {
-        return lag.jobs().heldByDead() > 0 ? lag.blocked() : 0;
+        return lag.jobs().behindDead() > 0 ? lag.blocked() : 0;
     }
 
     /** The group's other jobs go on, so these letters are only a warning. */

@@ -48,7 +48,7 @@ public final class AccessKeyService {
     public static final String NO_MASTER_SECRET = "none";
 
     /** Why a new key is refused beside an archive. */
-    public static final String EXPOSED_BY_ARCHIVE =
+    private static final String EXPOSED_BY_ARCHIVE =
             "Anybody who can read the server's archive or backups could use this access key. Start the server with "
                     + MASTER_SECRET_SETTING + " set to a random text, or to none to accept that.";
 

@@ -50,11 +50,6 @@ public final class DataDirectory implements AutoCloseable {
      * @param clock gives a new epoch when the epoch file is damaged
      */
     public static DataDirectory open(FileLayer files, Path directory, InstantSource clock) {
-        return open(files, directory, clock, () -> {});
-    }
-
-    /** @param beforeUpgrade runs if the directory has an earlier format. If it throws, the directory keeps that format */
-    public static DataDirectory open(FileLayer files, Path directory, InstantSource clock, Runnable beforeUpgrade) {
         Path root = directory.toAbsolutePath().normalize();
         try {
             DurableFiles.createDirectories(files, root);
@@ -63,7 +58,7 @@ public final class DataDirectory implements AutoCloseable {
                 throw new DataDirectoryException("data directory " + root + " is in use by another process; stop that"
                         + " process, or set another directory (keptlog.data-dir, KEPTLOG_DATA_DIR)");
             }
-            return opened(new DataDirectory(files, root, lock), clock, beforeUpgrade);
+            return opened(new DataDirectory(files, root, lock), clock);
         } catch (NoDescriptorException e) {
             throw new DataDirectoryException(
                     "data directory " + root + ": too many open files; raise the limit (ulimit -n)", e);
@@ -86,10 +81,9 @@ public final class DataDirectory implements AutoCloseable {
         return OF_FIRST_START.contains(String.valueOf(entry.getFileName()));
     }
 
-    private static DataDirectory opened(DataDirectory data, InstantSource clock, Runnable beforeUpgrade)
-            throws IOException {
+    private static DataDirectory opened(DataDirectory data, InstantSource clock) throws IOException {
         try {
-            data.start(clock, beforeUpgrade);
+            data.start(clock);
             return data;
         } catch (IOException | RuntimeException | Error e) {
             try {
@@ -111,15 +105,12 @@ public final class DataDirectory implements AutoCloseable {
         };
     }
 
-    private void start(InstantSource clock, Runnable beforeUpgrade) throws IOException {
+    private void start(InstantSource clock) throws IOException {
         boolean first = !format.exists();
         if (first) {
             refuseForeignContent();
         } else {
             format.read(root);
-            if (format.isOlder()) {
-                beforeUpgrade.run();
-            }
         }
         OptionalLong before = epochFile.read();
         if (before.isEmpty() && !first) {

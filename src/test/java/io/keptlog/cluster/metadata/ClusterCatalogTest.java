@@ -457,12 +457,9 @@ class ClusterCatalogTest {
         ClusterCatalog previous = catalog(metadata, CatalogValues.PREVIOUS_FORMAT);
         ClusterCatalog upgraded = catalog(metadata, CatalogValues.FORMAT);
         upgraded.change(s -> new CatalogChange.SessionRevoked("0.ended", NEVER_EXPIRES));
-        new Brokers(metadata, new Broker("1", "new", "a:1", "a:2", CatalogValues.FORMAT), 10_000, address -> {})
-                .keepAlive();
 
         assertThat(upgraded.uses(Format.BEGUN_JOBS)).isFalse();
         assertThat(previous.refresh().revokedSessions()).containsOnlyKeys("0.ended");
-        assertThat(metadata.get("/keptlog/brokers/1").text()).contains("\"awaitsBrokers\":true");
 
         upgraded.raiseFormat(CatalogValues.FORMAT);
         assertThat(Format.values()).allMatch(upgraded::uses);

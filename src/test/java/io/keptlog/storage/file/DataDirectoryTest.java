@@ -140,21 +140,6 @@ class DataDirectoryTest {
     }
 
     @Test
-    void aRefusedUpgradeKeepsTheEarlierFormat() throws IOException {
-        Runnable refuse = () -> {
-            throw new IllegalStateException("refused");
-        };
-        DataDirectory.open(files, ROOT, CLOCK, refuse).close();
-        DataDirectory.open(files, ROOT, CLOCK, refuse).close();
-        put("format", "9\ncatalog\n");
-
-        assertThatThrownBy(() -> DataDirectory.open(files, ROOT, CLOCK, refuse)).hasMessage("refused");
-
-        assertThat(content("format")).isEqualTo("9\ncatalog\n");
-        open().close();
-    }
-
-    @Test
     void formatsThatAreNotThisProgramsAreRefused() throws IOException {
         open().close();
         put("format", "12\n");

@@ -19,7 +19,6 @@ final class BatchClaims {
     private final ClaimFetcher fetcher;
     private final WorkCalls calls;
     private final int maxMessages;
-    private volatile boolean serverTakesOutcomes;
 
     BatchClaims(ClaimFetcher fetcher, WorkCalls calls, int maxMessages) {
         this.fetcher = fetcher;
@@ -30,12 +29,6 @@ final class BatchClaims {
     /** Waits for events. Returns null if nothing was claimed, but the caller should try again at once. */
     @Nullable
     Claim next() throws IOException, InterruptedException {
-        if (!serverTakesOutcomes) {
-            // A server of 0.8.0, or a cluster during its upgrade, would grant claims but refuse to extend or release
-            // them.
-            var unused = fetcher.post("/work", "", Map.of(), false);
-            serverTakesOutcomes = true;
-        }
         return claimOf(fetcher.post("/claims", "&max_messages=" + maxMessages, Map.of(), false));
     }
 

@@ -202,7 +202,7 @@ public final class Worker implements AutoCloseable {
             prefetchSizer.reset();
             gate.endExclusive();
             if (outage.isFinal(e)) {
-                stopFor(explained(e));
+                stopFor(KeptlogException.of(e));
             } else {
                 outage.failed(e);
             }
@@ -212,15 +212,6 @@ public final class Worker implements AutoCloseable {
         } finally {
             sharing.claimed(false, null);
         }
-    }
-
-    /** An older server says only that it lacks the worker's route. A missing stream, topic or group has a code of its own. */
-    private static KeptlogException explained(IOException failure) {
-        if (failure instanceof ServerRefused refused && refused.isCode("not_found")) {
-            String message = "This worker needs servers of 0.9.0 or later. " + refused.getMessage();
-            return new KeptlogException(refused.code(), refused.status(), message, refused);
-        }
-        return KeptlogException.of(failure);
     }
 
     /**
