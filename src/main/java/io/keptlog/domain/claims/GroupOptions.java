@@ -4,7 +4,9 @@ package io.keptlog.domain.claims;
 import io.keptlog.domain.RecordComponents;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
@@ -25,6 +27,7 @@ import org.jspecify.annotations.Nullable;
  * @param resultExpiryMillis how long the result of a job is kept after its acknowledgement
  * @param maxInFlightPerKey 0 for no limit
  * @param rateLimitPerKey null for none
+ * @param setBy an {@link OptionSetter} for the keys of some options; see {@link #setterOf}
  */
 public record GroupOptions(
         Order order,
@@ -47,7 +50,8 @@ public record GroupOptions(
         boolean fair,
         long resultExpiryMillis,
         int maxInFlightPerKey,
-        @Nullable RateLimit rateLimitPerKey) {
+        @Nullable RateLimit rateLimitPerKey,
+        Map<String, String> setBy) {
     public static final long FIRST = 0;
     public static final long LEASE_MIN_MILLIS = 1_000;
     public static final long LEASE_MAX_MILLIS = 3_600_000;
@@ -94,7 +98,8 @@ public record GroupOptions(
             false,
             Duration.ofDays(1).toMillis(),
             0,
-            null);
+            null,
+            Map.of());
     /** A queue makes no dead letters unless it is told to, and has no back-off. */
     public static final GroupOptions QUEUE_DEFAULT = DEFAULT.withUnlimitedDeliveries()
             .with("order", Order.NONE)
@@ -103,6 +108,7 @@ public record GroupOptions(
 
     public GroupOptions {
         explicit = Collections.unmodifiableSortedSet(new TreeSet<>(explicit));
+        setBy = Collections.unmodifiableSortedMap(new TreeMap<>(setBy));
     }
 
     /** Which messages must wait for earlier ones. */
@@ -138,6 +144,18 @@ public record GroupOptions(
     /** Whether each key has limits of its own. Each partition enforces these alone, unlike the limits of the whole group, for which it asks partition 0. */
     public boolean limitsKeys() {
         return rateLimitPerKey != null || maxInFlightPerKey > 0;
+    }
+
+    /** Returns the {@link OptionSetter} of an option. That of {@code dead_letter_queue} is under {@code dead_letter_topic}. */
+    public String setterOf(String key) {
+        return setBy.getOrDefault(key, explicit.contains(key) ? OptionSetter.USER : OptionSetter.NOBODY);
+    }
+
+    /** A broker of 0.9.0 cannot read the result, so call this only behind the gate of its format. */
+    public GroupOptions withSetter(String key, String setter) {
+        var changed = new TreeMap<>(setBy);
+        changed.put(key, setter);
+        return with("setBy", changed);
     }
 
     public GroupOptions pausedBecause(String reason) {

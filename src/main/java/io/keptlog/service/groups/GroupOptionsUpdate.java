@@ -8,6 +8,7 @@ import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.OptionSetter;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.service.Micros;
 import java.time.Instant;
@@ -16,6 +17,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
@@ -118,21 +120,27 @@ final class GroupOptionsUpdate {
         return changed.afterFirstClaim();
     }
 
-    /** Each option by itself: as the request sets it, as its default, or as it was. */
+    /**
+     * Each option by itself: as the request sets it, as its default, or as it was. An option that the request sets then
+     * counts as a user's, so a declarer must name itself afterwards.
+     */
     private GroupOptions parsed(GroupOptions before, boolean ofQueue) {
         Set<String> explicit = new TreeSet<>(before.explicit());
+        Map<String, String> setBy = new TreeMap<>(before.setBy());
+        reset.forEach(option -> setBy.remove(option.key()));
         GroupOptions options = before;
         for (GroupOption option : GroupOption.values()) {
             String text = texts.get(option);
             if (text != null) {
                 explicit.add(option.key());
+                setBy.replace(option.key(), OptionSetter.USER);
                 options = option.parseInto(options, text, ofQueue, now);
             } else if (reset.contains(option) || (OF_QUEUES.contains(option) && !isExplicit(option, before))) {
                 explicit.remove(option.key());
                 options = option.copy(ofQueue ? GroupOptions.QUEUE_DEFAULT : GroupOptions.DEFAULT, options);
             }
         }
-        return options.with("explicit", explicit);
+        return options.with("explicit", explicit).with("setBy", setBy);
     }
 
     private static boolean isExplicit(GroupOption option, GroupOptions options) {
