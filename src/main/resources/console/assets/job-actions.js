@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The buttons that act on one job.
+import * as format from './format.js';
 import {path, post} from './api.js';
 import {h} from './dom.js';
 import {ICONS} from './icons.js';
@@ -73,10 +74,10 @@ function sourceLink({stream, headers = {}, message_id: id, source_queue: name}) 
  * @param {(outcome: {cancelled: boolean}) => unknown} changed
  */
 function cancel(at, job, changed) {
-  const own = `${at}/jobs/${job.partition_id}/${job.offset}/cancel${job.message_id ? `?id=${job.message_id}` : ''}`;
+  const own = `${at}/jobs/${job.partition_id}/${job.offset}/cancel?batch=true${job.message_id ? `&id=${job.message_id}` : ''}`;
   dialog('Cancel the job', (close) =>
     form(
-      [h('p', {}, job.state === 'running' ? CANCELLING_RUNNING : CANCELLING_WAITING)],
+      [h('p', {}, job.state === 'running' ? CANCELLING_RUNNING : CANCELLING_WAITING), aboutItsBatch(job)],
       'Cancel job',
       async () => {
         const now = await post(own);
@@ -93,4 +94,16 @@ function cancel(at, job, changed) {
       {kind: 'danger', extra: [button('Keep it', close)], label: 'Cancel the job'},
     ),
   );
+}
+
+/**
+ * Returns a paragraph on what cancelling does to a last job's batch. A job from a list or a search has no `batch`.
+ * @param {object} job
+ */
+function aboutItsBatch({batch, job_options: options}) {
+  if (!(batch ? batch.open : options?.batch_jobs)) {
+    return null;
+  }
+  const open = batch ? format.plural(batch.open, 'open job') : 'open jobs';
+  return h('p', {}, `This also cancels the ${open} of its batch. Finished jobs and dead letters stay as they are.`);
 }

@@ -93,6 +93,10 @@ class FindJobCommandTest {
                         .run("job " + id + " --stream " + group.topic().split("/", -1)[2])
                         .out())
                 .containsSubsequence("0/4: held", "the dead letter 0/1 holds up", "1 done, 1 failed, 2 open");
+        assertThat(CommandUser.of(root, port, directory)
+                        .run("job " + id + " --cancel --stream " + group.topic().split("/", -1)[2])
+                        .out())
+                .containsSubsequence("0/4: skipped", "1 done, 3 failed, 0 open");
     }
 
     @Test

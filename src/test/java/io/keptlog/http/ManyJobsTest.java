@@ -303,4 +303,45 @@ class ManyJobsTest {
         group.post("/jobs/cancel", body("", at(0, 0, ", 'count': 1001"))).refused(400);
         group.get().has("/ready", 1);
     }
+
+    /** The first job of the batch is done, the second is dead, the third is running, and the fourth waits. */
+    private WorkGroup groupWithABatchInEachState() {
+        WorkGroup group = group(1).fillBatch("a", "b", "c", "d", "last").fill("after");
+        group.say(group.claim(""), "ack", "").expect(200);
+        group.rejectNext();
+        group.claim("").expect(200);
+        return group;
+    }
+
+    private static List<String> statesOfAll(WorkGroup group) {
+        return byIndex(group.post("/jobs/lookup", body("", at(0, 0, ", 'count': 6")))).values().stream()
+                .map(job -> job.path("state").asString() + (job.has("cancelled") ? " cancelled" : ""))
+                .toList();
+    }
+
+    @Test
+    void cancellingWithItsBatchStopsALastJobAndTheOpenJobsBeforeIt() {
+        WorkGroup one = groupWithABatchInEachState();
+        one.post("/jobs/0/4/cancel?batch=yes", "").expect(400).has("/field", "batch");
+        one.post("/jobs/0/4/cancel?batch=true", "").has("/state", "skipped").has("/batch/open", 1);
+        WorkGroup many = groupWithABatchInEachState();
+        many.post("/jobs/cancel", body(", 'batch': 'yes'", at(0, 4, ""))).expect(400).has("/field", "batch");
+        many.post("/jobs/cancel", body(", 'batch': true", at(0, 4, ""), at(0, 0, ""))).expect(200);
+
+        assertThat(statesOfAll(one))
+                .containsExactly("done", "dead", "running cancelled", "skipped", "skipped", "ready")
+                .isEqualTo(statesOfAll(many));
+    }
+
+    @Test
+    void aLaterCallCancelsTheLargestBatchOfALastJobThatWasCancelledAlone() {
+        WorkGroup group = group(1)
+                .fillBatch(IntStream.rangeClosed(0, 10_000).mapToObj(i -> "k").toArray(String[]::new));
+
+        group.post("/jobs/0/10000/cancel", "").has("/state", "skipped").has("/batch/open", 10_000);
+        group.post("/jobs/0/10000/cancel?batch=true", "").has("/batch/open", 0);
+
+        group.claim("").expect(204);
+        group.get().has("/balance/skipped", 10_001);
+    }
 }

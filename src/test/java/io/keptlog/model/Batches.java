@@ -67,7 +67,7 @@ final class Batches {
     }
 
     /** Returns whether the job can only be the original, because a copy belongs to no batch. */
-    private static boolean isOriginal(Job job) {
+    static boolean isOriginal(Job job) {
         return !job.message.copy && job.appends() == 1 && job.message.addressedAppends == 0;
     }
 

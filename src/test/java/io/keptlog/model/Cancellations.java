@@ -27,21 +27,29 @@ final class Cancellations {
             return;
         }
         Job job = group.job(group.topic.identify(event));
+        boolean withBatch = !job.message.batch.isEmpty() && !dice.oneIn(3);
+        int crashes = model.crashes;
         // With shrunk thresholds, a group may be at its limit of jobs.
         int[] refusals = model.swarm.has("small thresholds") ? new int[] {404, 503} : new int[] {404};
         Reply reply = model.api
                 .http(
                         "POST",
                         group.path + "/jobs/" + States.place(event) + "/cancel?id="
-                                + event.path("id").asString(),
+                                + event.path("id").asString() + (withBatch ? "&batch=true" : ""),
                         "")
                 .once(refusals);
+        if (withBatch) {
+            Batches.others(job).forEach(Cancellations::mayBeSkipped);
+        }
         if (!Api.isDone(reply)) {
             // A 404 can also come afterwards, if retention deletes the message as soon as its job has ended.
             mayBeSkipped(job);
             return;
         }
         cancelled(job, reply.json(), reply);
+        if (withBatch) {
+            requireBatchCancelled(job, crashes);
+        }
     }
 
     private static void cancelWithOthers(Group group, JsonNode event, Dice dice) {
@@ -49,14 +57,23 @@ final class Cancellations {
         List<JsonNode> events = Stream.concat(
                         Stream.of(event), IntStream.range(0, dice.below(3)).mapToObj(i -> dice.pick(all.stream())))
                 .toList();
+        List<Job> lastJobs = events.stream()
+                .map(one -> group.job(group.topic.identify(one)))
+                .filter(job -> !job.message.batch.isEmpty())
+                .toList();
+        boolean withBatches = !lastJobs.isEmpty() && !dice.oneIn(3);
+        int crashes = group.topic.model.crashes;
         Reply reply = group.topic
                 .model
                 .api
                 .http(
                         "POST",
                         group.path + "/jobs/cancel",
-                        Map.of("jobs", events.stream().map(Lookups::position).toList()))
+                        Map.of("jobs", events.stream().map(Lookups::position).toList(), "batch", withBatches))
                 .once();
+        if (withBatches) {
+            lastJobs.stream().flatMap(Batches::others).forEach(Cancellations::mayBeSkipped);
+        }
         Map<Integer, JsonNode> answers = Api.isDone(reply) ? Lookups.answers(group, reply, events.size()) : Map.of();
         for (int i = 0; i < events.size(); i++) {
             Job job = group.job(group.topic.identify(events.get(i)));
@@ -65,6 +82,29 @@ final class Cancellations {
                 mayBeSkipped(job);
             } else {
                 cancelled(job, answer, reply);
+            }
+        }
+        if (withBatches
+                && answers.size() == events.size()
+                && answers.values().stream().noneMatch(answer -> answer.has("error"))) {
+            lastJobs.forEach(last -> requireBatchCancelled(last, crashes));
+        }
+    }
+
+    /** @param crashes their number before the call. A crash may undo it, and a move task may retry a dead job after it */
+    private static void requireBatchCancelled(Job last, int crashes) {
+        Model model = last.group.topic.model;
+        if (!Batches.isOriginal(last) || last.mayBeLost || model.moveTask != null) {
+            return;
+        }
+        for (Job job : Batches.others(last).toList()) {
+            if (Batches.isOriginal(job) && job.message.stored && job.message.offset != Message.UNKNOWN) {
+                Reply reply = model.api
+                        .http("GET", job.group.path + "/jobs/" + job.message.partition + "/" + job.message.offset, "")
+                        .insist(404);
+                if (reply.status() == 200 && model.crashes == crashes) {
+                    cancelled(job, reply.json(), reply);
+                }
             }
         }
     }

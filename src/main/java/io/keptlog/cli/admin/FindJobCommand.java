@@ -73,7 +73,8 @@ public final class FindJobCommand extends ServerCommand {
     @Option(
             names = "--cancel",
             description =
-                    "Never hand the job out again, and tell its worker to stop if it is running. The exit code is 1 if the"
+                    "Never hand the job out again, and tell its worker to stop if it is running. For the last job of a batch,"
+                            + " this also cancels the batch's open jobs. The exit code is 1 if the"
                             + " job is done or is a dead letter. With --wait, wait until it has stopped.")
     private boolean cancel;
 

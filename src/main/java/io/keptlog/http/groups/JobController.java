@@ -15,6 +15,7 @@ import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.TaskName;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
+import io.keptlog.http.WireValues;
 import io.keptlog.http.edge.ApiPaths;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.Extras;
@@ -54,12 +55,15 @@ public class JobController {
     /** The attribute of a request that tells the audit log what was decided. */
     public static final String DECISION = JobController.class.getName() + ".decision";
 
+    static final String BATCH = "batch";
+
     private static final String JOBS = "jobs";
     private static final String STATE = "state";
     private static final String KEY = "key";
     private static final String TASK = "task";
     private static final String REASON = "reason";
     private static final Extras.Known NO_PARAMETERS = new Extras.Known(Set.of(), List.of());
+    private static final Extras.Known OF_A_CANCELLATION = new Extras.Known(Set.of(JobAddresses.ID, BATCH), List.of());
 
     private final JobService jobs;
     private final Backlogs backlogs;
@@ -170,9 +174,13 @@ public class JobController {
             throws IOException {
         GroupName name = name(request, group, AccessControl::cancelJobs);
         StrictBody.object(request, mapper, List.of(), List::of);
-        Extras.refuseAll(request, JobAddresses.ONLY_ID);
-        FoundJob job = cancellation.cancel(JobAddresses.of(request, name, partitionId, offset));
-        request.setAttribute(DECISION, "the job is " + job.stateName());
+        Extras.refuseAll(request, OF_A_CANCELLATION);
+        boolean withBatch = WireValues.flag(JobQueryController.parameter(request, BATCH), BATCH);
+        FoundJob job = cancellation.cancel(JobAddresses.of(request, name, partitionId, offset), withBatch);
+        request.setAttribute(
+                DECISION,
+                "the job is " + job.stateName()
+                        + (withBatch && job.status().batch() != null ? ", and its batch is cancelled" : ""));
         CallerCheck.current().ifOld();
         replies.one(job, false, response);
     }

@@ -24,6 +24,7 @@ import tools.jackson.databind.json.JsonMapper;
  * The body of a call for many jobs.
  *
  * @param waitFor null if the call answers for open jobs too
+ * @param withBatches whether a cancellation includes the open jobs of each last job's batch
  */
 record ManyJobsBody(
         List<ManyJobs.Named> jobs,
@@ -31,7 +32,8 @@ record ManyJobsBody(
         boolean exactBytes,
         boolean details,
         @Nullable Duration waitFor,
-        boolean forAll) {
+        boolean forAll,
+        boolean withBatches) {
     private static final String JOBS = "jobs";
     private static final String PAYLOAD = "payload";
     private static final String DETAILS = "details";
@@ -48,7 +50,7 @@ record ManyJobsBody(
     }
 
     static ManyJobsBody ofCancellation(HttpServletRequest request, JsonMapper mapper) throws IOException {
-        return read(request, mapper, List.of(JOBS, PAYLOAD, DETAILS), ManyJobs.CANCELLED_MAX);
+        return read(request, mapper, List.of(JOBS, PAYLOAD, DETAILS, JobController.BATCH), ManyJobs.CANCELLED_MAX);
     }
 
     private static ManyJobsBody read(HttpServletRequest request, JsonMapper mapper, List<String> members, int max)
@@ -60,16 +62,21 @@ record ManyJobsBody(
         if (until != null && !body.hasNonNull(WAIT)) {
             throw invalid(UNTIL, "'until' needs 'wait'.");
         }
-        if (body.hasNonNull(DETAILS) && !body.path(DETAILS).isBoolean()) {
-            throw invalid(DETAILS, "'details' must be true or false.");
-        }
         return new ManyJobsBody(
                 jobs(body.path(JOBS), max),
                 !"none".equals(payload),
                 "base64".equals(payload),
-                !body.hasNonNull(DETAILS) || body.path(DETAILS).booleanValue(),
+                flag(body, DETAILS, true),
                 body.hasNonNull(WAIT) ? ClaimHandler.waitFor(body.path(WAIT).asString("")) : null,
-                "all".equals(until));
+                "all".equals(until),
+                flag(body, JobController.BATCH, false));
+    }
+
+    private static boolean flag(JsonNode body, String member, boolean absent) {
+        if (body.hasNonNull(member) && !body.path(member).isBoolean()) {
+            throw invalid(member, "'" + member + "' must be true or false.");
+        }
+        return body.hasNonNull(member) ? body.path(member).booleanValue() : absent;
     }
 
     private static @Nullable String choice(JsonNode body, String member, String one, String other) {

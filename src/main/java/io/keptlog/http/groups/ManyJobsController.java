@@ -76,8 +76,9 @@ class ManyJobsController {
         var body = ManyJobsBody.ofCancellation(request, mapper);
         request.setAttribute(
                 JobController.DECISION,
-                body.jobs().stream().mapToInt(ManyJobs.Named::count).sum() + " named jobs");
-        reply(jobs.cancel(name, body.jobs(), body.withPayloads()), body, response);
+                body.jobs().stream().mapToInt(ManyJobs.Named::count).sum() + " named jobs"
+                        + (body.withBatches() ? ", with their batches" : ""));
+        reply(jobs.cancel(name, body.jobs(), body.withBatches(), body.withPayloads()), body, response);
     }
 
     private void reply(ManyJobs.Answers answers, ManyJobsBody body, HttpServletResponse response) throws IOException {

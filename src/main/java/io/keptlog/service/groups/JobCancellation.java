@@ -1,26 +1,42 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
+import com.google.common.collect.ContiguousSet;
+import com.google.common.collect.DiscreteDomain;
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Range;
+import com.google.common.collect.RangeSet;
+import com.google.common.collect.TreeRangeSet;
+import com.google.common.primitives.Longs;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.claims.BatchCounts;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Decided;
+import io.keptlog.domain.message.JobOptions;
+import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.service.FormatGate;
 import io.keptlog.service.groups.ClaimService.Group;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.Format;
+import java.util.List;
 import java.util.Objects;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /** Cancels jobs. The caller checks the permission first, and a long call repeats that check. Thread-safe. */
 public final class JobCancellation {
     /** The group gets this long to read its backlog up to the job. It keeps what it has read, so a repeated call gets further. */
     private static final int READING_MAX_MILLIS = 20_000;
+
+    /** One step cancels at most this many jobs, so that workers get the group's lock in between. */
+    private static final int JOBS_PER_STEP = 5_000;
 
     private final Catalog catalog;
     private final JobLookup lookup;
@@ -35,18 +51,83 @@ public final class JobCancellation {
     /**
      * Makes sure that the job is never handed out again, and returns it as it is afterwards.
      *
+     * @param withBatch whether the open jobs of a last job's batch are cancelled too
      * @throws KeptlogException as {@link JobLookup#find}, and SERVER_BUSY if the group cannot reach the job now
      */
-    public FoundJob cancel(JobAddress address) {
+    public FoundJob cancel(JobAddress address, boolean withBatch) {
         FoundJob job = lookup.find(address);
-        if (job.status().isEndedOrDead()) {
+        var targets = new Targets(withBatch);
+        targets.add(job);
+        if (targets.isEmpty()) {
             return job;
         }
-        KeptlogException unreached = cancel(address.group(), job.partition(), job.group(), new long[] {job.offset()});
+        KeptlogException unreached = cancel(address.group(), job.partition(), job.group(), targets);
         if (unreached != null) {
             throw unreached;
         }
         return lookup.find(address);
+    }
+
+    /** What a call must cancel in one partition. For one thread. */
+    static final class Targets {
+        private final boolean withBatches;
+        private final SortedSet<Long> jobs = new TreeSet<>();
+        private final RangeSet<Long> batches = TreeRangeSet.create();
+
+        Targets(boolean withBatches) {
+            this.withBatches = withBatches;
+        }
+
+        /** A last job's batch is added even if that job has ended, so that a repeat completes a call that has failed. */
+        void add(FoundJob job) {
+            if (!job.status().isEndedOrDead()) {
+                jobs.add(job.offset());
+            }
+            if (withBatches) {
+                batches.add(Range.closedOpen(job.offset() - sizeOfOpenBatch(job), job.offset()));
+            }
+        }
+
+        /** Returns the number of other jobs in the job's batch if any of them may be open, and otherwise 0. */
+        private static int sizeOfOpenBatch(FoundJob job) {
+            BatchCounts counts = job.status().batch();
+            if (counts != null) {
+                return counts.open() > 0 ? counts.total() : 0;
+            }
+            int[] size = {0};
+            // A finished last job has no counts once its group has forgotten some ends, so its message must tell.
+            if (job.status().end() != null && job.group().claimed()) {
+                List<Gap> unused = job.messages().forEach((index, message, attributes) -> {
+                    JobOptions options = message.jobOptions();
+                    size[0] = options.isLast() ? options.batchJobs() : 0;
+                });
+            }
+            return size[0];
+        }
+
+        boolean isEmpty() {
+            return jobs.isEmpty() && batches.isEmpty();
+        }
+    }
+
+    /**
+     * Cancels the named jobs first and their batches afterwards. In the other order, the end of its batch could let a
+     * last job begin.
+     *
+     * @return null if all are cancelled. Otherwise it is the error for the jobs that the group could not reach
+     */
+    @Nullable
+    KeptlogException cancel(GroupName name, PartitionSpec partition, GroupEntry group, Targets targets) {
+        Iterable<Long> inBatches = Iterables.concat(Iterables.transform(
+                targets.batches.asRanges(), batch -> ContiguousSet.create(batch, DiscreteDomain.longs())));
+        for (List<Long> offsets : Iterables.concat(
+                Iterables.partition(targets.jobs, JOBS_PER_STEP), Iterables.partition(inBatches, JOBS_PER_STEP))) {
+            KeptlogException unreached = cancelInOneStep(name, partition, group, Longs.toArray(offsets));
+            if (unreached != null) {
+                return unreached;
+            }
+        }
+        return null;
     }
 
     /**
@@ -55,8 +136,8 @@ public final class JobCancellation {
      * @param offsets ascending, and not empty
      * @return null if all are cancelled. Otherwise it is the error for the jobs that the group could not reach
      */
-    @Nullable
-    KeptlogException cancel(GroupName name, PartitionSpec partition, GroupEntry group, long[] offsets) {
+    private @Nullable KeptlogException cancelInOneStep(
+            GroupName name, PartitionSpec partition, GroupEntry group, long[] offsets) {
         // Only a group that protects its jobs stores decisions about them.
         claims.beginDecisions(name);
         var enough = Deadline.inMillis(READING_MAX_MILLIS);

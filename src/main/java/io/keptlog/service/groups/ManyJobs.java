@@ -6,6 +6,8 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.claims.BatchCounts;
+import io.keptlog.domain.claims.JobStatus;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService.Group;
@@ -98,9 +100,9 @@ public final class ManyJobs {
     }
 
     /** Cancels the jobs as {@link JobCancellation} does, and answers with them as they are afterwards. */
-    public Answers cancel(GroupName name, List<Named> jobs, boolean withPayloads) {
+    public Answers cancel(GroupName name, List<Named> jobs, boolean withBatches, boolean withPayloads) {
         var request = new Request(name, jobs, withPayloads);
-        request.cancel();
+        request.cancel(withBatches);
         request.answer(job -> true);
         return request.answers();
     }
@@ -121,6 +123,7 @@ public final class ManyJobs {
 
         private final List<Found> found = new ArrayList<>();
         private final List<Failed> failed = new ArrayList<>();
+        private boolean cancelsBatches;
         private long replyBytes;
         private boolean more;
 
@@ -207,10 +210,11 @@ public final class ManyJobs {
                     .allMatch(jobs -> jobs.getValue().stream().allMatch(job -> test.test(jobs.getKey(), job)));
         }
 
-        void cancel() {
+        void cancel(boolean withBatches) {
+            cancelsBatches = withBatches;
             forEachPartition((partition, jobs) -> {
                 PartitionLog log = lookup.open(partition);
-                var open = new ArrayList<Long>();
+                var targets = new JobCancellation.Targets(withBatches);
                 var known = new ArrayList<Placed>();
                 var missing = new ArrayList<Failed>();
                 for (int next = 0; next < jobs.size(); ) {
@@ -221,19 +225,14 @@ public final class ManyJobs {
                             missing.add(new Failed(placed.index, Objects.requireNonNull(answer.error())));
                         } else {
                             known.add(placed);
-                            if (!job.status().isEndedOrDead()) {
-                                open.add(job.offset());
-                            }
+                            targets.add(job);
                         }
                     }
                 }
                 failed.addAll(missing);
                 jobs.clear();
                 jobs.addAll(known);
-                long[] offsets =
-                        open.stream().mapToLong(Long::longValue).distinct().toArray();
-                KeptlogException error =
-                        offsets.length == 0 ? null : cancellation.cancel(name, partition, group.entry(), offsets);
+                KeptlogException error = cancellation.cancel(name, partition, group.entry(), targets);
                 if (error != null) {
                     unreached.put(partition, error);
                 }
@@ -272,9 +271,7 @@ public final class ManyJobs {
                 FoundJob job = answer.job();
                 if (job == null) {
                     failed.add(new Failed(index, Objects.requireNonNull(answer.error())));
-                } else if (notCancelled != null
-                        && !job.status().isEndedOrDead()
-                        && !job.status().isCancelled()) {
+                } else if (notCancelled != null && mayStillRun(job.status())) {
                     failed.add(new Failed(index, notCancelled));
                 } else if (wanted.test(job)) {
                     found.add(new Found(index, job));
@@ -282,6 +279,13 @@ public final class ManyJobs {
                 }
             }
             jobs.subList(0, taken).clear();
+        }
+
+        /** Returns whether a cancellation that has not reached all its jobs may have missed this one or its batch. */
+        private boolean mayStillRun(JobStatus status) {
+            BatchCounts batch = status.batch();
+            return !(status.isEndedOrDead() || status.isCancelled())
+                    || (cancelsBatches && batch != null && batch.open() > 0);
         }
 
         private List<JobLookup.Answer> ask(PartitionLog log, List<Placed> jobs, int from, boolean withResult) {

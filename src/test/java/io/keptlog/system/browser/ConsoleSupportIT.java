@@ -305,6 +305,18 @@ class ConsoleSupportIT extends ConsoleFixture {
         browser.awaitText(".way", "2 done, 1 failed, 0 open");
     }
 
+    @Test
+    void aLastJobsButtonAlsoCancelsItsBatch() {
+        WorkGroup group = WorkGroup.create(client, topicWith("stopped", 0), "").fillBatch("a", "b", "last");
+        logIn();
+
+        browser.page(boardOf(group) + "/jobs/0/2");
+        browser.button("Cancel job");
+        browser.awaitText("dialog", "also cancels the 2 open jobs of its batch");
+        browser.button("dialog", "Cancel job");
+        browser.awaitText(".way", "0 done, 2 failed, 0 open");
+    }
+
     private static String boardOf(WorkGroup group) {
         return group.topic().replace("/streams/", "/groups/").replace("/topics/", "/") + "/" + group.name();
     }

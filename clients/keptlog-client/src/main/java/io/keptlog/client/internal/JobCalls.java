@@ -92,9 +92,9 @@ public final class JobCalls {
         return JsonText.readJob(send.send("GET", job.path("", parameter, "wait=" + wait.toMillis() + "ms"), wait));
     }
 
-    /** Cancels a job, and returns it. It is safe to repeat this call. */
+    /** Cancels a job, with the open jobs of its batch if it is a last job, and returns it. It is safe to repeat this call. */
     public static JsonNode cancel(Place job, Send send) throws IOException, InterruptedException {
-        return JsonText.readJob(send.send("POST", job.path("/cancel"), Duration.ZERO));
+        return JsonText.readJob(send.send("POST", job.path("/cancel", "batch=true"), Duration.ZERO));
     }
 
     /**
