@@ -77,7 +77,6 @@ class EventCommandsTest {
         for (byte[] saved : List.of(("\uFEFF" + lines).getBytes(UTF_8), lines.getBytes(UTF_16))) {
             CommandRun run = assertLikeTheApi("--key-from /c/id -o json", "key_from=/c/id", Client.NDJSON, saved);
             assertThat(run.out()).startsWith("{\"messages\":4,\"partitions\":[{");
-            assertThat(run.err()).doesNotContain("CR stays");
         }
         byte[] some = "{\"id\":7}\n".getBytes(UTF_8);
         assertLikeTheApi("--key-from /id --partition 1", "key_from=/id&partition_id=1", Client.NDJSON, some);

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.web.server.LocalServerPort;
 
@@ -119,15 +120,65 @@ class SavedFilesTest {
 
     @Test
     void otherTextStaysByteForByteAndSoDoesEverythingWithRaw() throws IOException {
-        assertThat(produce(file("8=FIX\u00019=5\u0001\r\n".getBytes(UTF_8)).toString())
-                        .err())
-                .contains("CRLF");
-        assertThat(produce("--raw " + file((MARK + "a\0b\nc").getBytes(UTF_8))).exitCode())
+        assertThat(produce(file("8=FIX\u00019=5\u0001\n".getBytes(UTF_8)).toString())
+                        .exitCode())
                 .isZero();
-        assertThat(root.readAll(topic, 0)).containsExactly("8=FIX\u00019=5\u0001\r", MARK + "a\0b", "c");
+        assertThat(produce("--raw " + file((MARK + "a\0b\r\nc").getBytes(UTF_8))).exitCode())
+                .isZero();
+        assertThat(root.readAll(topic, 0)).containsExactly("8=FIX\u00019=5\u0001", MARK + "a\0b\r", "c");
         assertThat(produce(file("Grüße\n".getBytes(ISO_8859_1)).toString()).exitCode())
                 .isZero();
         assertThat(run("tail " + stream + " t --no-follow -n 1 -o json").out()).contains("\"R3L832U=\"");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "-H from=windows "})
+    void linesFromWindowsLoseTheirCr(String options) throws IOException {
+        assertThat(produce(options + file("1039\r\n5%\r9%\r\n1040".getBytes(UTF_8)))
+                        .exitCode())
+                .isZero();
+        assertThat(root.readAll(topic, 0)).containsExactly("1039", "5%\r9%", "1040");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"csv, text/csv", "lines, text/plain"})
+    void textThatIsNotUtf8ClaimsNoCharset(String split, String type) throws IOException {
+        produce("--split " + split + " " + file("1;Müller\r\n".getBytes(ISO_8859_1)));
+        produce("--split " + split + " " + file("1;Müller\r\n".getBytes(UTF_8)));
+
+        root.get(topic + "/events")
+                .has("/events/0/content_type", type)
+                .has("/events/1/content_type", type + "; charset=utf-8");
+    }
+
+    @Test
+    void aFileWithOneBadLineStoresNothing() throws IOException {
+        root.post(
+                        "/streams/" + stream + "/queues",
+                        "{'name': 'tasks', 'tags': {'keptlog-task-payload': 'json-object'}}")
+                .expect(200, 201);
+        String good = "{\"id\": 1}\n".repeat(3_000);
+        String huge = "x".repeat(2_100_000);
+        for (String[] optionsAndLine : new String[][] {
+            {"t --key-from /id", "{\"name\": 1}"},
+            {"t --split csv", "1,\"open"},
+            {"t --split lines", huge},
+            {"t", huge},
+            {"t -H a=b", "\n"},
+            {"tasks --task mail", "{\"id\": NaN}"}
+        }) {
+            String options = optionsAndLine[0];
+            Path bad = file(((options.contains("csv") ? "1,2\n".repeat(3_000) : good) + optionsAndLine[1]).getBytes(UTF_8));
+
+            CommandRun run = run("produce " + stream + " " + options + " " + file(good.getBytes(UTF_8)) + " " + bad);
+
+            assertThat(run.exitCode()).as(options).isOne();
+            assertThat(run.err()).as(options).contains("3001", bad.toString(), "Stored: 0.");
+        }
+        root.get(topic).has("/messages_count", 0);
+        root.get(Client.topic(stream, "tasks")).has("/messages_count", 0);
+        assertThat(produce("--task mail " + file("any text".getBytes(UTF_8))).exitCode())
+                .isZero();
     }
 
     @Test

@@ -390,13 +390,14 @@ class ServerCommandsTest {
                 .containsExactly(json("{'partitioning': {'kind': 'partition_id', 'value': 'AQAAAA=='}, 'messages': ["
                         + "{'payload': 'cmFpbg==', " + headers + "}, {'payload': 'c3Vu', " + headers + "}]}"));
 
-        assertThat(run(produce + file("rain\n\nsun\n")).err()).contains("Stored: 1.", "Line 2 of", "is empty");
+        assertThat(run(produce + file("rain\n\nsun\n")).err()).contains("Stored: 0.", "Line 2 of", "is empty");
         sent.clear();
         assertThat(run(produce + "--key k "
                                 + file("y".repeat(1_100_000) + "\n" + "x\n".repeat(20_000) + "z".repeat(800_000)
                                         + "\n"))
                         .out())
                 .startsWith("20002 messages");
+        assertThat(sent.removeFirst()).as("the question for the server's limit").isEqualTo(json("{'events': []}"));
         assertThat(sent).allSatisfy(body -> {
             assertThat(body.path("partitioning")).isEqualTo(json("{'kind': 'messages_key', 'value': 'aw=='}"));
             assertThat(body.toString().length()).isLessThan(2_000_000);

@@ -39,6 +39,21 @@ class InboxTest extends EventsFixture {
     }
 
     @Test
+    void aBrokenLineOfJsonIsStoredAsTextBesideTheOthers() {
+        String ndjson = "Content-Type: " + Client.NDJSON;
+        String lines = "{'id': NaN}\n{'id': 1}\n{'id':\n{'id': 2}\n";
+        for (String options : List.of("'name': 'a'", "'name': 'b', 'id_from': '/id', 'key_from': '/id'")) {
+            String path = inbox("{" + options + "}");
+
+            assertThat(post(path, lines, ndjson).expect(201).header("Keptlog-Warning"))
+                    .contains("not_json", "2 of 4");
+            post(path, "{\n  'id': 1\n}\n", ndjson).refused(400);
+        }
+        read("").has("/events/0/content_type", "text/plain").has("/events/1/content_type", "application/json");
+        assertThat(payloads()).hasSize(8);
+    }
+
+    @Test
     void aSecretThatMovesToAnotherTopicWhileTheBodyArrivesStoresNothing() {
         String name = Client.freshName("hooks");
         String file =

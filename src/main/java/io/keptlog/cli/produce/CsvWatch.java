@@ -14,12 +14,11 @@ import java.util.function.Consumer;
  * an endless log may well have two lines that look like such a cell.
  */
 final class CsvWatch extends FilterInputStream {
-    private static final int BLOCK_BYTES = 1 << 16;
-
     private final CsvScanner csv = new CsvScanner();
     private final String source;
     private final Consumer<String> notes;
     private final boolean refuses;
+    private boolean heldBack;
     private boolean passedOn;
 
     /** @param refuses false if the user has asked for lines */
@@ -30,19 +29,15 @@ final class CsvWatch extends FilterInputStream {
         this.notes = notes;
     }
 
-    /** Reads a file to its end before any of it is sent, unless that could not refuse it. */
-    void checkAll() throws IOException {
-        byte[] block = new byte[BLOCK_BYTES];
-        int count = 0;
-        while (refuses && count >= 0) {
-            count = watch(block, 0, block.length);
-        }
+    /** Says that nothing which is read from here is sent, so that the input can be refused up to its end. */
+    void holdBack() {
+        heldBack = true;
     }
 
     @Override
     public int read(byte[] into, int offset, int length) throws IOException {
         int count = watch(into, offset, length);
-        passedOn = true;
+        passedOn = !heldBack;
         return count;
     }
 

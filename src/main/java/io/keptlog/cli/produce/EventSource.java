@@ -33,8 +33,6 @@ import tools.jackson.core.JsonPointer;
 final class EventSource {
     private static final int START_BYTES = 256;
     private static final String JSON = "application/json";
-    private static final String TEXT = "text/plain; charset=utf-8";
-    private static final String CSV = "text/csv; charset=utf-8";
 
     private final Split split;
     private final @Nullable JsonPointer keyFrom;
@@ -185,12 +183,21 @@ final class EventSource {
             return contentType;
         }
         if (split == Split.csv) {
-            return CSV;
+            return withCharset("text/csv", payload);
         }
         if (keyFrom != null || split == Split.array || JsonKeys.isDocument(payload)) {
             return JSON;
         }
-        return split == Split.lines ? TEXT : null;
+        return split == Split.lines ? withCharset("text/plain", payload) : null;
+    }
+
+    /** Text in another encoding, such as Excel's Windows-1252, keeps its bytes and claims no charset. */
+    private static String withCharset(String type, byte[] payload) {
+        return isUtf8(payload) ? type + "; charset=utf-8" : type;
+    }
+
+    private static boolean isUtf8(byte[] payload) {
+        return Arrays.equals(new String(payload, UTF_8).getBytes(UTF_8), payload);
     }
 
     private String key(byte[] payload, JsonPointer pointer, Supplier<String> place) throws Impossible {
@@ -220,7 +227,7 @@ final class EventSource {
     private String cause(byte[] payload, JacksonException failure) {
         String problem = JsonKeys.problem(failure);
         String start = new String(payload, 0, Math.min(payload.length, START_BYTES), ISO_8859_1).strip();
-        if (!Arrays.equals(new String(payload, UTF_8).getBytes(UTF_8), payload)) {
+        if (!isUtf8(payload)) {
             return "It is not in UTF-8. Convert it first, for example with 'iconv -f WINDOWS-1252 -t UTF-8'.";
         }
         if (!problem.startsWith("Unexpected end-of-input")) {

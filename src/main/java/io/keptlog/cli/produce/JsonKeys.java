@@ -8,6 +8,7 @@ import tools.jackson.core.JacksonException;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonPointer;
 import tools.jackson.core.JsonToken;
+import tools.jackson.core.exc.StreamConstraintsException;
 import tools.jackson.core.exc.StreamReadException;
 
 /** Finds the key in a JSON payload, as {@code key_from} of the API does: a number counts as its text, and of two members the last. */
@@ -88,6 +89,16 @@ final class JsonKeys {
             return first != null && first.isStructStart() && json.skipChildren().nextToken() == null;
         } catch (JacksonException notJson) {
             return false;
+        }
+    }
+
+    /** Whether the payload is one JSON object. One that is too deep for this parser counts, as it does for the server. */
+    static boolean isObject(byte[] payload) {
+        try (JsonParser json = Output.JSON.createParser(payload)) {
+            return json.nextToken() == JsonToken.START_OBJECT
+                    && json.skipChildren().nextToken() == null;
+        } catch (JacksonException e) {
+            return e instanceof StreamConstraintsException;
         }
     }
 

@@ -14,10 +14,13 @@ final class LineChunks {
 
     private final InputStream in;
     private final int lineMaxBytes;
+    private final boolean keepsCr;
     private byte[] held = new byte[CHUNK_BYTES];
     private int filled;
 
-    LineChunks(InputStream in, int lineMaxBytes) {
+    /** @param keepsCr whether the CR of a CRLF stays a part of its line */
+    LineChunks(InputStream in, int lineMaxBytes, boolean keepsCr) {
+        this.keepsCr = keepsCr;
         this.in = in;
         this.lineMaxBytes = lineMaxBytes;
     }
@@ -57,8 +60,24 @@ final class LineChunks {
         }
     }
 
+    /** Returns the position of the next LF, or the length of the array. */
+    static int endOfLine(byte[] lines, int begin) {
+        int end = begin;
+        while (end < lines.length && lines[end] != '\n') {
+            end++;
+        }
+        return end;
+    }
+
     private Chunk cut(int end, int lines) {
-        byte[] whole = Arrays.copyOf(held, end);
+        int kept = 0;
+        for (int i = 0; i < end; i++) {
+            // The last byte is an LF, so every CR has a successor.
+            if (keepsCr || held[i] != '\r' || held[i + 1] != '\n') {
+                held[kept++] = held[i];
+            }
+        }
+        byte[] whole = Arrays.copyOf(held, kept);
         System.arraycopy(held, end, held, 0, filled - end);
         filled -= end;
         return new Chunk(whole, lines);

@@ -17,7 +17,6 @@ import io.keptlog.cli.terminal.Time;
 import io.keptlog.client.Durability;
 import io.keptlog.client.Message;
 import io.keptlog.client.internal.Answer;
-import io.keptlog.client.internal.Body;
 import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
 import io.keptlog.domain.Limits;
@@ -28,7 +27,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.HttpURLConnection;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -163,10 +161,8 @@ public final class ProduceCommand extends ServerCommand {
                 throw nothingSent("can't read the file " + file
                         + ". To send text, pipe it in: echo hello | keptlog produce STREAM TOPIC");
             }
-            if (!whole) {
-                requireLines(file);
-            }
         }
+        checkFiles(client);
         if (events.areGiven()) {
             sendEvents(client);
             return;
@@ -191,14 +187,45 @@ public final class ProduceCommand extends ServerCommand {
         }
     }
 
-    private void requireLines(Path file) throws IOException {
+    /** Reads all files to their ends, as sending would, so that a fault in one of them stores nothing. */
+    private void checkFiles(ServerClient client) throws IOException, InterruptedException {
+        var check = new FileCheck();
+        try {
+            for (Path file : files) {
+                checkFile(file, check);
+            }
+            if (check.needsRules()) {
+                check.require(Retry.run(Producer.retries(retryFor), isRetry -> SendRules.ask(client, topic)));
+            }
+        } catch (Impossible | UncheckedIOException e) {
+            printFailure(0);
+            throw e;
+        }
+    }
+
+    private void checkFile(Path file, FileCheck check) throws IOException {
         String name = file.toString();
         try (InputStream in = input(name, () -> Files.newInputStream(file));
-                InputStream text = lines(in, name, note -> {})) {
+                InputStream text = whole ? in : lines(in, name, note -> {})) {
             if (text instanceof CsvWatch watch) {
-                watch.checkAll();
+                watch.holdBack();
             }
-        } catch (Misuse e) {
+            if (events.areGiven()) {
+                eventSource(null)
+                        .read(text, name, (job, place) -> check.add(job.payload(), events.task != null, place));
+            } else if (whole) {
+                check.addWhole(Files.size(file), name, !userHeaders.isEmpty());
+            } else {
+                check.addLines(text, name, raw, !userHeaders.isEmpty());
+            }
+        } catch (UncheckedIOException e) {
+            if (e.getCause() instanceof Misuse misuse) {
+                throw misuse;
+            }
+            throw e;
+        } catch (IllegalArgumentException e) {
+            throw new Misuse(Output.reason(e));
+        } catch (Misuse | Impossible e) {
             throw e;
         } catch (IOException e) {
             throw unreadable(name, e);
@@ -246,16 +273,20 @@ public final class ProduceCommand extends ServerCommand {
         return whole ? EventOptions.Split.none : Objects.requireNonNullElse(events.split, EventOptions.Split.lines);
     }
 
-    private void sendEvents(ServerClient client) throws IOException, InterruptedException {
-        boolean keyed = key != null || events.keyFrom != null || events.hasName();
-        Integer target = partition != null || keyed ? partition : anyPartition(client);
-        var source = new EventSource(split(), events, message -> {
+    private EventSource eventSource(@Nullable Integer target) throws Misuse {
+        return new EventSource(split(), events, message -> {
             Message all = (target == null ? message : message.withPartition(target)).withKey(key);
             for (UserHeaders.Header header : userHeaders) {
                 all = all.withHeader(header.name(), header.value());
             }
             return events.asJob(all);
         });
+    }
+
+    private void sendEvents(ServerClient client) throws IOException, InterruptedException {
+        boolean keyed = key != null || events.keyFrom != null || events.hasName();
+        Integer target = partition != null || keyed ? partition : anyPartition(client);
+        EventSource source = eventSource(target);
         Durability durability =
                 archived ? Durability.ARCHIVED : persisted ? Durability.PERSISTED : Durability.REPLICATED;
         new EventUpload(topic, output, events).run(client, durability, retryFor, sink -> {
@@ -274,12 +305,16 @@ public final class ProduceCommand extends ServerCommand {
         try (var bar = new Progress("produce")) {
             sendAll(bar, (in, name) -> sendInput(producer, in, name, bar));
         } catch (IOException | UncheckedIOException e) {
-            if (output.isJson()) {
-                System.out.println(Output.json(Map.of("messages", producer.sent())));
-            } else {
-                System.err.println("Not all messages were sent. Stored: " + producer.sent() + ".");
-            }
+            printFailure(producer.sent());
             throw e;
+        }
+    }
+
+    private void printFailure(long stored) {
+        if (output.isJson()) {
+            System.out.println(Output.json(Map.of("messages", stored)));
+        } else {
+            System.err.println("Not all messages were sent. Stored: " + stored + ".");
         }
     }
 
@@ -338,21 +373,7 @@ public final class ProduceCommand extends ServerCommand {
                 throw e;
             }
         }
-        try {
-            List<String> count = client.send(
-                            "POST",
-                            topic.path() + "/events",
-                            Body.of("{\"events\":[]}".getBytes(StandardCharsets.UTF_8)),
-                            Map.of("Content-Type", "application/vnd.keptlog.events+json"))
-                    .header("Keptlog-Partitions-Count");
-            return count.isEmpty() ? -1 : Integer.parseInt(count.getFirst());
-        } catch (ServerRefused e) {
-            if (e.isTransient()) {
-                throw e;
-            }
-            // The same cause fails the first messages, which report it.
-            return -1;
-        }
+        return SendRules.ask(client, topic).partitionCount();
     }
 
     /** −1 when the size is not known, as for a pipe. */
@@ -411,7 +432,7 @@ public final class ProduceCommand extends ServerCommand {
 
     private void sendLines(Producer producer, InputStream in, String source) throws IOException, InterruptedException {
         long before = producer.sent();
-        var chunks = new LineChunks(in, Limits.PAYLOAD_MAX_BYTES);
+        var chunks = new LineChunks(in, Limits.PAYLOAD_MAX_BYTES, raw);
         Supplier<String> line = () -> (producer.sent() - before + 1) + " of " + source;
         Supplier<LineChunks.Chunk> next = () -> input("line " + line.get(), chunks::next);
         try {
@@ -438,10 +459,7 @@ public final class ProduceCommand extends ServerCommand {
         int batchBegin = 0;
         int begin = 0;
         while (begin < lines.length && lines[begin] != '\n') {
-            int end = begin;
-            while (end < lines.length && lines[end] != '\n') {
-                end++;
-            }
+            int end = LineChunks.endOfLine(lines, begin);
             if (!batch.isEmpty() && end - batchBegin + (batch.size() + 1) * overhead > JSON_BATCH_BYTES) {
                 send(producer, withHeaders(producer, batch), batch.size());
                 batch.clear();

@@ -65,10 +65,6 @@ final class TextInput {
                     return in;
                 }
                 requireLines(head, source, linesByDefault);
-                // Only events lose the CR.
-                if (split == null && start.contains("\r\n")) {
-                    notes.accept("Lines of " + source + " end with CRLF. The CR stays a part of each message.");
-                }
                 String text = start.substring(TextStart.markLength(head, head.length));
                 boolean json = text.startsWith("{") || text.startsWith("[");
                 return json ? in : new CsvWatch(in, source, linesByDefault, notes);

@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
  * @param idFrom where each event has the id by which a repeat is recognised
  * @param messageId the id of a single event, as the client wrote it
  * @param atomic whether the request has an idempotency key, so that lines and arrays too are read as a whole before any is stored
- * @param keyIsOptional whether an event is stored although {@code keyFrom} finds no key in it
+ * @param isForInbox whether the sender is a webhook, which cannot mend its payload. An event is then stored although
+ *     {@code keyFrom} finds no key in it, and a broken line of JSON is stored as text
  * @param tasksTakeObjects whether an event that names a task is refused unless it is a JSON object
  */
 public record EventForm(
@@ -22,7 +23,7 @@ public record EventForm(
         @Nullable KeyPointer idFrom,
         @Nullable String messageId,
         boolean atomic,
-        boolean keyIsOptional,
+        boolean isForInbox,
         boolean tasksTakeObjects) {
     public enum Split {
         NONE,

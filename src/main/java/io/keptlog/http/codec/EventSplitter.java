@@ -14,6 +14,7 @@ import io.keptlog.http.codec.MessageIds.RandomIds;
 import io.keptlog.service.send.DeliveryTime;
 import io.keptlog.service.send.EventSink;
 import io.keptlog.service.send.TaskPayloads;
+import java.util.Arrays;
 import java.util.Objects;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -101,13 +102,16 @@ final class EventSplitter {
                         ErrorCode.INVALID_FORMAT,
                         "The lines of the body end in CR alone. End them with LF or CRLF, or send split=csv for CSV.");
             }
-            if (shouldBeJson && syntaxError != null && beginsJson(line, length)) {
+            boolean isBroken = shouldBeJson && syntaxError != null;
+            if (isBroken && (form.isForInbox() ? beginsIndentedBody(line, length) : beginsJson(line, length))) {
                 throw new KeptlogException(
                         ErrorCode.INVALID_FORMAT,
                         "The line begins a JSON value, but is not one. " + syntaxError + " Send split=array for a JSON"
                                 + " array, split=none for one document, or the type text/plain for lines of text.");
             }
-            attributes = keyed(json && mayBeJson ? lineTypes.json : lineTypes.other);
+            attributes = json && mayBeJson ? lineTypes.json : lineTypes.other;
+            // A broken line has no id. An inbox stores it anyway, because a refusal would lose the other lines.
+            attributes = isBroken && form.isForInbox() ? withKey(attributes) : keyed(attributes);
             if (shouldBeJson && !json && notJson++ == 0) {
                 firstNotJson = lines.index();
             }
@@ -119,6 +123,15 @@ final class EventSplitter {
 
     private static boolean beginsJson(byte[] line, int length) {
         return BEGINS_JSON.matcher(new String(line, 0, length, ISO_8859_1)).lookingAt();
+    }
+
+    private boolean beginsIndentedBody(byte[] line, int length) {
+        if (events > 0) {
+            return false;
+        }
+        byte[] withEnd = Arrays.copyOf(line, length + 1);
+        withEnd[length] = '\n';
+        return TextLines.beginsWithIndentedJson(withEnd);
     }
 
     private LineTypes lineTypes() {
@@ -294,10 +307,14 @@ final class EventSplitter {
                     "The event has no id where 'id_from' points, or is not JSON, so a retry could not be recognised.",
                     "id_from");
         }
+        return withKey(attributes);
+    }
+
+    private EventAttributes withKey(EventAttributes attributes) {
         if (form.keyFrom() == null) {
             return attributes;
         }
-        if (key == null && !form.keyIsOptional()) {
+        if (key == null && !form.isForInbox()) {
             throw new KeptlogException(
                     ErrorCode.BAD_REQUEST,
                     "The event has no key where 'key_from' points, or is not JSON, so it would lose its order.",

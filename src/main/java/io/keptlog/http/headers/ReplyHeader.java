@@ -68,6 +68,16 @@ public enum ReplyHeader {
             Type.INT32,
             "sendEvents 20.",
             "How many partitions the topic has, for senders that choose partitions and may not read the topic."),
+    MAX_EVENT_BYTES(
+            "Keptlog-Max-Event-Bytes",
+            Type.INT32,
+            "sendEvents 20.",
+            "In the reply to a request without events: how large an event's payload may be."),
+    TASK_PAYLOAD(
+            "Keptlog-Task-Payload",
+            Type.TEXT,
+            "sendEvents 20.",
+            "In the reply to a request without events: `json-object` if an event with a task must be a JSON object."),
     STORED_COMPRESSION(
             "Keptlog-Stored-Compression",
             Type.TEXT,

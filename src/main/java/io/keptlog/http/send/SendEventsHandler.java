@@ -101,6 +101,7 @@ public class SendEventsHandler {
 
     private final EventCodec codec;
     private final EventCodec jobBatchCodec;
+    private final long eventMaxBytes;
     private final int jobBatchBytes;
     private final EventSendService events;
     private final CancelledRepeats repeats;
@@ -115,6 +116,7 @@ public class SendEventsHandler {
             Confirmations confirmations,
             HttpSettings settings) {
         this.codec = codec;
+        this.eventMaxBytes = settings.requestBodyBytes();
         this.jobBatchBytes = (int) Math.min(JOB_BATCH_PER_BODY * settings.requestBodyBytes(), Limits.BATCH_MAX_BYTES);
         this.jobBatchCodec = codec.forBodiesUpTo(jobBatchBytes);
         this.events = events;
@@ -269,6 +271,13 @@ public class SendEventsHandler {
             confirmations.requireStored(stored, failure, options, lines);
             withoutKey.accept(doubts.withoutKey());
             warn(response, doubts, stored.events());
+            if (stored.events() == 0 && !form.isForInbox()) {
+                // A sender can ask for these in advance, to check a whole file before it sends any of it.
+                ReplyHeader.MAX_EVENT_BYTES.set(response, Long.toString(eventMaxBytes));
+                if (form.tasksTakeObjects()) {
+                    ReplyHeader.TASK_PAYLOAD.set(response, "json-object");
+                }
+            }
             if (options.waits()) {
                 List<Integer> cancelled = group == null
                         ? List.of()

@@ -21,7 +21,7 @@ class LineChunksTest {
     }
 
     private static LineChunks chunks(InputStream in) {
-        return new LineChunks(in, 4 << 20);
+        return new LineChunks(in, 4 << 20, true);
     }
 
     @Test
@@ -77,7 +77,7 @@ class LineChunksTest {
 
     @Test
     void aLineThatIsTooLongEndsTheInput() {
-        var chunks = new LineChunks(new ByteArrayInputStream(new byte[3 << 20]), 2 << 20);
+        var chunks = new LineChunks(new ByteArrayInputStream(new byte[3 << 20]), 2 << 20, true);
         assertThatThrownBy(chunks::next).isInstanceOf(IOException.class).hasMessageContaining("longer than 2097152");
     }
 }
