@@ -22,7 +22,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.LongStream;
@@ -193,14 +192,6 @@ final class HistoryCalls {
                 null,
                 null,
                 heldBy);
-    }
-
-    boolean awaitEnd(ClaimCall.AwaitEnd call, Deadline deadline) {
-        var one = new ClaimCall.AwaitEnds(
-                new long[] {call.offset()},
-                call.waitMillis(),
-                ThreadLocalRandom.current().nextLong());
-        return awaitEnds(one, deadline).length > 0;
     }
 
     long[] awaitEnds(ClaimCall.AwaitEnds call, Deadline deadline) {

@@ -143,7 +143,7 @@ final class JobDecisions {
 
     /**
      * Skips the waiting jobs among these offsets, and marks the running ones so that they are skipped when they stop. It
-     * ignores the offsets that the group has not read. Returns how many were waiting or running. See {@link ClaimCall.Cancel}.
+     * ignores the offsets that the group has not read. Returns how many were waiting or running. See {@link ClaimCall.CancelJobs}.
      */
     int cancel(long[] offsets) {
         List<Job> jobs = Arrays.stream(offsets)

@@ -128,7 +128,6 @@ final class PartitionClaims {
                     case ClaimCall.FindJob c ->
                         history.find(List.of(c), deadline).statuses().getFirst();
                     case ClaimCall.FindJobs c -> history.find(c.jobs(), deadline);
-                    case ClaimCall.AwaitEnd c -> history.awaitEnd(c, deadline);
                     case ClaimCall.AwaitEnds c -> history.awaitEnds(c, deadline);
                     case ClaimCall.ListEnded c -> history.list(c, deadline);
                     case ClaimCall.ListUnfinished c -> operators.listUnfinished(c, deadline);
@@ -143,7 +142,6 @@ final class PartitionClaims {
                     case ClaimCall.CancelDeletions c ->
                         environment.actions().get().rewinding(partition.log().spec(), deadline, () -> true);
                     case ClaimCall.Decide c -> operators.decide(c, deadline);
-                    case ClaimCall.Cancel c -> operators.cancel(new long[] {c.offset()}, deadline);
                     case ClaimCall.CancelJobs c -> operators.cancel(c.offsets(), deadline);
                     case ClaimCall.CancelName c -> names.cancel(c, deadline);
                     case ClaimCall.ClearLost c -> operators.clearLost(deadline);

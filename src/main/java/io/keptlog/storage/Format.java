@@ -8,11 +8,6 @@ package io.keptlog.storage;
  */
 public enum Format {
     /**
-     * Data directory 10: users can have {@code manage_jobs}, schedules store who has declared them, and groups store
-     * when their jobs have ended.
-     */
-    MANAGE_JOBS(11),
-    /**
      * Data directory 11: groups store which jobs have begun or failed for good, and the catalog stores who has declared
      * what.
      */

@@ -32,7 +32,7 @@ class CancelledJobsTest {
     private Decided cancel(long offset) {
         Decided decided;
         do {
-            decided = node.call(new ClaimCall.Cancel(offset));
+            decided = node.call(new ClaimCall.CancelJobs(new long[] {offset}));
         } while (decided.nextOffset() != null);
         return decided;
     }

@@ -144,7 +144,7 @@ class ExpiringJobsTest {
     void aSenderWhoWaitsLearnsOfTheExpiryAlthoughNoWorkerReadsTheJob() {
         send(1);
         node.passes(EXPIRES + 1);
-        assertThat(node.call(new ClaimCall.AwaitEnd(0, 0))).isTrue();
+        assertThat(node.call(new ClaimCall.AwaitEnds(new long[] {0}, 0, 1))).containsExactly(0);
     }
 
     @Test

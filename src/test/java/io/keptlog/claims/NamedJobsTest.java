@@ -256,7 +256,7 @@ class NamedJobsTest {
         node.memoryBytes = 8 << 20;
         node.restart(false);
         send(EventAttributes.NONE, EventAttributes.NONE, unique("early"));
-        node.call(new ClaimCall.Cancel(0));
+        node.call(new ClaimCall.CancelJobs(new long[] {0}));
         // Every fourth job has no name, so that the jobs that give way are scattered.
         send(60_000, i -> i % 4 == 3 ? EventAttributes.NONE : replace("doc-" + i % 1_000));
 

@@ -28,7 +28,7 @@ class OrderChangeTest {
             node.produce(IntStream.range(0, JOBS).mapToObj(i -> "key" + i % 3).toArray(String[]::new));
             Decided decided;
             do {
-                decided = node.call(new ClaimCall.Cancel(JOBS - 1));
+                decided = node.call(new ClaimCall.CancelJobs(new long[] {JOBS - 1}));
             } while (decided.nextOffset() != null);
             node.restart(false);
 

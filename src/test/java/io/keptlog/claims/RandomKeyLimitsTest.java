@@ -82,7 +82,7 @@ class RandomKeyLimitsTest {
 
     private void drop(Listed job) {
         if (random.nextBoolean()) {
-            node.call(new ClaimCall.Cancel(job.offset()));
+            node.call(new ClaimCall.CancelJobs(new long[] {job.offset()}));
         } else {
             node.decide(Action.SKIP, ClaimsNode.named(job.offset()));
         }

@@ -303,7 +303,7 @@ class ResultsTest {
         skipEveryOther(10, 2 * JobHistory.RANGES_MAX + 10);
 
         node.ack(runs);
-        node.call(new ClaimCall.Cancel(2));
+        node.call(new ClaimCall.CancelJobs(new long[] {2}));
         node.restart(true);
         skipEveryOther(2 * JobHistory.RANGES_MAX + 10, jobs);
         node.kill();

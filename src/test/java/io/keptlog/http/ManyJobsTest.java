@@ -3,15 +3,7 @@ package io.keptlog.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.keptlog.claims.ClaimRouter;
-import io.keptlog.domain.Deadline;
-import io.keptlog.domain.PartitionSpec;
-import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.service.WaitingClients;
-import io.keptlog.service.groups.JobLookup;
-import io.keptlog.service.workers.FailureService;
-import io.keptlog.storage.Catalog;
-import io.keptlog.storage.UpgradingCatalog;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
@@ -28,7 +20,6 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
-import org.springframework.test.util.ReflectionTestUtils;
 import tools.jackson.databind.JsonNode;
 
 /** The calls that look up, await and cancel many jobs. */
@@ -91,10 +82,6 @@ class ManyJobsTest {
 
     @Test
     void eachJobGetsItsOwnAnswerHoweverItIsNamed() {
-        assertAnswersForEachJob();
-    }
-
-    private void assertAnswersForEachJob() {
         WorkGroup group = group(2);
         String done = send(group, 1, "first");
         group.say(group.claim(""), "ack", "{'results': [{'offset': 0, 'result': [7]}]}")
@@ -166,10 +153,6 @@ class ManyJobsTest {
 
     @Test
     void aWaitEndsWithOneJobOrWithAllAndAnswersOnlyForThoseThatHaveEnded() throws Exception {
-        assertWaitsForOneOrAll();
-    }
-
-    private void assertWaitsForOneOrAll() throws Exception {
         WorkGroup group = group(2);
         var claims = new ArrayList<Reply>();
         for (int partition : List.of(0, 1, 1)) {
@@ -238,40 +221,6 @@ class ManyJobsTest {
         assertThat(byIndex(reply).get(2).path("cancelled").asBoolean()).isTrue();
         group.say(running, "release", "").expect(200);
         group.get().has("/balance/skipped", 997).has("/ready", 1).has("/dead", 1);
-    }
-
-    @Test
-    void duringAnUpgradeTheOwnersGetOnlyTheCallsThatEarlierBrokersKnow(
-            @Autowired JobLookup lookup,
-            @Autowired FailureService failures,
-            @Autowired Catalog catalog,
-            @Autowired ClaimRouter router)
-            throws Exception {
-        var upgrading = new UpgradingCatalog(catalog);
-        upgrading.upgrading(true);
-        ClaimRouter earlier = new ClaimRouter() {
-            @Override
-            public <R> R call(PartitionSpec partition, int groupId, ClaimCall<R> call, Deadline deadline) {
-                assertThat(call)
-                        .isInstanceOfAny(ClaimCall.FindJob.class, ClaimCall.AwaitEnd.class, ClaimCall.Cancel.class);
-                return router.call(partition, groupId, call, deadline);
-            }
-        };
-        try {
-            ReflectionTestUtils.setField(lookup, "catalog", upgrading);
-            ReflectionTestUtils.setField(failures, "catalog", upgrading);
-            ReflectionTestUtils.setField(lookup, "router", earlier);
-
-            assertAnswersForEachJob();
-            assertWaitsForOneOrAll();
-            WorkGroup group = group(1).fill("a", "b");
-            assertThat(states(group.post("/jobs/cancel", body("", at(0, 0, ", 'count': 2")))))
-                    .containsExactly("0 skipped", "1 skipped");
-        } finally {
-            ReflectionTestUtils.setField(lookup, "catalog", catalog);
-            ReflectionTestUtils.setField(failures, "catalog", catalog);
-            ReflectionTestUtils.setField(lookup, "router", router);
-        }
     }
 
     @Test

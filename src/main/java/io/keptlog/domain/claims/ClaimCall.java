@@ -239,25 +239,6 @@ public sealed interface ClaimCall<R> {
         }
     }
 
-    /**
-     * Makes sure that the job is never handed out again. A finished job and a dead letter stay as they are. If the
-     * reply has a next offset, the group has not read that far yet, and the call must be repeated.
-     */
-    record Cancel(long offset) implements ClaimCall<Decided> {
-        @Override
-        public Class<Decided> replyType() {
-            return Decided.class;
-        }
-    }
-
-    /** Returns true as soon as the job has ended or is a dead letter, and false after {@code waitMillis}. */
-    record AwaitEnd(long offset, long waitMillis) implements ClaimCall<Boolean> {
-        @Override
-        public Class<Boolean> replyType() {
-            return Boolean.class;
-        }
-    }
-
     /** Does {@link FindJob} for several jobs in one step. */
     record FindJobs(List<FindJob> jobs) implements ClaimCall<JobStatuses> {
         @Override
@@ -267,7 +248,8 @@ public sealed interface ClaimCall<R> {
     }
 
     /**
-     * Does {@link Cancel} for several jobs in one step.
+     * Makes sure that the jobs are never handed out again. A finished job and a dead letter stay as they are. If the
+     * reply has a next offset, the group has not read that far yet, and the call must be repeated.
      *
      * @param offsets ascending, and not empty
      */

@@ -4,6 +4,8 @@ package io.keptlog.service.groups;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.service.LiveReader;
 import io.keptlog.service.WaitingClients;
 import java.util.Arrays;
@@ -15,7 +17,6 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.function.Function;
 
 /**
  * One request's wait until one or all of some jobs have ended or are dead letters. It reads no message. For one thread.
@@ -33,13 +34,15 @@ final class EndWait {
     /** The memory of this many jobs is about that of a waiting client. */
     private static final int JOBS_PER_PLACE = 250;
 
-    private final Function<PartitionSpec, BulkCalls> calls;
+    private final JobLookup lookup;
+    private final GroupEntry group;
     private final long waiter = ThreadLocalRandom.current().nextLong();
     private final Map<PartitionSpec, long[]> open = new LinkedHashMap<>();
     private boolean hasEnds;
 
-    EndWait(Function<PartitionSpec, BulkCalls> calls) {
-        this.calls = calls;
+    EndWait(JobLookup lookup, GroupEntry group) {
+        this.lookup = lookup;
+        this.group = group;
     }
 
     /** @param offsets ascending */
@@ -131,7 +134,7 @@ final class EndWait {
     private long[] ask(PartitionSpec partition, long[] offsets, Deadline step) {
         long waitMillis = Math.ceilDiv(step.remainingNanos(), TimeUnit.MILLISECONDS.toNanos(1));
         try {
-            return calls.apply(partition).awaitEnds(offsets, waitMillis, waiter);
+            return lookup.call(partition, group, new ClaimCall.AwaitEnds(offsets, waitMillis, waiter));
         } catch (KeptlogException e) {
             // After a temporary error, such as a change of the partition's owner, pause and keep waiting. After any
             // other error, stop, so that the final lookup reports it.

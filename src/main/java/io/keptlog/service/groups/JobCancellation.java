@@ -19,11 +19,9 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Decided;
 import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.Slice.Gap;
-import io.keptlog.service.FormatGate;
 import io.keptlog.service.groups.ClaimService.Group;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import java.util.List;
 import java.util.Objects;
 import java.util.SortedSet;
@@ -144,7 +142,7 @@ public final class JobCancellation {
         Decided decided;
         do {
             CallerCheck.current().ifOld();
-            decided = lookup.calls(partition, group).cancel(offsets);
+            decided = lookup.call(partition, group, new ClaimCall.CancelJobs(offsets));
         } while (decided.nextOffset() != null && !enough.passed());
         if (decided.nextOffset() == null && decided.limit() == null) {
             return null;
@@ -164,7 +162,6 @@ public final class JobCancellation {
      * @throws KeptlogException SERVER_BUSY if the group cannot read to the end of a partition now
      */
     public long cancelWaiting(GroupName groupName, @Nullable String task, String name) {
-        new FormatGate(catalog).require(Format.MANAGE_JOBS, "Jobs with names");
         Group group = Group.find(catalog.state(), groupName);
         var enough = Deadline.inMillis(READING_MAX_MILLIS);
         if (!group.entry().claimed()) {

@@ -25,10 +25,10 @@ import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService.Group;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.Catalog;
-import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -104,7 +104,7 @@ public final class JobLookup {
         if (first.status().isEndedOrDead() || deadline.passed()) {
             return first;
         }
-        var ends = new EndWait(partition -> calls(partition, first.group()));
+        var ends = new EndWait(this, first.group());
         ends.add(first.partition(), new long[] {first.offset()});
         ends.run(wait, deadline, waitingClients);
         requireUnchanged(address.group(), first.group(), first.partition());
@@ -170,12 +170,15 @@ public final class JobLookup {
     List<Answer> ask(Group group, PartitionLog log, List<Asked> jobs, boolean withResult) {
         List<Seen> seen = Stream.generate(Seen::new).limit(jobs.size()).toList();
         List<Gap> gaps = read(group, log, jobs, seen);
-        Iterator<JobStatus> statuses = calls(log.spec(), group.entry())
-                .find(IntStream.range(0, jobs.size())
-                        .filter(i -> seen.get(i).answer == null)
-                        .mapToObj(i -> new ClaimCall.FindJob(jobs.get(i).offset, seen.get(i).message, withResult))
-                        .toList())
-                .iterator();
+        List<ClaimCall.FindJob> unsettled = IntStream.range(0, jobs.size())
+                .filter(i -> seen.get(i).answer == null)
+                .mapToObj(i -> new ClaimCall.FindJob(jobs.get(i).offset, seen.get(i).message, withResult))
+                .toList();
+        Iterator<JobStatus> statuses = unsettled.isEmpty()
+                ? Collections.emptyIterator()
+                : call(log.spec(), group.entry(), new ClaimCall.FindJobs(unsettled))
+                        .statuses()
+                        .iterator();
         var answers = new ArrayList<Answer>(jobs.size());
         for (Seen one : seen) {
             if (one.answer == null && !statuses.hasNext()) {
@@ -253,10 +256,6 @@ public final class JobLookup {
                 }
             });
         }
-    }
-
-    BulkCalls calls(PartitionSpec partition, GroupEntry group) {
-        return new BulkCalls(this, partition, group, catalog.uses(Format.MANAGE_JOBS));
     }
 
     FoundJob job(Group group, PartitionLog log, long offset, JobStatus status) {

@@ -184,7 +184,7 @@ public final class ManyJobs {
         }
 
         void await(JobLookup.Wait wait, Deadline deadline) {
-            var ends = new EndWait(partition -> lookup.calls(partition, group.entry()));
+            var ends = new EndWait(lookup, group.entry());
             forEachPartition((partition, jobs) -> {
                 long end = lookup.open(partition).status().visibleEnd();
                 ends.add(

@@ -458,7 +458,7 @@ class ClusterCatalogTest {
         ClusterCatalog upgraded = catalog(metadata, CatalogValues.FORMAT);
         upgraded.change(s -> new CatalogChange.SessionRevoked("0.ended", NEVER_EXPIRES));
 
-        assertThat(upgraded.uses(Format.BEGUN_JOBS)).isFalse();
+        assertThat(Format.values()).noneMatch(upgraded::uses);
         assertThat(previous.refresh().revokedSessions()).containsOnlyKeys("0.ended");
 
         upgraded.raiseFormat(CatalogValues.FORMAT);

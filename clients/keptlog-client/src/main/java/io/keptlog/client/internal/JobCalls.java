@@ -28,9 +28,6 @@ public final class JobCalls {
     /** The states of jobs that have not ended and are no dead letters. */
     private static final Set<String> WILL_RUN = Set.of("ready", "scheduled", "held", "retrying", "running");
 
-    /** The members that keep a retry or a skip from finding ever new jobs. */
-    private static final List<String> BOUNDS = List.of("jobs", "bound", "before", "before_offset");
-
     private static final int LOOKED_UP_MAX = 5_000;
 
     private JobCalls() {}
@@ -161,16 +158,15 @@ public final class JobCalls {
 
     /**
      * Retries or skips all chosen jobs, and returns their number. Each request continues where the previous one has stopped, so jobs that fail again
-     * meanwhile do not keep it going. A cluster cannot do that during an upgrade, and the call then ends after as many jobs as it has counted.
+     * meanwhile do not keep it going.
      *
      * @param progress gets the count of each request
      */
     public static long changeAll(Map<String, Object> choice, Post post, LongConsumer progress)
             throws IOException, InterruptedException {
         long changed = 0;
-        long enough = Long.MAX_VALUE;
         Map<String, Object> body = new HashMap<>(choice);
-        for (boolean more = true; more && changed < enough; ) {
+        for (boolean more = true; more; ) {
             JsonNode reply = post.send(body);
             // An age, or "now", would mean a later time in each request.
             body.computeIfPresent("before", (name, asked) -> reply.path(name).asString(asked.toString()));
@@ -180,9 +176,6 @@ public final class JobCalls {
             more = reply.path("more").asBoolean(false);
             if (reply.hasNonNull("bound")) {
                 body.put("bound", reply.path("bound").asString());
-            }
-            if (more && enough == Long.MAX_VALUE && BOUNDS.stream().noneMatch(body::containsKey)) {
-                enough = changed + dryRun(body, post).path("count").asLong(0);
             }
         }
         return changed;
