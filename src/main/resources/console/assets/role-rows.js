@@ -111,8 +111,10 @@ function grantedRow(name, place, label, held) {
     offered.map(({key, title}) => [key, title]),
     present.key,
   );
+  const note = h('p', {class: 'hint covered'});
+  attempt(async () => fill(note, await coveredGroups(place)));
   return {
-    fields: [field(`Role on ${label}`, role)],
+    fields: [field(`Role on ${label}`, role), note],
     place: () => place,
     label: () => label,
     permissions: () => offered.find(({key}) => key === role.value).permissions,
@@ -134,8 +136,10 @@ function emptyRow(name, streams) {
       control,
       [CHOOSE, ...options].map(([value, text]) => h('option', {value}, text)),
     );
+  const note = h('p', {class: 'hint covered'});
   stream.addEventListener('change', async () => {
     const id = stream.value;
+    fill(note, '');
     offer(place, []);
     offer(role, []);
     const places = id === '' ? [] : await attempt(() => placesIn(streams.find((one) => String(one.id) === id)));
@@ -143,15 +147,39 @@ function emptyRow(name, streams) {
       offer(place, places ?? []);
     }
   });
-  place.addEventListener('change', () =>
-    offer(role, place.value === '' ? [] : rolesAt(place.value).map(({key, title}) => [key, title])),
-  );
+  place.addEventListener('change', async () => {
+    const chosen = place.value;
+    offer(role, chosen === '' ? [] : rolesAt(chosen).map(({key, title}) => [key, title]));
+    fill(note, '');
+    const covered = await attempt(() => coveredGroups(chosen));
+    if (place.value === chosen) {
+      fill(note, covered ?? '');
+    }
+  });
   return {
-    fields: [field('Stream', stream), field('Queue or topic', place), field('Role', role)],
+    fields: [field('Stream', stream), field('Queue or topic', place), field('Role', role), note],
     place: () => place.value,
     label: () => `${stream.selectedOptions[0].text}: ${place.selectedOptions[0].text}`,
     permissions: () => rolesAt(place.value).find(({key}) => key === role.value).permissions,
   };
+}
+
+/** Names the groups that a role on a topic covers, unless the topic only has one queue or the current user may not see them. */
+async function coveredGroups(place) {
+  const [streamId, topicId] = place.split('/');
+  if (topicId === undefined || !['read_topics', 'manage_jobs'].some((name) => may(name, streamId, topicId))) {
+    return '';
+  }
+  const groups = await get(path`/streams/${streamId}/topics/${topicId}/consumer-groups`).catch((error) => {
+    // A user can keep permissions on a topic that has been deleted.
+    if (error.status !== 404) {
+      throw error;
+    }
+    return [];
+  });
+  const names = groups.map(({name, options}) => withVisibleSpaces(options.queue?.value || name));
+  const isOneQueue = groups.length === 1 && groups[0].options.queue?.value;
+  return groups.length === 0 || isOneQueue ? '' : `This role covers every queue and group of the topic: ${names.join(', ')}.`;
 }
 
 /** The options for a stream and its topics, as far as the current user can grant a role on them. */

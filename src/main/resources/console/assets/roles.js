@@ -8,7 +8,7 @@ import {may} from './permissions.js';
 export const ROLES = {
   viewer: {
     title: 'Viewer',
-    text: 'sees jobs and messages. Like every reader, a viewer can create groups and move the offsets of consumers',
+    text: 'sees jobs and messages. Like every reader, a viewer can create groups, and move the offsets of consumers through the API',
     stream: ['read_stream'],
     topic: ['read_topic'],
   },

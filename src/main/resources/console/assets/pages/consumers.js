@@ -39,6 +39,8 @@ function lag(messages) {
 function consumer(frame, positions, open, groups, again) {
   const group = positions[0].consumer_kind === 'consumer_group' ? groups.find(({id}) => id === positions[0].consumer_id) : undefined;
   const isGroup = group !== undefined;
+  // The API lets every reader move an offset, as Iggy's clients need. Here it would be somebody else's program.
+  const mayMove = frame.allows('manage_topics') && group?.takes_offsets !== false;
   const behind = positions.reduce((sum, p) => sum + BigInt(p.lag), 0n);
   // The lag counts only partitions in which the consumer has stored an offset.
   const part = positions.length < frame.topic.partitions.length && h('span', {class: 'quiet'}, ` in ${positions.length} of ${frame.topic.partitions.length} partitions; no offset stored in the rest`);
@@ -60,8 +62,8 @@ function consumer(frame, positions, open, groups, again) {
               'span',
               {class: 'row-actions'},
               h('a', {class: 'button small', href: `#${frame.at}?partition=${p.partition_id}&from=offset&value=${BigInt(p.stored_offset) + 1n}`, 'aria-label': `Next messages of ${name(p)} in partition ${p.partition_id}`}, 'Next messages'),
-              group?.takes_offsets !== false && button('Move', () => moveOffset(frame, p, again), {kind: 'small', 'aria-label': `Move the offset of ${name(p)} in partition ${p.partition_id}`}),
-              group?.takes_offsets !== false && button('Delete', () => deleteOffset(frame, p, again), {kind: 'small', 'aria-label': `Delete the offset of ${name(p)} in partition ${p.partition_id}`}),
+              mayMove && button('Move', () => moveOffset(frame, p, again), {kind: 'small', 'aria-label': `Move the offset of ${name(p)} in partition ${p.partition_id}`}),
+              mayMove && button('Delete', () => deleteOffset(frame, p, again), {kind: 'small', 'aria-label': `Delete the offset of ${name(p)} in partition ${p.partition_id}`}),
             ),
           {number: true},
         ],

@@ -227,6 +227,19 @@ class GroupOptionsTest {
         assertThat(moves(managed.as(userWith("manage_topics")))).containsExactly(409, 409, 204, 204);
     }
 
+    @Test
+    void aReaderCannotEndTheJobsOfAGroupThatHasNeitherOptionsNorClaims() {
+        String topic = root.newTopic(1);
+        WorkGroup group = WorkGroup.create(root, topic, "").fill("a");
+        root.delete(group.path()).expect(204);
+        root.post(topic + "/consumer-groups", "{'name': '%s', 'protects_jobs': true}", group.name())
+                .expect(200);
+
+        assertThat(moves(group.as(userWith("read_topics")))).containsOnly(403);
+        assertThat(moves(group.as(userWith("poll_messages")))).containsExactly(204, 403, 403, 403);
+        assertThat(moves(group.as(userWith("manage_topics")))).containsOnly(204);
+    }
+
     private static List<Integer> moves(WorkGroup group) {
         String offsets = group.topic() + "/consumer-offsets";
         return List.of(

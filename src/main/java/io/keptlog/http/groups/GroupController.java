@@ -235,7 +235,7 @@ public class GroupController {
     @Operation(
             summary = "Repeat the jobs of a group from the first message or from a time on",
             description =
-                    "Needs read_topic or poll_messages; if the group has options or has claimed, manage_topic. Ends its open claims. Older jobs stay as they are, and so do skipped and cancelled ones."
+                    "Needs read_topic or poll_messages; if the group protects its jobs, manage_topic. Ends its open claims. Older jobs stay as they are, and so do skipped and cancelled ones."
                             + " A reset that would only move forward, or that might run jobs whose end is forgotten, gets 409. After an error, repeat it: some partitions may have moved.",
             requestBody =
                     @io.swagger.v3.oas.annotations.parameters.RequestBody(
@@ -266,7 +266,7 @@ public class GroupController {
 
     @Operation(
             summary = "Delete a consumer group and its offsets",
-            description = "Needs read_topic; if the group has options or has claimed, manage_topic.")
+            description = "Needs read_topic; if the group protects its jobs, manage_topic.")
     @DeleteMapping(GROUP)
     @ResponseStatus(HttpStatus.NO_CONTENT)
     void deleteConsumerGroup(HttpServletRequest http, @PathVariable("group_id") String group) {

@@ -88,7 +88,8 @@ public class OffsetController {
             description =
                     "Needs read_topic or poll_messages. 204 means that the offset is stored as the topic's"
                             + " consumer_offset_durability promises. A lower offset rewinds the consumer."
-                            + " For a group with options, it needs manage_topic. A queue, or a group that has claimed, gets 409.")
+                            + " For a group that protects its jobs, it needs poll_messages, and manage_topic if the group has options."
+                            + " A queue, or a group that has claimed, gets 409.")
     @CatalogUse.Declared(CatalogUse.READ)
     @PutMapping("/consumer-offsets")
     @ResponseStatus(HttpStatus.NO_CONTENT)
@@ -141,7 +142,7 @@ public class OffsetController {
             description =
                     "Needs read_topic or poll_messages. 204 means that the deletion is as durable as the topic's"
                             + " consumer_offset_durability promises."
-                            + " For a group with options, it needs manage_topic. A queue, or a group that has claimed, gets 409.")
+                            + " For a group that protects its jobs, it needs manage_topic. A queue, or a group that has claimed, gets 409.")
     @CatalogUse.Declared(CatalogUse.READ)
     @DeleteMapping("/consumer-offsets/{consumer_id}")
     @ResponseStatus(HttpStatus.NO_CONTENT)
@@ -190,7 +191,10 @@ public class OffsetController {
         boolean changes = http.getMethod().equals("PUT") || http.getMethod().equals("DELETE");
         if (changes && kind == ConsumerKey.Kind.CONSUMER_GROUP) {
             int userId = access.caller().userId();
-            Runnable mayMove = () -> groups.requireMayMove(new GroupName(at.stream(), at.topic(), consumer), userId);
+            var group = new GroupName(at.stream(), at.topic(), consumer);
+            Runnable mayMove = http.getMethod().equals("PUT")
+                    ? () -> groups.requireMayStoreOffset(group, userId)
+                    : () -> groups.requireMayMove(group, userId);
             mayMove.run();
             CallerCheck.current().needs(mayMove);
         }

@@ -367,23 +367,40 @@ public final class GroupService {
     }
 
     /**
-     * Checks who resets or deletes a group, or stores or deletes its offset: if it has options or has claimed, that needs manage_topic. Passes if there is no such group.
+     * Checks who resets or deletes a group, or deletes its offset. If the group protects its jobs, that needs
+     * manage_topic. Passes if there is no such group.
      *
      * @throws KeptlogException UNAUTHORIZED
      */
     public void requireMayMove(GroupName name, int userId) {
+        requireMayMove(name, userId, false);
+    }
+
+    /**
+     * The same for storing an offset. That is how a consumer finishes the jobs of a group that has no options and has
+     * never claimed, so poll_messages is enough there.
+     */
+    public void requireMayStoreOffset(GroupName name, int userId) {
+        requireMayMove(name, userId, true);
+    }
+
+    private void requireMayMove(GroupName name, int userId, boolean storesOffset) {
         CatalogState state = catalog.state();
         StreamEntry stream = state.findStream(name.stream());
         TopicEntry topic = stream == null ? null : stream.findTopic(name.topic());
         GroupEntry group = topic == null ? null : CatalogLookup.findGroup(topic, name.group());
-        if (topic != null
-                && group != null
-                && (group.hasFixedOrder() || !group.options().explicit().isEmpty())
-                && !permissions(state, userId).on(topic.streamId(), topic.id()).manageTopic()) {
+        if (topic == null || group == null || !group.protectsJobs()) {
+            return;
+        }
+        var held = permissions(state, userId).on(topic.streamId(), topic.id());
+        boolean consumes = storesOffset
+                && !group.hasFixedOrder()
+                && group.options().explicit().isEmpty();
+        if (consumes ? !held.pollMessages() : !held.manageTopic()) {
             throw new KeptlogException(
                     ErrorCode.UNAUTHORIZED,
-                    "You need the permission manage_topic, because this group "
-                            + (group.options().explicit().isEmpty() ? "has claimed jobs." : "has options."));
+                    "You need the permission " + (consumes ? "poll_messages" : "manage_topic")
+                            + ", because this group protects its jobs.");
         }
     }
 

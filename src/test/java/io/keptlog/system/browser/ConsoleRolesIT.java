@@ -190,6 +190,33 @@ class ConsoleRolesIT extends ConsoleFixture {
     }
 
     @Test
+    void theFormNamesTheOtherGroupsOfAQueuesTopic() {
+        client.post(mails.topic() + "/consumer-groups", "{'name': 'audit'}").expect(200);
+        logIn();
+        browser.page("/users/" + client.newUser("null"));
+
+        addRow(1, placeOf(mails), "worker");
+        browser.awaitText(".covered", "every queue and group of the topic: mails, audit.");
+        save();
+        browser.awaitText(".covered", "every queue and group of the topic: mails, audit.");
+        look("covered-groups");
+    }
+
+    @Test
+    void aViewerIsNotOfferedToMoveTheOffsetOfAConsumer() {
+        mails.fill("job");
+        client.put(mails.topic() + "/consumer-offsets", "{'consumer_id': 'billing', 'offset': 0}")
+                .expect(204);
+        browser.logIn(client.newUser("{'global': {'read_streams': true}}"), "a word");
+        browser.find("h1", "Streams");
+
+        browser.page(mails.topic() + "/consumers");
+
+        browser.awaitText(".row-actions", "Next messages");
+        browser.awaitTrue("return document.querySelector('.row-actions button') === null");
+    }
+
+    @Test
     void anAdministratorIsOfferedOnlyTheQueuesAndRolesThatTheyHave() {
         String[] ids = placeOf(mails).split("/");
         String name = client.newUser("null");
