@@ -33,7 +33,7 @@ export const TOPIC_OPTIONS = {
   size_of_messages_required_to_save: {label: 'fsync after bytes'},
   preallocate_segments: {label: 'Reserve disk space in advance'},
   stored_compression: {label: 'Stored compression', placeholder: 'none', hint: 'none, lz4 or zstd. It applies to new messages; readers get the bytes that were sent. zstd saves the most space.'},
-  idempotency_window: {label: 'Idempotency window', placeholder: '1 hour', hint: 'How long a retry with the same Idempotency-Key is recognised, from 1 second to 30 days.'},
+  idempotency_window: {label: 'Idempotency window', placeholder: '1 hour', hint: 'How long a retry with the same Idempotency-Key is recognised, from 1 second to 30 days. In a queue, a window below 1 hour applies only to SQS and SNS.'},
   compression_algorithm: {label: 'Compression (only remembered, not applied)'},
   partition_resize_policy: {label: 'Changing the number of partitions'},
   replication_factor: {label: 'Replication factor'},

@@ -376,7 +376,7 @@ final class JobFetcher {
             }
             JobOptions options = message.jobOptions();
             if (options.expires()) {
-                job.expiresMillis = machine.intake.expiresMillis(job, message, options.expiresMillis());
+                job.expiresMillis = machine.intake.expiresMillis(job, message, options);
             }
             if (machine.expiry.isExpired(job)) {
                 expired.add(job.offset);

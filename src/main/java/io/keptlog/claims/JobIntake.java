@@ -5,6 +5,7 @@ import com.google.common.primitives.Longs;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.QueueDelay;
+import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
 import java.util.ArrayList;
@@ -251,19 +252,19 @@ final class JobIntake {
     }
 
     /**
-     * Returns the {@link Job#expiresMillis} of a job that {@link #describe} has built from this message.
-     *
-     * @param afterMillis how long after it was due the job may still begin
+     * Returns the {@link Job#expiresMillis} of a job that {@link #describe} has built from this message. A job that
+     * was stored after the time that it was meant for expires as if it had been stored at that time.
      */
-    long expiresMillis(Job job, RecordReader message, long afterMillis) {
+    long expiresMillis(Job job, RecordReader message, JobOptions ofJob) {
         long appendMillis = TimeUnit.MICROSECONDS.toMillis(message.timestampMicros());
         // The append times of a log never decrease, so they stay ahead after a wrong clock was corrected. The server
         // has also stored the time of its clock in each message that can expire.
         long sentMillis = appendMillis > now.wallMillis()
                 ? TimeUnit.MICROSECONDS.toMillis(message.originTimestampMicros())
                 : appendMillis;
+        long dueMillis = Longs.max(sentMillis, job.dueMillis, dueMillis(sentMillis, message.deliverAtMillis()));
         // Add one millisecond, because clock readings are rounded down.
-        return Longs.max(sentMillis, job.dueMillis, dueMillis(sentMillis, message.deliverAtMillis())) + afterMillis + 1;
+        return dueMillis - ofJob.latenessMillis(sentMillis) + ofJob.expiresMillis() + 1;
     }
 
     /** @param described results of {@link #describe}, in ascending order of their offsets */

@@ -99,6 +99,7 @@ class IdempotencyKeyTest extends EventsFixture {
         for (String same : List.of(
                 events,
                 retraced,
+                retraced.replace("'id'", "'deliver_at': '2020-01-01T00:00:00Z', 'id'"),
                 events.replace(", 'traceparent': 'one'", ""),
                 events.replace("'traceparent'", "'tracestate': 's', 'X-B3-SpanId': '1', 'Traceparent'"))) {
             assertThat(place(traced("", "k", same).expect(200))).isEqualTo(first);
@@ -108,7 +109,6 @@ class IdempotencyKeyTest extends EventsFixture {
                 retraced.replace("eu", "us"),
                 retraced.replace("7", "8"),
                 retraced.replace("'id'", "'content_type': 'text/html', 'id'"),
-                retraced.replace("'id'", "'deliver_at': '2020-01-01T00:00:00Z', 'id'"),
                 retraced + ", {'text': 'c'}")) {
             traced("", "k", other).refused(422, 422, "idempotency_key_reused");
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.model;
 
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -27,12 +28,23 @@ final class Expiries {
             int seconds = model.swarm.seconds(dice, Swarm.LONGEST_SECONDS);
             some.forEach(message -> message.expiresMillis = 1_000L * seconds);
             messages.addAll(some);
+            // A time of its own would replace a queue's delay, which the rest of the model does not expect here.
+            if (dice.oneIn(3) && some.stream().noneMatch(message -> message.mayHaveTime)) {
+                long meantForMillis = model.now() - 1_000L * model.swarm.seconds(dice, Swarm.LONGEST_SECONDS);
+                for (Message message : some) {
+                    message.meantForMillis = meantForMillis;
+                    message.mayHaveTime = true;
+                }
+            }
         }
     }
 
     static void addTo(Map<String, String> event, Message message) {
         if (message.expiresMillis > 0) {
             event.put("expires", message.expiresMillis + "ms");
+        }
+        if (message.meantForMillis > 0) {
+            event.put("deliver_at", Instant.ofEpochMilli(message.meantForMillis).toString());
         }
     }
 
@@ -53,7 +65,14 @@ final class Expiries {
 
     boolean mayHaveExpired(Message message) {
         return message.expiresMillis > 0
-                && model.latest() >= Math.max(message.sentMillis, message.dueMillis) + message.expiresMillis;
+                && model.latest()
+                        >= Math.max(message.sentMillis, message.dueMillis)
+                                + message.expiresMillis
+                                - latenessMillis(message);
+    }
+
+    private static long latenessMillis(Message message) {
+        return message.meantForMillis == 0 ? 0 : message.sentMillis - message.meantForMillis;
     }
 
     /** Returns whether the job had certainly expired when the latest request was sent. */
@@ -65,7 +84,7 @@ final class Expiries {
         long delayMillis = Math.max(0, message.dueMillis - message.sentMillis)
                 + Math.max(job.longestDelayMillis, message.queueDelayMillis);
         return Math.min(askedMillis, model.now()) - message.latestMillis
-                > delayMillis + message.expiresMillis + ROUNDING_MILLIS;
+                > delayMillis + message.expiresMillis - latenessMillis(message) + ROUNDING_MILLIS;
     }
 
     /** Checks the reason that the server gives for a skip. */

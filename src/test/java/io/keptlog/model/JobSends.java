@@ -2,11 +2,13 @@
 package io.keptlog.model;
 
 import io.keptlog.system.harness.Reply;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 
 /** Sends jobs with different keys and options under one idempotency key, as a library's {@code send_many} does. */
 final class JobSends {
@@ -32,7 +34,7 @@ final class JobSends {
             events.add(event);
         }
         String group = topic.groups.isEmpty() ? "none" : topic.groups.getFirst().name;
-        Api.Call call = model.api.http(
+        Supplier<Api.Call> request = () -> model.api.http(
                 "POST",
                 topic.path + "/events?ids=true&group=" + group,
                 Map.of("events", events),
@@ -40,6 +42,7 @@ final class JobSends {
                 "application/vnd.keptlog.events+json",
                 "Idempotency-Key",
                 messages.getFirst().name);
+        Api.Call call = request.get();
         Reply reply = call.once();
         if (reply.status() < 0) {
             reply = call.once();
@@ -54,7 +57,13 @@ final class JobSends {
             Sends.record(message, Api.isDone(reply), false);
         }
         if (messages.stream().allMatch(message -> message.synced)) {
-            repeat(topic, call, reply, dice);
+            // Only events that retention has not deleted can be compared.
+            boolean isLater = dice.oneIn(2) && topic.expiryMillis() == 0 && !topic.options.containsKey("max_topic_size");
+            if (isLater) {
+                events.getLast().remove("deliver_after");
+                events.getLast().put("deliver_at", Instant.ofEpochMilli(model.now() + 7_000).toString());
+            }
+            repeat(topic, isLater ? request.get() : call, reply, dice);
         }
     }
 

@@ -42,6 +42,8 @@ final class Message {
 
     /** How long after it is due it expires, or 0. */
     long expiresMillis;
+    /** The time in the past that its sender has named, from which it expires, or 0. */
+    long meantForMillis;
 
     /** The task that its sender has named. */
     @Nullable

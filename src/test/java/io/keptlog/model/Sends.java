@@ -5,6 +5,7 @@ import io.keptlog.client.Chains;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import java.net.URI;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -70,11 +71,13 @@ final class Sends {
         headers.addAll(repeats ? List.of("Idempotency-Key", messages.getFirst().name) : List.of());
         String task = messages.getFirst().task;
         long expires = messages.getFirst().expiresMillis;
+        long meantFor = messages.getFirst().meantForMillis;
         Function<@Nullable String, Api.Call> withTask = name -> model.api.http(
                 "POST",
                 topic.path + "/events?split=lines" + (key == null ? "" : "&key=" + key)
                         + (delay == 0 ? "" : "&deliver_after=" + delay + "s") + (name == null ? "" : "&task=" + name)
-                        + (expires == 0 ? "" : "&expires=" + expires + "ms"),
+                        + (expires == 0 ? "" : "&expires=" + expires + "ms")
+                        + (meantFor == 0 ? "" : "&deliver_at=" + Instant.ofEpochMilli(meantFor)),
                 messages.stream().map(message -> message.payload).collect(Collectors.joining("\n")),
                 headers.toArray(String[]::new));
         Api.Call call = withTask.apply(task);

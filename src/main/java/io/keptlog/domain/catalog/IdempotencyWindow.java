@@ -14,6 +14,22 @@ public final class IdempotencyWindow {
 
     private IdempotencyWindow() {}
 
+    /**
+     * Returns how long the keys of Keptlog's own sends last. In the topic of a queue, that is never less than the
+     * default. A shorter window there is meant for the deduplication of SQS, and a job's retries outlast it.
+     */
+    public static int ofOwnKeys(TopicEntry topic) {
+        int seconds = seconds(topic.options());
+        return seconds < DEFAULT_SECONDS && hasQueue(topic) ? DEFAULT_SECONDS : seconds;
+    }
+
+    private static boolean hasQueue(TopicEntry topic) {
+        return topic.options().isMadeForQueue()
+                || topic.groups().values().stream()
+                        .anyMatch(group -> group.options().queue() != null);
+    }
+
+    /** Returns the option's value, which is also the window of SQS and SNS. */
     public static int seconds(TopicOptions options) {
         for (String stored : options.explicit()) {
             if (stored.startsWith(PREFIX)) {

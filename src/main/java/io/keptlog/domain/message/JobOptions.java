@@ -19,11 +19,14 @@ import org.jspecify.annotations.Nullable;
  * @param name null for a job that neither gives way to another one nor replaces one
  * @param batchJobs for the last job of a batch, the number of the batch's other jobs, which have the offsets just before
  *     it. Every other job has {@link #NOT_LAST}
+ * @param meantForMillis the Unix time that the sender or the schedule of a job that expires has named, or
+ *     {@link #ON_ARRIVAL}. If the job was stored after that time, it expires that much earlier
  */
-public record JobOptions(long expiresMillis, @Nullable Name name, int batchJobs) {
+public record JobOptions(long expiresMillis, @Nullable Name name, int batchJobs, long meantForMillis) {
     public static final long NEVER = 0;
     public static final int NOT_LAST = -1;
-    public static final JobOptions NONE = new JobOptions(NEVER, null, NOT_LAST);
+    public static final long ON_ARRIVAL = 0;
+    public static final JobOptions NONE = new JobOptions(NEVER, null, NOT_LAST, ON_ARRIVAL);
 
     public static final String EXPIRES = "expires";
     public static final String LAST = "last";
@@ -131,15 +134,25 @@ public record JobOptions(long expiresMillis, @Nullable Name name, int batchJobs)
     }
 
     public JobOptions withExpires(long millis) {
-        return new JobOptions(millis, name, batchJobs);
+        return new JobOptions(millis, name, batchJobs, meantForMillis);
     }
 
     public JobOptions withName(@Nullable Name newName) {
-        return new JobOptions(expiresMillis, newName, batchJobs);
+        return new JobOptions(expiresMillis, newName, batchJobs, meantForMillis);
     }
 
     public JobOptions asLastOf(int otherJobs) {
-        return new JobOptions(expiresMillis, name, otherJobs);
+        return new JobOptions(expiresMillis, name, otherJobs, meantForMillis);
+    }
+
+    /** Only an expiry needs this time, so a job that never expires stays as it is. */
+    public JobOptions meantFor(long millis) {
+        return expires() ? new JobOptions(expiresMillis, name, batchJobs, millis) : this;
+    }
+
+    /** Returns how long after the time that it was meant for the job was sent, or 0 if it was sent in time. */
+    public long latenessMillis(long sentMillis) {
+        return meantForMillis == ON_ARRIVAL ? 0 : Math.max(0, sentMillis - meantForMillis);
     }
 
     /** Returns these options with the expiry and the name of the request, where it has them. */
@@ -149,6 +162,7 @@ public record JobOptions(long expiresMillis, @Nullable Name name, int batchJobs)
                 : new JobOptions(
                         shared.expires() ? shared.expiresMillis : expiresMillis,
                         shared.name == null ? name : shared.name,
-                        batchJobs);
+                        batchJobs,
+                        meantForMillis);
     }
 }

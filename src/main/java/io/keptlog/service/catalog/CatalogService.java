@@ -560,7 +560,7 @@ public final class CatalogService {
                     .max()
                     .orElse(0);
             return Math.clamp(
-                    nowMicros - dropped, 0, TimeUnit.SECONDS.toMicros(IdempotencyWindow.seconds(entry.options())));
+                    nowMicros - dropped, 0, TimeUnit.SECONDS.toMicros(IdempotencyWindow.ofOwnKeys(entry)));
         }
     }
 

@@ -123,6 +123,7 @@ public enum TopicOption {
             true,
             "a duration from 1 second to 30 days such as \"24h\", or 0 for the server's default",
             "How long a request that sends events is recognised by its Idempotency-Key."
+                    + " In the topic of a queue, that is at least an hour, and a shorter window applies only to SQS and SNS."
                     + " Raising it does not bring back keys that have expired.",
             text -> Quantities.micros(text)
                     .filter(micros -> !Quantities.lacksUnit(text))

@@ -12,6 +12,7 @@ import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.EventAttributes.Header;
+import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.TaskName;
@@ -46,12 +47,15 @@ final class JobMessage {
                 topic.options().storedCompression());
     }
 
-    static MessageBatch of(TopicEntry topic, ScheduleEntry schedule, long timeMillis, long nowMillis) {
+    /** @param expiresFromItsTime whether an expiry counts from {@code timeMillis}, which needs the format {@code BEGUN_JOBS} */
+    static MessageBatch of(
+            TopicEntry topic, ScheduleEntry schedule, long timeMillis, long nowMillis, boolean expiresFromItsTime) {
+        JobOptions options = schedule.settings().jobOptions(schedule.name());
         byte[] payload = schedule.settings().payload().getBytes(UTF_8);
         UUID id = TimedIds.next(Instant.ofEpochMilli(nowMillis), topic.id());
         try (var batch = new BatchBuilder(BufferPool.UNPOOLED, payload.length)) {
             batch.attributes(attributes(schedule.name(), schedule.settings(), timeMillis)
-                    .withJobOptions(schedule.settings().jobOptions(schedule.name()))
+                    .withJobOptions(expiresFromItsTime ? options.meantFor(timeMillis) : options)
                     .keyedByName());
             batch.begin();
             batch.payload(payload, 0, payload.length);

@@ -24,6 +24,7 @@ import io.keptlog.service.Senders;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.send.ProduceService.Pending;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionOwners;
 import java.time.Duration;
@@ -226,5 +227,10 @@ public final class JobStore {
         } finally {
             lock.unlock();
         }
+    }
+
+    /** Returns whether all brokers can read a job whose options have the time that it was meant for. */
+    boolean keepsMeantTimes() {
+        return catalog.uses(Format.BEGUN_JOBS);
     }
 }

@@ -253,7 +253,7 @@ final class PartitionTimers {
         ScheduleStamp due = next.due();
         Pending pending = null;
         if (due != null) {
-            MessageBatch job = JobMessage.of(present.topic, schedule, due.timeMillis(), now)
+            MessageBatch job = JobMessage.of(present.topic, schedule, due.timeMillis(), now, store.keepsMeantTimes())
                     .scheduled(due);
             pending = store.append(present.partition, schedule, job, deadline);
             if (pending == null) {

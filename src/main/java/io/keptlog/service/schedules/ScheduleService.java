@@ -249,7 +249,7 @@ public final class ScheduleService {
         ScheduleEntry.Place place = schedule.place();
         int partitionId = place == null ? 0 : place.partitionId();
         long now = clock.millis();
-        MessageBatch job = JobMessage.of(found, schedule, now, now);
+        MessageBatch job = JobMessage.of(found, schedule, now, now, false);
         ProduceService.Pending pending = produce.append(
                 JobMessage.route(found, CatalogLookup.partition(found, partitionId)),
                 idempotencyKey == null ? job : job.once(storedKey(found, name, idempotencyKey)));
@@ -267,7 +267,7 @@ public final class ScheduleService {
      */
     private static IdempotencyKey storedKey(TopicEntry topic, String name, byte[] key) {
         byte[] prefix = ("\0\0run " + name + "\0").getBytes(UTF_8);
-        return IdempotencyKey.of(Bytes.concat(prefix, key), 0, IdempotencyWindow.seconds(topic.options()));
+        return IdempotencyKey.of(Bytes.concat(prefix, key), 0, IdempotencyWindow.ofOwnKeys(topic));
     }
 
     /** Returns the time of the job that a repeat has found, unless its message is deleted or damaged. */

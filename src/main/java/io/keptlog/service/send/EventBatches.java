@@ -18,11 +18,13 @@ import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.RecordLayout;
+import io.keptlog.service.FormatGate;
 import io.keptlog.service.Micros;
 import io.keptlog.service.send.EventSendService.SendRequest;
 import io.keptlog.service.send.ProduceService.Content;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.service.send.ProduceService.Receipt;
+import io.keptlog.storage.Format;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -55,6 +57,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
     private final IntFunction<BatchBuilder> builders;
     private final LongConsumer memory;
     private final InstantSource clock;
+    private final FormatGate format;
     /** For each collected event its partition in the high half and its position in the low half, so that sorting keeps the order. */
     private long[] places = new long[1];
 
@@ -96,8 +99,8 @@ public final class EventBatches implements EventSink, AutoCloseable {
     private @Nullable Instant now;
 
     private DeliveryTime.@Nullable After delayOfNext;
-    /** Which events of a request with an idempotency key have a delay of their own. */
-    private final BitSet delayed = new BitSet(0);
+    /** Whether the body gives any event a time of delivery, so that a repeat with another time has another hash. */
+    private boolean hasOwnTimes;
 
     /** Whether a request with an idempotency key has events with different keys, which choose their partitions. */
     private boolean hasSeveralKeys;
@@ -108,13 +111,15 @@ public final class EventBatches implements EventSink, AutoCloseable {
             PartitionAppends appends,
             IntFunction<BatchBuilder> builders,
             LongConsumer memory,
-            InstantSource clock) {
+            InstantSource clock,
+            FormatGate format) {
         this.topic = topic;
         this.request = request;
         this.appends = appends;
         this.builders = builders;
         this.memory = memory;
         this.clock = clock;
+        this.format = format;
     }
 
     @Override
@@ -135,7 +140,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
      */
     public void storeOnce(byte[] key, long fingerprint, ProducerStamp sender) {
         id = key;
-        idempotencyKey = IdempotencyKey.of(key, fingerprint, IdempotencyWindow.seconds(topic.options()));
+        idempotencyKey = IdempotencyKey.of(key, fingerprint, IdempotencyWindow.ofOwnKeys(topic));
         fence = sender;
         randomIds = new BitSet();
     }
@@ -150,9 +155,6 @@ public final class EventBatches implements EventSink, AutoCloseable {
     @Override
     public void nextIsDelayed(DeliveryTime.After delay) {
         delayOfNext = delay;
-        if (randomIds != null) {
-            delayed.set((int) added);
-        }
     }
 
     @Override
@@ -172,7 +174,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
         byte[] key = inbox == null ? sent : Bytes.concat(("\0" + inbox + "\0").getBytes(UTF_8), sent);
         id = sent;
         idempotencyKey = IdempotencyKey.of(
-                key, body, from, inbox == null ? length : 0, IdempotencyWindow.seconds(topic.options()));
+                key, body, from, inbox == null ? length : 0, IdempotencyWindow.ofOwnKeys(topic));
         if (request.task() != null) {
             idempotencyKey = idempotencyKey.withTask(request.task());
         }
@@ -197,6 +199,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
             next = withTime(sent).keyedByName();
             changed = !next.equals(attributes);
         }
+        hasOwnTimes |= delayOfNext != null || sent.deliverAtMillis() != EventAttributes.AT_ONCE;
         delayOfNext = null;
         int index = builder.count();
         if (request.last()) {
@@ -260,7 +263,8 @@ public final class EventBatches implements EventSink, AutoCloseable {
     private EventAttributes withTime(EventAttributes sent) {
         DeliveryTime ofRequest = request.deliveryTime();
         if (ofRequest != null) {
-            return sent.withDeliverAt(ofRequest.millis(now()));
+            EventAttributes timed = sent.withDeliverAt(ofRequest.millis(now()));
+            return ofRequest instanceof DeliveryTime.At ? meantForItsTime(timed) : timed;
         }
         DeliveryTime delay = delayOfNext;
         long millis = delay == null ? sent.deliverAtMillis() : delay.millis(now());
@@ -268,7 +272,19 @@ public final class EventBatches implements EventSink, AutoCloseable {
             DeliveryTime.requireWithinReach(
                     millis, now(), "events[" + added + "]." + (delay == null ? DeliveryTime.AT : DeliveryTime.AFTER));
         }
-        return delay == null ? sent : sent.withDeliverAt(millis);
+        return delay == null ? meantForItsTime(sent) : sent.withDeliverAt(millis);
+    }
+
+    /**
+     * Makes the expiry count from the time that the sender has named, even if that has passed. A delay needs none of
+     * this, because it counts from the arrival.
+     */
+    private EventAttributes meantForItsTime(EventAttributes event) {
+        return event.jobOptions().expires()
+                        && event.deliverAtMillis() != EventAttributes.AT_ONCE
+                        && format.isOpen(Format.BEGUN_JOBS)
+                ? event.withJobOptions(event.jobOptions().meantFor(event.deliverAtMillis()))
+                : event;
     }
 
     /** A body of lines may be endless, so a delay counts anew for each batch. */
@@ -346,12 +362,8 @@ public final class EventBatches implements EventSink, AutoCloseable {
     }
 
     private void appendOnce(MessageBatch all, byte[] sentKey) {
-        RetracedEvents retraced = randomIds == null
-                ? null
-                : new RetracedEvents(
-                        index -> request.deliveryTime() != null || delayed.get(index),
-                        request.task() != null,
-                        randomIds::get);
+        RetracedEvents retraced =
+                randomIds == null ? null : new RetracedEvents(hasOwnTimes || request.task() != null, randomIds::get);
         if (hasSeveralKeys && topic.partitions().size() > 1) {
             memory.accept(all.bodyLength());
             ofOnePartition = builders.apply(0);

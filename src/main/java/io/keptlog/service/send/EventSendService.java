@@ -11,6 +11,7 @@ import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.JobOptions;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
+import io.keptlog.service.FormatGate;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.storage.Catalog;
 import java.time.Instant;
@@ -164,6 +165,7 @@ public final class EventSendService {
                         produce, request.stream(), request.topic(), request.partitioning(), options, beforeAppend),
                 builders,
                 memory,
-                clock);
+                clock,
+                new FormatGate(catalog));
     }
 }

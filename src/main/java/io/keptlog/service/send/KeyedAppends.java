@@ -41,7 +41,7 @@ public final class KeyedAppends {
     /** The suffix of later batches is hashed into stored keys, so it must never change. No header contains a zero byte. */
     public void append(MessageBatch batch) {
         byte[] own = batches == 0 ? key : Bytes.concat(key, ("\0" + batches).getBytes(US_ASCII));
-        var once = IdempotencyKey.of(own, fingerprint(batch), IdempotencyWindow.seconds(topic.options()));
+        var once = IdempotencyKey.of(own, fingerprint(batch), IdempotencyWindow.ofOwnKeys(topic));
         appends.appendOnce(topic, partitioning, batch.once(once, null), Micros.now(clock));
         batches++;
     }

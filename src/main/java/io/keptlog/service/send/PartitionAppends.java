@@ -272,7 +272,7 @@ public final class PartitionAppends {
         }
         long since = nowMicros
                 - TimeUnit.SECONDS.toMicros(
-                        (long) IdempotencyWindow.seconds(topic.options()) + Limits.CLOCKS_APART_MAX_SECONDS);
+                        (long) IdempotencyWindow.ofOwnKeys(topic) + Limits.CLOCKS_APART_MAX_SECONDS);
         List<Integer> counts = new ArrayList<>();
         for (int count = all.size() - 1; count > 0 && all.get(count).createdAtMicros() >= since; count--) {
             if (all.get(count).createdAtMicros() != all.get(count - 1).createdAtMicros()) {

@@ -342,7 +342,9 @@ public final class ProduceService {
             Appended stored = first.appended();
             var unused = strategies.of(route.policy()).await(stored.syncTarget(), stored.endOffset(), deadline);
             PartitionLog log = openLogs.require(route.partition(), deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
-            return events.repeat(batch, log, stored.baseOffset(), stored.endOffset()) ? first : null;
+            boolean isRepeat = events.repeat(
+                    batch, log, () -> openLogs.carryLog(catalog, log.spec()), stored.baseOffset(), stored.endOffset());
+            return isRepeat ? first : null;
         } catch (KeptlogException e) {
             if (e.code() == ErrorCode.OFFSET_MISMATCH || e.code() == ErrorCode.PARTITION_DAMAGED) {
                 // The key has expired since it was refused, or its events are lost.

@@ -3,27 +3,28 @@ package io.keptlog.service.send;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import io.keptlog.domain.Durability.Visibility;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.EventAttributes.Header;
+import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
-import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.carry.CarryLog;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Recognises a request that repeats an idempotency key with the same events in another trace. The hash that is stored
- * with the key covers the events' own trace headers, and must stay so for earlier releases and their clients. So the
- * events are compared with the stored ones when the hashes differ.
+ * Recognises a request that repeats an idempotency key with the same events, but in another trace or for another time.
+ * The hash that is stored with the key covers the events' own trace headers and times, and must stay so for stored keys
+ * and for clients that compute it. So the events are compared with the stored ones when the hashes differ.
  *
  * <p>The same comparison recognises a repeat whose task is the stored one, but was not part of the stored hash. Releases
  * before 0.8.0 stored the task's header like any other.
@@ -34,68 +35,77 @@ final class RetracedEvents {
             "(ce-|elastic-apm-)?traceparent|(ce-)?tracestate|baggage|b3|uber-trace-id|sentry-trace|newrelic"
                     + "|x-amzn-trace-id|x-cloud-trace-context|(x-b3|x-datadog|ot-tracer)-.+");
 
-    private static final long READ_BYTES = 1 << 20;
-
-    private final IntPredicate hasOtherTime;
-    private final boolean taskIsOfRequest;
+    private final boolean acceptsEqualEvents;
     private final IntPredicate hasRandomId;
 
     /**
-     * The arguments name what is no part of the body. Such times and the random ids may therefore differ too.
-     *
-     * @param hasOtherTime says whether the time of delivery of the event at an index comes from the request or a delay
-     * @param taskIsOfRequest whether the request sets the task
-     * @param hasRandomId says whether the server has drawn the id of the event at an index
+     * @param acceptsEqualEvents whether the hashes can differ although these events do not, as when another partition
+     *     has the event whose time has changed
+     * @param hasRandomId says whether the server has drawn the id of the event at an index, so that it may differ too
      */
-    RetracedEvents(IntPredicate hasOtherTime, boolean taskIsOfRequest, IntPredicate hasRandomId) {
-        this.taskIsOfRequest = taskIsOfRequest;
-        this.hasOtherTime = hasOtherTime;
+    RetracedEvents(boolean acceptsEqualEvents, IntPredicate hasRandomId) {
+        this.acceptsEqualEvents = acceptsEqualEvents;
         this.hasRandomId = hasRandomId;
     }
 
     /** Returns the comparison for a batch that has only the events with these indexes. */
     RetracedEvents of(int[] indexes) {
-        return new RetracedEvents(
-                index -> hasOtherTime.test(indexes[index]), taskIsOfRequest, index -> hasRandomId.test(indexes[index]));
+        return new RetracedEvents(acceptsEqualEvents, index -> hasRandomId.test(indexes[index]));
     }
 
     /**
-     * Returns whether the stored events differ from the batch in their trace headers, and in nothing else. If the
-     * request sets the task, equal events count too. It returns false if some of the stored events are deleted.
+     * Returns whether the stored events differ from the batch in their trace headers or their times, and in nothing
+     * else. It returns false if some of the stored events are deleted.
      *
      * @param endOffset exclusive; everything before it must be visible
+     * @param carried see {@link RepeatedMessages#forEachStored}
      * @throws io.keptlog.domain.KeptlogException what a read throws
      */
-    boolean repeat(MessageBatch batch, PartitionLog log, long baseOffset, long endOffset) {
+    boolean repeat(
+            MessageBatch batch,
+            PartitionLog log,
+            Supplier<@Nullable CarryLog> carried,
+            long baseOffset,
+            long endOffset) {
         if (endOffset - baseOffset != batch.count()) {
             return false;
         }
-        RecordReader sent = RepeatedMessages.reader(batch);
-        boolean retraced = false;
-        long next = baseOffset;
-        while (next < endOffset) {
-            long first = next;
-            int count = (int) Math.min(endOffset - next, Limits.POLL_COUNT_MAX);
-            try (Slice slice = log.read(next, count, READ_BYTES, Visibility.TOPIC)) {
-                for (RecordRun run : slice.runs()) {
-                    var stored = new RecordReader(run);
-                    while (next < endOffset && stored.next()) {
-                        if (stored.offset() != next
-                                || !sent.next()
-                                || !isSame(stored, sent, (int) (next - baseOffset))) {
-                            return false;
-                        }
-                        retraced |= !headers(stored, RetracedEvents::isTrace)
-                                .equals(headers(sent, RetracedEvents::isTrace));
-                        next++;
-                    }
-                }
+        var comparison = new Comparison(batch, baseOffset);
+        RepeatedMessages.forEachStored(baseOffset, endOffset, log, carried, comparison::add);
+        return comparison.same == batch.count() && (comparison.explainsTheHash || acceptsEqualEvents);
+    }
+
+    /** Compares each stored event with the sent one at the same index. */
+    private final class Comparison {
+        private final MessageBatch batch;
+        private final long baseOffset;
+        private RecordReader sent;
+        private int sentIndex = -1;
+        private int same;
+        private boolean explainsTheHash;
+
+        Comparison(MessageBatch batch, long baseOffset) {
+            this.batch = batch;
+            this.baseOffset = baseOffset;
+            this.sent = RepeatedMessages.reader(batch);
+        }
+
+        void add(RecordReader stored) {
+            int index = (int) (stored.offset() - baseOffset);
+            // The carried events come after the others, although their offsets are lower.
+            if (index < sentIndex) {
+                sent = RepeatedMessages.reader(batch);
+                sentIndex = -1;
             }
-            if (next == first) {
-                return false;
+            while (sentIndex < index && sent.next()) {
+                sentIndex++;
+            }
+            if (isSame(stored, sent, index)) {
+                same++;
+                explainsTheHash |= stored.deliverAtMillis() != sent.deliverAtMillis()
+                        || !headers(stored, RetracedEvents::isTrace).equals(headers(sent, RetracedEvents::isTrace));
             }
         }
-        return retraced || taskIsOfRequest;
     }
 
     private boolean isSame(RecordReader stored, RecordReader sent, int index) {
@@ -105,8 +115,9 @@ final class RetracedEvents {
                 && (hasRandomId.test(index) || (stored.idHigh() == sent.idHigh() && stored.idLow() == sent.idLow()))
                 && Arrays.equals(first.key(), second.key())
                 && Objects.equals(first.contentType(), second.contentType())
-                && (hasOtherTime.test(index) || first.deliverAtMillis() == second.deliverAtMillis())
-                && first.jobOptions().equals(second.jobOptions())
+                && first.jobOptions()
+                        .meantFor(JobOptions.ON_ARRIVAL)
+                        .equals(second.jobOptions().meantFor(JobOptions.ON_ARRIVAL))
                 && headers(stored, name -> !isTrace(name)).equals(headers(sent, name -> !isTrace(name)));
     }
 

@@ -3,6 +3,7 @@ package io.keptlog.storage.producer;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.IdempotencyWindow;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.storage.frame.FrameHeader;
 import java.security.SecureRandom;
@@ -44,7 +45,13 @@ public final class IdempotencyKeys {
     private long[] buckets = new long[0];
 
     private long first = 1;
+
+    /** How long keys stay in memory. Each lookup names its own window, which may be shorter. */
     private int windowSeconds;
+
+    /** The time of the newest key whose own window is {@link #windowSeconds}. */
+    private long windowUsedMillis;
+
     private long droppedMillis;
     private boolean open;
     private long countedBytes;
@@ -76,6 +83,9 @@ public final class IdempotencyKeys {
         this(memory);
         blocks.addAll(snapshot.blocks);
         windowSeconds = snapshot.windowSeconds;
+        if (!blocks.isEmpty()) {
+            windowUsedMillis = blocks.getLast().millis(blocks.getLast().size() - 1);
+        }
         droppedMillis = snapshot.droppedMillis;
         index();
     }
@@ -181,7 +191,7 @@ public final class IdempotencyKeys {
 
     /** Returns whether it needs more memory now. */
     private synchronized boolean add(IdempotencyKey key, FrameHeader frame, long nowMillis) {
-        windowSeconds = key.windowSeconds();
+        adoptWindow(key.windowSeconds(), nowMillis);
         boolean grows = blocks.isEmpty() || blocks.getLast().needsToGrow();
         if (grows) {
             expire(nowMillis);
@@ -205,6 +215,20 @@ public final class IdempotencyKeys {
             count();
         }
         return grows;
+    }
+
+    /**
+     * Takes the window of a new key. A queue gets keys with a short window from SQS, and others with the default. So a
+     * short window applies only once the earlier keys have had their own, up to that default.
+     */
+    private void adoptWindow(int seconds, long nowMillis) {
+        int owedSeconds = Math.min(windowSeconds, IdempotencyWindow.DEFAULT_SECONDS);
+        if (seconds < owedSeconds && nowMillis - windowUsedMillis <= TimeUnit.SECONDS.toMillis(owedSeconds)) {
+            windowSeconds = owedSeconds;
+        } else {
+            windowSeconds = seconds;
+            windowUsedMillis = nowMillis;
+        }
     }
 
     private long windowMillis() {

@@ -236,6 +236,11 @@ public final class Dumper {
                                     : Instant.ofEpochMilli(attributes.deliverAtMillis())
                                             .toString())
                     .withUnlessNull(JobOptions.EXPIRES, job.expiresText())
+                    .withUnlessNull(
+                            "meant_for",
+                            job.meantForMillis() == JobOptions.ON_ARRIVAL
+                                    ? null
+                                    : Instant.ofEpochMilli(job.meantForMillis()).toString())
                     .withUnlessNull(name == null ? "name" : name.mode().wireName(), name == null ? null : name.text())
                     .withUnlessNull("batch_jobs", job.isLast() ? Integer.valueOf(job.batchJobs()) : null)
                     .withUnlessNull("content_type", attributes.contentType())

@@ -6,12 +6,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.http.ServerTest;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
+import io.keptlog.system.harness.WorkGroup;
 import java.math.BigInteger;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
@@ -269,5 +271,41 @@ class JobOptionsSendTest {
                 .has("/events/0/key", "nightly");
         assertThat(send("?unique=nightly", "{'data': {}}").number("/confirmations/0/partition_id"))
                 .isEqualTo(partition);
+    }
+
+    @Test
+    void aRepeatForAnotherTimeIsARepeatOnEveryPath() {
+        root.post(topic + "/partitions", "{'partitions_count': 3}").expect(200, 201, 204);
+        Instant soon = Instant.now().plusSeconds(3_600);
+        List<String> times = List.of(
+                ", 'deliver_at': '" + soon + "'",
+                ", 'deliver_at': '" + soon.plusSeconds(60) + "'",
+                ", 'deliver_after': '5m'");
+        String job = "{'task': 't', 'data': 1, 'expires': '1m', 'headers': {'tenant': 'acme'}TIME}";
+        Map<String, String> bodies =
+                Map.of("", job, "?last=true", job + ", {'data': 2}", "?ids=true", job + ", " + withKeys(30));
+        bodies.forEach((query, events) -> {
+            String key = "k" + query;
+            send(query, events.replace("TIME", times.getFirst()), key).expect(201);
+            times.forEach(time -> send(query, events.replace("TIME", time), key).expect(200));
+            send(query, events.replace("TIME", times.getLast()).replace("acme", "other"), key)
+                    .expect(422);
+        });
+        send("", job.replace("TIME", ""), "k").expect(200);
+        assertThat(read().at("/events")).hasSize(34);
+    }
+
+    @Test
+    void anExpiryCountsFromATimeInThePast() {
+        WorkGroup group = WorkGroup.create(root, topic, "");
+        String past = Instant.now().minusSeconds(600).toString();
+        String job = "{'data': 0, 'deliver_at': '" + past + "', 'expires': '5m'}";
+        send("", job + "," + job.replace("5m", "15m")).expect(201);
+        send("?expires=5m&deliver_at=" + past, "{'data': 0}").expect(201);
+        send("", job.replace(past, "0001-01-01T00:00:00Z")).expect(201);
+
+        assertThat(WorkGroup.offsets(group.claim("max_messages=9"))).containsExactly(1L, 3L);
+        root.get(group.path() + "/jobs/0/0").has("/skip_reason", "expired");
+        root.get(group.path() + "/jobs/0/2").has("/skip_reason", "expired");
     }
 }

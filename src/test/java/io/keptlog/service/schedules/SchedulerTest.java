@@ -295,7 +295,11 @@ class SchedulerTest {
                 cron, 0, first.getOffset().getId(), null, "x", null, new TreeMap<>(), null, false, 0, false);
         long time = server.clock.millis();
         MessageBatch job = JobMessage.of(
-                topic(), new ScheduleEntry("tick", formerRules, 0, schedule.since(), null, 0, List.of()), time, time);
+                topic(),
+                new ScheduleEntry("tick", formerRules, 0, schedule.since(), null, 0, List.of()),
+                time,
+                time,
+                true);
         server.log(0)
                 .append(
                         job.scheduled(new ScheduleStamp(schedule.newestId(), time, 1, 0)),

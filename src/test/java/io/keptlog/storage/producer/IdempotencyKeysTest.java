@@ -43,8 +43,12 @@ class IdempotencyKeysTest {
     }
 
     private static void add(IdempotencyKeys keys, long number, long offset, long millis) {
+        add(keys, key(number), offset, millis);
+    }
+
+    private static void add(IdempotencyKeys keys, IdempotencyKey key, long offset, long millis) {
         keys.applied(
-                key(number),
+                key,
                 new FrameHeader(
                         44,
                         0,
@@ -57,7 +61,7 @@ class IdempotencyKeysTest {
                         0,
                         null,
                         false,
-                        key(number),
+                        key,
                         StoredCompression.NONE,
                         null));
     }
@@ -192,5 +196,23 @@ class IdempotencyKeysTest {
             }
         }
         assertThat(memory.droppedKeys()).isZero();
+    }
+
+    @Test
+    void keysWithAShorterWindowLetTheOthersHaveTheirsAndThenFreeTheMemory() {
+        var memory = new KeyMemory(Long.MAX_VALUE, NEVER_BEHIND);
+        IdempotencyKeys keys = opened(memory);
+        add(keys, 0, 0, 0);
+        for (long millis = 1; millis <= 3_000L * WINDOW_SECONDS; millis += 5) {
+            add(keys, new IdempotencyKey(millis, 1, 7, 1), millis, millis);
+            if (millis == 10_001) {
+                keys = new IdempotencyKeys(
+                        memory, ProducerSnapshot.decode(encode(keys), store).keys());
+            }
+            if (millis <= 1_000L * WINDOW_SECONDS) {
+                assertThat(find(keys, 0, millis)).isZero();
+            }
+        }
+        assertThat(keys.size()).isLessThanOrEqualTo(2L * KeyBlock.KEYS_MAX);
     }
 }

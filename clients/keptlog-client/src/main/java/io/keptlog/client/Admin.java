@@ -235,7 +235,8 @@ public final class Admin {
     /**
      * Makes sure that a job is never handed out again, unless a reset asks for skipped jobs. A waiting job ends at once as
      * {@link JobEnding#SKIPPED}. A running one {@linkplain JobReport#isCancelled is cancelled}, and ends when its worker has stopped
-     * or finished it. A finished job and a dead letter stay as they are.
+     * or finished it. A finished job and a dead letter stay as they are. Cancelling a last job also cancels the open jobs of its
+     * batch.
      *
      * @return the job after the call
      * @throws KeptlogException as for {@link #job}
