@@ -229,6 +229,9 @@ public final class Archiver implements RunningArchive {
         Committer open = openArchive().committer;
         open.commit();
         wakeWaiters();
+        if (!shutdown.reached(Stage.LAST_COMMIT)) {
+            open.probe();
+        }
         // Do at least one step of repacking after each commit, so that it makes progress even if the next commit is
         // already due.
         boolean more = !shutdown.reached(Stage.LAST_COMMIT) && open.repack();

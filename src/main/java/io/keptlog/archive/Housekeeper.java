@@ -122,6 +122,7 @@ final class Housekeeper {
             if (shutdown.reached(Stage.WAITS_ENDED)) {
                 return Duration.ZERO;
             }
+            committer.doubtStore();
             var failure = new Failure("The " + name + " of the archive failed. " + e.getMessage(), objects.get());
             if (!failure.equals(failures.put(name, failure))) {
                 LOG.warn("The {} of the archive failed, and the server keeps trying: {}", name, e.toString());
@@ -137,8 +138,8 @@ final class Housekeeper {
     }
 
     /**
-     * Waits until the store answers, and returns whether it was unreachable at first. This has to poll, because an idle
-     * server makes no commits that would show that the store is back.
+     * Waits until the store answers, and returns whether it was unreachable at first. This polls, because an idle
+     * server may not ask the store for a minute.
      */
     private boolean awaitEndOfOutage() {
         boolean wasAway = false;

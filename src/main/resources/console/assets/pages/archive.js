@@ -34,6 +34,7 @@ function content(overview) {
   const tone = known.tone === 'good' && (!archive.protects || archive.problems.length > 0) ? 'warn' : known.tone;
   const {messages, bytes, age_millis: ageMillis} = archive.behind;
   const isCurrent = Number(messages) === 0;
+  const whenCurrent = archive.state === 'running' ? 'All messages are archived.' : 'No message waits, but the archive does not work.';
   return [
     h(
       'div',
@@ -47,7 +48,7 @@ function content(overview) {
       tile(
         'Lag',
         isCurrent ? 'none' : format.span(Number(ageMillis) / 1000),
-        isCurrent ? 'All messages are archived.' : `${format.plural(messages, 'message')}, ${format.bytes(bytes)}`,
+        isCurrent ? whenCurrent : `${format.plural(messages, 'message')}, ${format.bytes(bytes)}`,
       ),
       tile(
         'Last verified',

@@ -32,6 +32,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Tag;
@@ -225,6 +226,49 @@ class ArchiverTest {
                 Await.until("it commits", PATIENCE, () -> archiver.status().lastCommit() != null);
                 machine.pass(Duration.ofMinutes(11));
                 Await.until("it is idle", PATIENCE, () -> !archiver.status().isStuck());
+            }
+        }
+    }
+
+    @Test
+    void anIdleServerNoticesThatItsArchiveIsGoneOrUnwritableAndThatItIsBack(@TempDir Path directory)
+            throws IOException {
+        Path nas = directory.resolve("nas");
+        var url = new ArchiveUrl.Directory(nas);
+        try (ObjectStore store = url.open();
+                var machine = new Machine(store, new SimulatedFiles(1, SimulatedFiles.Options.HARSH))) {
+            assertThat(ArchiveMarker.init(store)).isTrue();
+            machine.create();
+            var settings = new ArchiveSettings(
+                    url, Duration.ofMillis(50), Machine.KEEP, 0, 0, Machine.KEEP, false, Duration.ofSeconds(30));
+            try (var archiver = new Archiver(settings, machine.source(), machine.node.store, 1 << 30, machine.clock)) {
+                archiver.start();
+                Await.until("it runs", PATIENCE, () -> archiver.status().state() == ArchiveStatus.State.RUNNING);
+
+                Files.move(nas, directory.resolve("away"));
+                machine.pass(Duration.ofMinutes(1));
+                Await.until("it fails", PATIENCE, () -> archiver.status().state() == ArchiveStatus.State.FAILING);
+
+                Files.move(directory.resolve("away"), nas);
+                Await.until("it runs", PATIENCE, () -> archiver.status().state() == ArchiveStatus.State.RUNNING);
+            }
+
+            var readOnly = new AtomicBoolean();
+            ObjectStore refusing = Reflection.newProxy(ObjectStore.class, (proxy, method, arguments) -> {
+                if (readOnly.get() && method.getName().equals("create")) {
+                    throw new IOException("Access denied");
+                }
+                return method.invoke(store, arguments);
+            });
+            try (var committer =
+                    new Committer(refusing, machine.source(), settings.forCommits(), bytes -> {}, machine.clock)) {
+                committer.commit();
+                readOnly.set(true);
+                committer.probe();
+
+                committer.doubtStore();
+                assertThatThrownBy(committer::probe).hasMessage("Access denied");
+                assertThatThrownBy(committer::probe).hasMessage("Access denied");
             }
         }
     }

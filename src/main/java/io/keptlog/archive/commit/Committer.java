@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -44,6 +45,7 @@ public final class Committer implements Closeable {
     private static final int MOMENTS_MAX = 5;
     private static final int PROBLEMS_MAX = 20;
     private static final Duration CHECK_EVERY = Duration.ofMinutes(10);
+    private static final Duration PROBE_EVERY = Duration.ofMinutes(1);
 
     private static final Logger LOG = LoggerFactory.getLogger(Committer.class);
 
@@ -88,6 +90,11 @@ public final class Committer implements Closeable {
     private volatile boolean unfenced;
     private long checkedMillis;
 
+    /** When the store has last taken a commit or passed a probe. */
+    private long reachedMillis;
+
+    private final AtomicBoolean inDoubt = new AtomicBoolean();
+
     public Committer(ObjectStore store, Source source, Settings settings, Throttle throttle, InstantSource clock) {
         this.store = store;
         this.source = source;
@@ -113,6 +120,7 @@ public final class Committer implements Closeable {
                 new Uploader(pending, builder, throttle, settings.objectBytes / PACKS_PER_OBJECT_MAX),
                 new Repacker(pending, builder));
         checkedMillis = clock.millis();
+        reachedMillis = checkedMillis;
         session = open;
         return open;
     }
@@ -177,8 +185,32 @@ public final class Committer implements Closeable {
             requireStillThere(open);
             open.lineage.begin(after, brokenChain);
             confirm(open);
+            reachedMillis = clock.millis();
         }
         publish(open);
+    }
+
+    /**
+     * Checks that the archive is still there and takes writes, if no commit has shown that for a minute, or if another
+     * call to the store has failed. After a failure, each call checks again.
+     */
+    public void probe() throws IOException {
+        Session open = session;
+        long now = clock.millis();
+        if (open == null || !(inDoubt.get() || Math.abs(now - reachedMillis) >= PROBE_EVERY.toMillis())) {
+            return;
+        }
+        if (!open.lineage.isStillThere()) {
+            throw reopen("The archive no longer has its newest commit.");
+        }
+        open.lineage.requireWritable();
+        inDoubt.set(false);
+        reachedMillis = now;
+    }
+
+    /** Makes the next {@link #probe} ask the store. Any thread may call this. */
+    public void doubtStore() {
+        inDoubt.set(true);
     }
 
     private void requireFence(Session open) throws IOException {

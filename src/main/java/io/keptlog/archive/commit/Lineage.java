@@ -171,6 +171,11 @@ final class Lineage implements Closeable {
                 && (head == null ? commits.span().newest() <= next : commits.exists(next - 1));
     }
 
+    /** Throws unless the store takes writes. The attempt changes no object. */
+    void requireWritable() throws IOException {
+        var unused = CommitWriter.probe(store, marker);
+    }
+
     boolean hasUnconfirmed() {
         return unconfirmed != null;
     }
