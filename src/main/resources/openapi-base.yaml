@@ -94,7 +94,8 @@ paths:
       parameters:
         - {name: slots, in: query, example: 10, description: "The number of jobs that the worker can start at once. The default is 0, and more than 1000 counts as 1000.", schema: {type: integer, format: int32, minimum: 0}}
         - {name: prefetch, in: query, description: "Further jobs that the worker may never begin. It is ignored if the group has limits, or allows only one delivery.", schema: {type: integer, format: int32, minimum: 0}}
-        - {name: call_id, in: query, description: "A new random text of up to 64 characters. If the reply is lost, a later call can name it in unanswered.", schema: {type: string}}
+        - {name: call_id, in: query, description: "A new random text of up to 64 characters. A repeat of the call gets the same claims again. If the reply is lost, a later call can also name it in unanswered.", schema: {type: string}}
+        - {name: on_dead, in: query, description: "Says that the worker runs only the hook of each job in failed_for_good. For any other caller, such a job becomes a dead letter.", schema: {type: boolean}}
         - {name: wait, in: query, description: "How long to wait for a job, with its unit, and at most 60s. A call with outcomes, extensions or progress never waits.", schema: {type: string}}
         - {name: max_bytes, in: query, description: "Limits the payloads, to 1MiB by default and to 16MiB at most. The first job always comes.", schema: {type: string}}
         - {name: lease, in: query, description: "The lease of the new claims, from 1s to 1h. The default is the group's option.", schema: {type: string}}
@@ -119,8 +120,10 @@ paths:
                       claim_id: {type: string}
                       offset: {type: integer, format: int64, minimum: 0}
                       offsets: {type: array, items: {type: integer, format: int64, minimum: 0}, description: "Instead of offset, several jobs with the same outcome."}
-                      outcome: {type: string, enum: [done, retry, return, reject]}
-                      result: {description: "Any JSON, for a single job that is done. More than 64 KiB or 100 levels make the job a dead letter."}
+                      outcome: {type: string, enum: [done, retry, return, unstarted, reject]}
+                      result: {description: "Any JSON, for a single job that is done. With more than 64 KiB or 100 levels, the job is done and has a result_error."}
+                      result_error: {type: string, description: "In place of result, why the worker cannot send what the job has returned. The first 1 KiB is kept."}
+                      on_dead: {type: boolean, description: "For retry and reject. Instead of becoming a dead letter, the job comes again in failed_for_good, so that its hook runs."}
                       delay: {type: string, description: As for a release.}
                       min_delay: {type: string, description: As for a release.}
                       reason: {type: string, description: As for a release.}
@@ -154,7 +157,7 @@ paths:
                       properties:
                         claim_id: {type: string}
                         offset: {type: integer, format: int64, description: It is missing if the extension of the claim was refused.}
-                        code: {type: string, enum: [invalid_result, claim_expired, ack_out_of_order, invalid_offset, claim_not_found, unauthorized]}
+                        code: {type: string, enum: [claim_expired, ack_out_of_order, invalid_offset, claim_not_found, unauthorized]}
                         reason: {type: string}
                   cancelled:
                     type: array
@@ -246,7 +249,7 @@ paths:
               type: object
               example: {"outcome": "retry", "delay": "5s", "reason": "the database is down"}
               properties:
-                outcome: {type: string, enum: [retry, return, reject], description: "retry (default): counted, after the back-off. return: at once, not counted. reject: a dead letter now."}
+                outcome: {type: string, enum: [retry, return, unstarted, reject], description: "retry (default): counted, after the back-off. return: at once, not counted, but the job has begun. unstarted: as return, for a job whose handler has not started. reject: a dead letter now."}
                 offsets: {type: array, maxItems: 1000, items: {type: integer, format: int64, minimum: 0}, description: Some of the claim's messages. Default all.}
                 delay: {type: string, description: "The pause before the messages come again, with its unit; at most 30d."}
                 min_delay: {type: string, description: "Instead of delay: the pause is the longer of this and the back-off."}
@@ -1029,6 +1032,7 @@ components:
         lease_ms: {type: integer, format: int64}
         prefetched: {type: boolean, description: "Only if true, and only from POST …/work. If the lease runs out, the delivery counts for none of the jobs."}
         last_reasons: {type: object, additionalProperties: {type: string}, description: "Only from POST …/work. It has, by offset, the reason with which a job last came back."}
+        failed_for_good: {type: array, items: {type: integer, format: int64}, description: "Only from POST …/work?on_dead=true. The offsets of the jobs that have no try left, and come only for their hooks."}
         lease_expired: {type: boolean, description: "Only if true: the one message of this claim comes alone, because a lease on it has run out."}
         last_delivery: {type: boolean, description: "Only if true, or with lease_expired: whether a message of this claim has reached max_deliveries."}
         batches:
@@ -1107,6 +1111,7 @@ components:
             progress: {description: "The JSON that the worker of a running job has last reported."}
             cancelled: {type: boolean, description: "Only if true: the running job is cancelled."}
             result: {description: "The JSON with which the job was acknowledged. Not in lists and searches."}
+            result_error: {type: string, description: "Why the result of a job that is done could not be stored. Not in lists and searches."}
             result_gone: {type: boolean, description: "Only if true: the job's result may have expired or been dropped. Not in lists and searches."}
             user: {type: string, description: "Who has claimed a running job, or has acknowledged a job that is done."}
             ended: {type: string, format: date-time, description: "When a finished job ended. This member, and delivery_count, user, user_agent and address of a finished job, are absent once the server no longer has these details."}

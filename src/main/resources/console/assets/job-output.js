@@ -26,8 +26,11 @@ export function progressOf({progress, progressText}) {
   );
 }
 
-/** @param {{resultText?: string, result_gone?: boolean}} job */
-export function resultOf({resultText, result_gone: isGone}) {
+/** @param {{resultText?: string, result_error?: string, result_gone?: boolean}} job */
+export function resultOf({resultText, result_error: error, result_gone: isGone}) {
+  if (error !== undefined) {
+    return h('p', {class: 'hint'}, `The job is done, but its result could not be stored. ${error}`);
+  }
   if (resultText === undefined) {
     return isGone && h('p', {class: 'hint'}, 'If the job had a result, it is no longer kept.');
   }

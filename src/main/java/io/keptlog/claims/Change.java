@@ -242,4 +242,23 @@ sealed interface Change {
 
     /** The {@link SkipHistory} has reached its limit, and no longer knows all skips before this offset. */
     record SkipsForgotten(long offset) implements Change {}
+
+    /**
+     * These jobs have {@link Job#begun begun}. Like the next two, the change exists only from
+     * {@link io.keptlog.storage.Format#BEGUN_JOBS} on.
+     */
+    record Begun(OffsetRanges offsets) implements Change {}
+
+    /** These jobs have {@link Job#failedForGood failed for good}, until they become dead letters. */
+    record FailedForGood(OffsetRanges offsets) implements Change {}
+
+    /**
+     * The jobs at these offsets had begun before a reset, so they get no expiry when they are read again. The change
+     * replaces the earlier one. See {@link BegunOffsets}.
+     *
+     * @param epoch as in {@link StaySkipped}
+     */
+    record BegunBeforeReset(long epoch, OffsetRanges offsets) implements Change {
+        static final BegunBeforeReset NONE = new BegunBeforeReset(0, OffsetRanges.NONE);
+    }
 }

@@ -81,6 +81,9 @@ import java.util.TreeMap;
  * 51 survivors  their number, and for each the offset of a job as a difference from the previous one, and the offset
  *               of its survivor as a difference from its own (both zigzag)
  * 52 forgotten  the offset before which skips are forgotten
+ * 70 begun      offsets
+ * 71 failed     the offsets of jobs that have failed for good
+ * 72 repeated   the epoch of the log, and the offsets of the jobs that had begun before a reset
  * </pre>
  */
 final class ChangeCodec {
@@ -123,6 +126,9 @@ final class ChangeCodec {
     private static final int SKIPS = 50;
     private static final int SURVIVORS = 51;
     private static final int SKIPS_FORGOTTEN = 52;
+    private static final int BEGUN = 70;
+    private static final int FAILED_FOR_GOOD = 71;
+    private static final int BEGUN_BEFORE_RESET = 72;
     private static final int BUFFER_BYTES = 128;
     private static final List<Order> ORDERS = List.of(Order.KEY, Order.PARTITION, Order.NONE);
     private static final List<Status> STATUSES = List.of(Status.ENDED, Status.OPEN, Status.PREFETCHED);
@@ -316,6 +322,19 @@ final class ChangeCodec {
             }
             case Change.Cancelled c -> {
                 out.writeUInt32NoTag(CANCELLED);
+                write(out, c.offsets());
+            }
+            case Change.Begun c -> {
+                out.writeUInt32NoTag(BEGUN);
+                write(out, c.offsets());
+            }
+            case Change.FailedForGood c -> {
+                out.writeUInt32NoTag(FAILED_FOR_GOOD);
+                write(out, c.offsets());
+            }
+            case Change.BegunBeforeReset c -> {
+                out.writeUInt32NoTag(BEGUN_BEFORE_RESET);
+                out.writeUInt64NoTag(c.epoch());
                 write(out, c.offsets());
             }
             case Change.StaySkipped c -> {
@@ -571,6 +590,9 @@ final class ChangeCodec {
             case RESULTS_DROPPED -> new Change.ResultsDropped(OffsetRanges.range(0, in.readUInt64()));
             case RESULTS_DROPPED_RANGES -> new Change.ResultsDropped(offsets(in));
             case RESULTS_LOST -> new Change.ResultsLost(new ResultLoss(in.readUInt64(), CAUSES.get(in.readUInt32())));
+            case BEGUN -> new Change.Begun(offsets(in));
+            case FAILED_FOR_GOOD -> new Change.FailedForGood(offsets(in));
+            case BEGUN_BEFORE_RESET -> new Change.BegunBeforeReset(in.readUInt64(), offsets(in));
             case STAY_SKIPPED -> new Change.StaySkipped(in.readUInt64(), offsets(in));
             case HOLDS -> new Change.Holds(offsets(in), offsets(in), in.readUInt64());
             case ENDS_IN_BATCHES -> new Change.EndsInBatches(offsets(in), JobEnd.ofStored(in.readUInt32()));

@@ -33,6 +33,7 @@ public final class ClaimCoordinator implements AutoCloseable {
     private final ClaimMemory memory;
     private final JobTimer timer;
     private final Ending.Listener endings;
+    private final RepeatedCalls repeats = new RepeatedCalls();
     private final Map<Key, PartitionClaims> groups = new ConcurrentHashMap<>();
     private final Set<PartitionClaims> ticking = ConcurrentHashMap.newKeySet();
     private final PeriodicTask ticks = new PeriodicTask("claims", TICK, this::tickInBackground);
@@ -68,7 +69,7 @@ public final class ClaimCoordinator implements AutoCloseable {
                 claims = replace(
                         key,
                         claims,
-                        new PartitionClaims(log, records, groupId, environment, memory, timer, endings),
+                        new PartitionClaims(log, records, groupId, environment, memory, timer, endings, repeats),
                         deadline);
             }
             if (closed) {

@@ -53,6 +53,7 @@ final class ClaimMachine {
     final PendingChanges changes;
     final JobEnds ends;
     final JobIntake intake;
+    final JobTransitions transitions;
     final JobDecisions decisions;
     final QueueRules queue;
     final NameRules names;
@@ -63,7 +64,6 @@ final class ClaimMachine {
     private final ClaimState state;
     private final Window window;
     private final RandomGenerator random;
-    private final JobTransitions transitions;
 
     private GroupOptions options;
     private Now now;
@@ -213,12 +213,14 @@ final class ClaimMachine {
 
     /**
      * Ends a claim whose lease has run out. If the claim had prefetched jobs, the worker may never have begun them, so
-     * the delivery counts for none of its jobs. Each job is then redelivered in a claim of its own, which reveals the
+     * the delivery counts for none of its jobs. But it may have begun any of them, so none can expire. Each job
+     * is then redelivered in a claim of its own, which reveals the
      * job that killed the worker.
      */
     private void expire(Claim claim) {
         List<Job> jobs = transitions.leasedBy(claim);
         if (claim.status() == Claim.Status.PREFETCHED) {
+            transitions.markBegun(jobs);
             transitions.apply(
                     jobs, job -> waiting(job).uncounted().comingAlone().because(Reason.LEASE_EXPIRED));
         } else {
@@ -354,10 +356,25 @@ final class ClaimMachine {
     /** @param wished is returned if it can be a new claim's token */
     long newToken(@Nullable Long wished) {
         long token = wished == null ? random.nextLong() : wished;
-        while (!Mark.of((int) token).isDelivery() || state.claims.get(token) != null) {
+        while (!Mark.of((int) token).isDelivery() || knownToWorker(token) != null) {
             token = random.nextLong();
         }
         return token;
+    }
+
+    /**
+     * Returns the claim with this token, or null if there is none or it is known to have been withdrawn. No worker has
+     * seen a withdrawn claim, so a repeat of its request may claim anew under the same token.
+     */
+    @Nullable
+    Claim knownToWorker(long token) {
+        Claim claim = state.claims.get(token);
+        boolean isWithdrawn = claim != null
+                && !claim.open()
+                && Arrays.stream(claim.offsets().toArray())
+                        .mapToObj(window::get)
+                        .anyMatch(job -> job != null && job.mark.equals(claim.mark()) && job.reason.is(Reason.Cause.UNSENT));
+        return isWithdrawn ? null : claim;
     }
 
     /** Makes picked jobs run under the claim with this token. The same step must then {@link #open} that claim. */
@@ -437,7 +454,7 @@ final class ClaimMachine {
     }
 
     /**
-     * Returns the job that acknowledging this offset of the claim would finish, or null if nothing is left to do. It
+     * Returns the job that acknowledging this offset of the claim would finish, or null if it is done already. It
      * throws if the claim may not acknowledge the job.
      *
      * @param isAcknowledgedToo tells whether the same step finishes the job at an offset
@@ -445,9 +462,15 @@ final class ClaimMachine {
     @Nullable
     Job toAcknowledge(Claim claim, long offset, LongPredicate isAcknowledgedToo) {
         Job job = window.get(offset);
-        // If this worker has released the job and it was then moved as a dead letter, it stays a dead letter.
-        if (job == null || (job.phase == Phase.MOVED && claim.released().contains(offset))) {
+        if (job == null) {
+            if (state.hasEndedUndone(offset)) {
+                throw expired("Message " + offset + " has ended in another way, for example by being skipped."
+                        + " Nothing was acknowledged.");
+            }
             return null;
+        }
+        if (job.phase == Phase.MOVED && claim.released().contains(offset)) {
+            throw expired("Message " + offset + " was released, and is a dead letter. Nothing was acknowledged.");
         }
         if (!job.mark.equals(claim.mark())) {
             throw expired(
@@ -478,18 +501,17 @@ final class ClaimMachine {
 
     /**
      * Returns the offsets to acknowledge when the call names none. Workers release their failed jobs and then
-     * acknowledge the rest of the claim. If all jobs were released and some are unfinished, this throws, so that the
-     * acknowledgement does not finish failed jobs.
+     * acknowledge the rest of the claim. The rest also leaves out the jobs that somebody else has ended. If there is no
+     * rest, this throws unless all jobs are done, so that the acknowledgement does not finish failed jobs.
      */
     private OffsetRanges unreleased(Claim claim) {
-        OffsetRanges rest = claim.released().isEmpty()
-                ? claim.offsets()
-                : claim.offsets().filter(o -> !claim.released().contains(o));
+        OffsetRanges rest = claim.offsets().filter(o -> !claim.released().contains(o) && !state.hasEndedUndone(o));
         if (!rest.isEmpty()) {
             return rest;
         }
-        if (!Arrays.stream(claim.offsets().toArray()).allMatch(state::isFinished)) {
-            throw expired("All messages of this claim were released. Nothing was acknowledged.");
+        if (!Arrays.stream(claim.offsets().toArray()).allMatch(o -> window.isFinished(o) && !state.hasEndedUndone(o))) {
+            throw expired(
+                    "All messages of this claim were released, or have ended in another way. Nothing was acknowledged.");
         }
         return claim.offsets();
     }
@@ -564,9 +586,15 @@ final class ClaimMachine {
                 .filter(job -> options.blocks() || target.apply(job).phase() != Phase.DEAD)
                 .toList();
         long failed = goingOn.stream()
-                .filter(job -> how.apply(job).outcome() != Outcome.RETURN)
+                .filter(job -> how.apply(job).outcome().isFailure() && !job.failedForGood)
                 .count();
+        OffsetRanges awaitingHooks = OffsetRanges.of(goingOn.stream()
+                .filter(job -> !job.failedForGood && isLastTry(job, how.apply(job)) && hasHook(how.apply(job))));
+        transitions.markBegun(goingOn.stream()
+                .filter(job -> how.apply(job).outcome() == Outcome.RETURN)
+                .toList());
         transitions.apply(jobs, target);
+        transitions.markFailedForGood(awaitingHooks);
         transitions.countFailed((int) failed);
         transitions.returnSuccessors(claim, jobs, comingAgain);
     }
@@ -587,13 +615,24 @@ final class ClaimMachine {
         return jobs.size();
     }
 
+    private boolean isLastTry(Job job, ClaimCall.Release call) {
+        return call.outcome() == Outcome.REJECT
+                || (call.outcome() == Outcome.RETRY && job.deliveries >= options.maxDeliveries());
+    }
+
+    private static boolean hasHook(ClaimCall.Release call) {
+        return Boolean.TRUE.equals(call.onDead());
+    }
+
     private DeliveryState released(Job job, ClaimCall.Release call, double jitter) {
-        if (call.outcome() == Outcome.REJECT) {
-            return dead(job).because(reason(call, "rejected", options.blocks()));
-        }
-        boolean counts = call.outcome() == Outcome.RETRY;
-        if (counts && job.deliveries >= options.maxDeliveries()) {
-            return dead(job).because(reason(call, "the last delivery failed", options.blocks()));
+        boolean counts = call.outcome().isFailure();
+        if (counts && (job.failedForGood || isLastTry(job, call))) {
+            String otherwise = call.outcome() == Outcome.REJECT ? "rejected" : "the last delivery failed";
+            DeliveryState next = hasHook(call)
+                    ? waiting(job).because(reason(call, otherwise, true))
+                    : dead(job).because(reason(call, otherwise, options.blocks()));
+            // A delivery for a hook is no try.
+            return job.failedForGood ? next.uncounted() : next;
         }
         long backoffMillis = (long) (jitter
                 * Math.min(

@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.LongStream;
 
@@ -66,6 +67,7 @@ final class ClaimState {
     private Counts counts = new Counts(0, 0, 0);
     private Totals totals = new Totals(0, 0);
     private Change.Start start = Change.Start.NONE;
+    private Change.BegunBeforeReset begunBeforeReset = Change.BegunBeforeReset.NONE;
     private long firstJobOffset;
     private long skippedEpoch;
     private long delayMillis;
@@ -220,6 +222,10 @@ final class ClaimState {
         return round;
     }
 
+    Change.BegunBeforeReset begunBeforeReset() {
+        return begunBeforeReset;
+    }
+
     Change.Start start() {
         return start;
     }
@@ -251,6 +257,18 @@ final class ClaimState {
                 .limit(max)
                 .map(job -> new DeadLetter(job.offset, job.deliveries, job.reason.text(), job.copy, job.mark.stored()))
                 .toList();
+    }
+
+    /**
+     * Returns whether the job at this offset is known to have ended in another way than done. The offset must have been
+     * that of a job.
+     */
+    boolean hasEndedUndone(long offset) {
+        if (window.get(offset) != null) {
+            return false;
+        }
+        JobEnd end = history.endingWith(offset).outcome().end();
+        return end != JobEnd.DONE && end != JobEnd.FINISHED;
     }
 
     /**
@@ -335,12 +353,21 @@ final class ClaimState {
                     removals.putAll(c.originals());
                 }
             }
-            case Change.Returned c -> {
-                for (long offset : c.offsets().toArray()) {
-                    if (window.get(offset) != null) {
-                        window.update(offset, job -> job.returnedMillis = then.wallMillis());
-                    }
-                }
+            case Change.Returned c -> update(c.offsets(), job -> job.returnedMillis = then.wallMillis());
+            case Change.Begun c ->
+                update(c.offsets(), job -> {
+                    job.begun = true;
+                    job.expiresMillis = 0;
+                });
+            case Change.FailedForGood c -> update(c.offsets(), job -> job.failedForGood = true);
+            case Change.BegunBeforeReset c -> begunBeforeReset = c;
+        }
+    }
+
+    private void update(OffsetRanges offsets, Consumer<Job> change) {
+        for (long offset : offsets.toArray()) {
+            if (window.get(offset) != null) {
+                window.update(offset, change);
             }
         }
     }
@@ -375,6 +402,7 @@ final class ClaimState {
                     job.alone = to.alone();
                     job.mark = to.mark();
                     job.reason = to.reason();
+                    job.failedForGood &= to.phase() != Phase.DEAD;
                     if (to.deliveries() > 0 && !to.phase().isRunning()) {
                         // The job has begun, and that must still be known when an operator resets its deliveries.
                         job.expiresMillis = 0;
@@ -439,6 +467,9 @@ final class ClaimState {
         if (window.ahead.count() > 0) {
             changes.add(skippedAhead());
         }
+        if (!begunBeforeReset.offsets().isEmpty()) {
+            changes.add(begunBeforeReset);
+        }
         if (start.offset() > window.startOffset()) {
             changes.add(start);
         }
@@ -492,6 +523,7 @@ final class ClaimState {
                 + claims.heapBytes()
                 + history.heapBytes()
                 + results.heapBytes()
+                + 2L * Long.BYTES * begunBeforeReset.offsets().ranges()
                 + (long) CANCELLED_BYTES * cancelled.size()
                 + delivered.heapBytes()
                 + (long) REMOVAL_BYTES * removals.size();

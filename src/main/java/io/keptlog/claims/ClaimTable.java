@@ -4,9 +4,11 @@ package io.keptlog.claims;
 import io.keptlog.claims.Change.Claim;
 import io.keptlog.domain.SlowTimers;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
@@ -56,6 +58,9 @@ final class ClaimTable {
     private final LinkedHashMap<Long, Timed> ended = new LinkedHashMap<>();
     private int endedRanges;
 
+    /** The tokens of the open claims that a repeated request has got again. They are not stored. */
+    private final Set<Long> grantedAgain = new HashSet<>(0);
+
     /** Swaps the halves of a token. Its lowest 32 bits are the claim's mark, so the keys are sorted by mark. */
     private static long key(long token) {
         return Long.rotateLeft(token, Integer.SIZE);
@@ -82,6 +87,7 @@ final class ClaimTable {
             open.put(key(claim.token()), timed);
             leases.add(timed);
         } else {
+            grantedAgain.remove(claim.token());
             var timed = new Timed(claim, nowMillis + ENDED_KEPT_MILLIS);
             ended.put(claim.token(), timed);
             endedRanges += timed.ranges();
@@ -99,6 +105,14 @@ final class ClaimTable {
             endedRanges -= wasEnded.ranges();
         }
         return wasOpen;
+    }
+
+    void noteGrantedAgain(long token) {
+        grantedAgain.add(token);
+    }
+
+    boolean wasGrantedAgain(long token) {
+        return grantedAgain.contains(token);
     }
 
     /** Restarts the leases of all open claims, so that they begin at this monotonic time. */
@@ -127,6 +141,7 @@ final class ClaimTable {
         for (Claim claim : all().filter(c -> c.offsets().end() > end).toList()) {
             OffsetRanges left = claim.offsets().filter(offset -> offset < end);
             if (left.isEmpty()) {
+                grantedAgain.remove(claim.token());
                 remove(claim.token());
             } else {
                 put(claim.with(left, claim.released().filter(left::contains)), false, nowMillis);

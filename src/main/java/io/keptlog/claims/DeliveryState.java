@@ -9,8 +9,9 @@ package io.keptlog.claims;
  */
 record DeliveryState(Phase phase, int deliveries, boolean alone, Mark mark, long delayMillis, Reason reason) {
 
+    /** The job keeps its last reason while it runs, so that its claim can be sent again. */
     static DeliveryState claimed(Job job, Mark ofClaim) {
-        return new DeliveryState(Phase.CLAIMED, job.deliveries + 1, job.alone, ofClaim, 0, Reason.NONE);
+        return new DeliveryState(Phase.CLAIMED, job.deliveries + 1, job.alone, ofClaim, 0, job.reason);
     }
 
     static DeliveryState waiting(Job job) {

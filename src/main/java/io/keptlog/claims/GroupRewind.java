@@ -22,7 +22,8 @@ import java.util.stream.LongStream;
  *
  * <ul>
  *   <li>Older jobs stay as they are, with their ends and their results.
- *   <li>Later jobs begin again, whether they are finished or not. Those in the carry log do so only if they are
+ *   <li>Later jobs begin again, whether they are finished or not, and do not expire if they have begun before.
+ *       Those in the carry log do so only if they are
  *       unfinished, or are not due yet and have never run.
  *   <li>Skipped and cancelled jobs stay finished, unless the call includes them. So do the jobs that are known to
  *       have given way to them. Other jobs that gave way or expired come back, and the group decides again.
@@ -154,7 +155,10 @@ final class GroupRewind {
             state.cancelled.tailSet(cut).clear();
         }
         endLeases();
-
+        if (machine.transitions.storesBegunJobs()) {
+            machine.changes.make(
+                    new Change.BegunBeforeReset(partition.log().status().epoch(), BegunOffsets.of(state, cut)));
+        }
         long[] jobs = LongStream.concat(
                         Arrays.stream(carried),
                         window.all(JobCategory.ALL, cut)
@@ -228,6 +232,7 @@ final class GroupRewind {
 
     private void endLeases() {
         state.claims.cutAt(0, machine.now().millis());
+        machine.transitions.markBegun(window.all(JobCategory.RUNNING, 0).toList());
         ClaimState.transitions(window.all(JobCategory.RUNNING, 0).toList(), job -> DeliveryState.waiting(job)
                         .uncounted())
                 .forEach(machine.changes::make);

@@ -49,8 +49,17 @@ final class Job {
      * retried the job. It is 0 if none of these applies.
      */
     long dueMillis;
-    /** The Unix time from which the job must not begin. It is 0 if there is none, or once a delivery has counted. */
+    /** The Unix time from which the job must not begin. It is 0 if there is none, or once the job has begun. */
     long expiresMillis;
+
+    /**
+     * Whether a handler may have started the job in a delivery that {@link #deliveries} no longer counts. It is kept
+     * only for jobs that have a name or an expiry. Rules ask {@link #hasBegun}.
+     */
+    boolean begun;
+
+    /** Whether the job has no try left, and comes again only so that a worker runs its task's hook. */
+    boolean failedForGood;
     /** The id of the user who received the job through SQS. It is valid only in the phase {@link Phase#RECEIVED}. */
     int userId;
 
@@ -130,9 +139,21 @@ final class Job {
         return deliveries >= FAILING_DELIVERIES || reason.is(Reason.Cause.UNSENT);
     }
 
-    /** Returns whether the job is skipped at {@link #expiresMillis}. Every running job has a delivery. */
+    /**
+     * Returns whether the job is running, or a handler may have started it before. Ask this only of a job that has a
+     * name or an expiry. After a reset, a job has not begun, but {@link BegunOffsets} keeps it from expiring.
+     */
+    boolean hasBegun() {
+        return begun || deliveries > 0;
+    }
+
+    /** Returns whether the job is skipped at {@link #expiresMillis}. */
     boolean canExpire() {
-        return expiresMillis != 0 && deliveries == 0;
+        return expiresMillis != 0 && !hasBegun();
+    }
+
+    boolean hasNoTryLeft(int maxDeliveries) {
+        return failedForGood || deliveries >= maxDeliveries;
     }
 
     boolean isUntried() {

@@ -23,7 +23,8 @@ import java.util.Map;
  *
  * <pre>
  * flags      the phase in the lowest three bits, then one bit for each field from "key" to "copy" that is present,
- *            then "alone" and "unread", then one bit for a copy that has an owner and one for "returned"; bit 16 is for "batch"
+ *            then "alone" and "unread", then one bit for a copy that has an owner and one for "returned"; bit 16 is for "batch",
+ *            bit 17 says "begun", and bit 18 says "failed for good"
  * offset     the distance from the previous job's offset
  * key        7 bytes; absent if the previous job has the same key
  * due        the due time, as a difference
@@ -59,6 +60,8 @@ final class JobCodec {
     private static final int NAME = 1 << 14;
     private static final int EXPIRES = 1 << 15;
     private static final int BATCH = 1 << 16;
+    private static final int BEGUN = 1 << 17;
+    private static final int FAILED_FOR_GOOD = 1 << 18;
     private static final int BUFFER_BYTES = 1 << 10;
     private static final int USUAL_JOB_BYTES = 24;
 
@@ -124,6 +127,8 @@ final class JobCodec {
                 | (job.batch != null ? BATCH : 0)
                 | (job.name != null ? NAME : 0)
                 | (job.expiresMillis != 0 ? EXPIRES : 0)
+                | (job.begun ? BEGUN : 0)
+                | (job.failedForGood ? FAILED_FOR_GOOD : 0)
                 | (job.alone ? ALONE : 0)
                 | (job.read ? 0 : UNREAD);
     }
@@ -188,6 +193,8 @@ final class JobCodec {
         var job = new Job(previous.offset + in.readUInt64());
         job.phase = Phase.of(flags & PHASE_MASK, (flags & DUE) != 0);
         job.alone = (flags & ALONE) != 0;
+        job.begun = (flags & BEGUN) != 0;
+        job.failedForGood = (flags & FAILED_FOR_GOOD) != 0;
         job.read = (flags & UNREAD) == 0;
         if ((flags & KEY) == 0) {
             job.key = previous.key;

@@ -328,9 +328,12 @@ final class JobDecisions {
             // wait.
             Claim claim = job.phase == Phase.DEAD && job.after != Job.NONE ? state.claims.openWithMark(job.mark) : null;
             if (claim != null) {
+                // Their worker does not know of this retry, so it may be running them.
+                transitions.markBegun(transitions.successors(claim, List.of(job)));
                 transitions.returnSuccessors(claim, List.of(), List.of(job));
             }
         }
+        transitions.markBegun(jobs.stream().filter(Job::hasBegun).toList());
         // Combine only consecutive jobs with the same result into one change, because a replay must queue the jobs of a
         // key in this same order.
         int from = 0;

@@ -4,7 +4,7 @@ package io.keptlog.claims;
 import java.util.List;
 
 /**
- * Skips the jobs that have not begun in time. A job has begun once one of its deliveries has counted. No timer runs for
+ * Skips the jobs that have not {@link Job#hasBegun begun} in time. No timer runs for
  * this: every step skips some expired jobs, every pick is checked, and a message that has expired before it is read
  * never becomes a job. This class is a part of {@link ClaimMachine}. Not thread-safe.
  */

@@ -375,7 +375,7 @@ final class JobFetcher {
                 return;
             }
             JobOptions options = message.jobOptions();
-            if (options.expires()) {
+            if (options.expires() && !machine.state().begunBeforeReset().offsets().contains(job.offset)) {
                 job.expiresMillis = machine.intake.expiresMillis(job, message, options);
             }
             if (machine.expiry.isExpired(job)) {

@@ -103,7 +103,7 @@ final class JobSearch {
     private boolean matches(Job job) {
         if ((choice.key() != null && job.key != key)
                 || (reason != null
-                        && !job.reason.text().toLowerCase(Locale.ROOT).contains(reason))) {
+                        && !shownReason(job).text().toLowerCase(Locale.ROOT).contains(reason))) {
             return false;
         }
         JobState found = JobStates.of(job, state.window);
@@ -148,7 +148,7 @@ final class JobSearch {
                 job.deliveries,
                 job.payloadBytes,
                 comes ? Long.valueOf(job.dueMillis == 0 ? wallMillis : job.dueMillis) : null,
-                job.reason.is(Reason.Cause.NONE) ? null : job.reason.text(),
+                shownReason(job).is(Reason.Cause.NONE) ? null : job.reason.text(),
                 userOf(job),
                 job.phase == Phase.MOVED,
                 job.copy,
@@ -160,5 +160,10 @@ final class JobSearch {
         return held.phase == Phase.HELD
                 ? state.batches.holdingLetter(held.batchOffset(), held.offset)
                 : Long.valueOf(state.window.first(held).offset);
+    }
+
+    /** A running job has a reason only for its worker, who is told why it came back. */
+    private static Reason shownReason(Job job) {
+        return job.phase.isRunning() ? Reason.NONE : job.reason;
     }
 }

@@ -30,11 +30,40 @@ final class JobTransitions {
     private final PendingChanges changes;
     private final JobEnds ends;
 
+    /** Whether {@link io.keptlog.storage.Format#BEGUN_JOBS} is in use. */
+    private boolean storesBegunJobs;
+
     JobTransitions(ClaimState state, PendingChanges changes, JobEnds ends) {
         this.ends = ends;
         this.state = state;
         this.window = state.window;
         this.changes = changes;
+    }
+
+    void storeBegunJobs(boolean inUse) {
+        storesBegunJobs = inUse;
+    }
+
+    boolean storesBegunJobs() {
+        return storesBegunJobs;
+    }
+
+    /**
+     * Records that a handler may have started these jobs. Call it before a transition that takes such a delivery out of
+     * their count.
+     */
+    void markBegun(List<Job> jobs) {
+        OffsetRanges marked = OffsetRanges.of(
+                jobs.stream().filter(job -> !job.begun && (job.expiresMillis != 0 || job.name != null)));
+        if (storesBegunJobs && !marked.isEmpty()) {
+            changes.make(new Change.Begun(marked));
+        }
+    }
+
+    void markFailedForGood(OffsetRanges offsets) {
+        if (!offsets.isEmpty()) {
+            changes.make(new Change.FailedForGood(offsets));
+        }
     }
 
     /**
@@ -75,7 +104,7 @@ final class JobTransitions {
     /** Moves the jobs to their targets. A cancelled job is running, and must never run again, so it ends as skipped instead. */
     void apply(List<Job> jobs, Function<Job, DeliveryState> target) {
         List<Job> goingOn = notCancelled(jobs);
-        List<Transition> transitions = ClaimState.transitions(goingOn, job -> legal(job, target.apply(job)));
+        List<Transition> transitions = ClaimState.transitions(goingOn, job -> legal(job, keepingFailure(job, target.apply(job))));
         if (goingOn.size() < jobs.size()) {
             ends.end(OffsetRanges.of(jobs.stream().filter(this::isCancelled)), JobEnds.Cause.SKIPPED);
         }
@@ -112,6 +141,13 @@ final class JobTransitions {
         ends.end(OffsetRanges.of(stopped), JobEnds.Cause.SKIPPED);
     }
 
+    /** A job that has failed for good keeps the reason of that failure, however the deliveries for its hook end. */
+    private static DeliveryState keepingFailure(Job job, DeliveryState next) {
+        return job.failedForGood && job.phase.isRunning() && !job.reason.is(Reason.Cause.NONE)
+                ? next.because(job.reason)
+                : next;
+    }
+
     private static DeliveryState legal(Job job, DeliveryState next) {
         if (!job.phase.mayBecome(next.phase())) {
             throw new IllegalStateException(
@@ -138,9 +174,20 @@ final class JobTransitions {
      * {@code comingAgain}, because they must wait for that job. The delivery of those later jobs does not count.
      */
     void returnSuccessors(Claim claim, List<Job> released, List<Job> comingAgain) {
+        List<Job> successors = successors(claim, comingAgain);
+        apply(successors, job -> DeliveryState.waiting(job).uncounted());
+        var gone = OffsetRanges.of(Stream.concat(released.stream(), successors.stream()));
+        if (!gone.isEmpty()) {
+            changes.make(new Change.Released(claim.token(), gone));
+            endIfEmpty(claim);
+        }
+    }
+
+    /** Returns the later jobs of the claim that share a key with one of these jobs. */
+    List<Job> successors(Claim claim, List<Job> jobs) {
         var visited = new HashSet<Long>();
         var successors = new TreeMap<Long, Job>();
-        for (Job job : comingAgain) {
+        for (Job job : jobs) {
             // A claim gets only consecutive jobs of a key, so the walk can stop at the first job outside the claim.
             long offset = Objects.requireNonNull(window.get(job.offset)).after;
             while (claim.offsets().contains(offset) && visited.add(offset)) {
@@ -151,13 +198,7 @@ final class JobTransitions {
                 offset = next.after;
             }
         }
-        apply(List.copyOf(successors.values()), job -> DeliveryState.waiting(job)
-                .uncounted());
-        var gone = OffsetRanges.of(Stream.concat(released.stream(), successors.values().stream()));
-        if (!gone.isEmpty()) {
-            changes.make(new Change.Released(claim.token(), gone));
-            endIfEmpty(claim);
-        }
+        return List.copyOf(successors.values());
     }
 
     List<Job> leasedBy(Claim claim) {

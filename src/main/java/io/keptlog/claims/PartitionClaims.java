@@ -49,7 +49,8 @@ final class PartitionClaims {
             ClaimEnvironment environment,
             ClaimMemory memory,
             JobTimer timer,
-            Ending.Listener endings) {
+            Ending.Listener endings,
+            RepeatedCalls repeats) {
         this.partition = new GroupPartition(log, groupId, environment.catalog());
         this.records = records;
         this.environment = environment;
@@ -66,7 +67,15 @@ final class PartitionClaims {
         this.limiter = new JobLimiter(partition, executor, memory);
         this.results = new ResultStore(partition, executor, environment);
         var running = new RunningJobs(partition, timer);
-        this.workers = new WorkerCalls(executor, fetcher, picker, polls, deadLetters, copies, results);
+        this.workers = new WorkerCalls(
+                executor,
+                fetcher,
+                picker,
+                polls,
+                deadLetters,
+                copies,
+                results,
+                repeats.new OfGroup(partition, environment.nowMillis()));
         this.queue = new QueueCalls(executor, picker, polls, deadLetters);
         this.operators = new OperatorCalls(partition, executor, fetcher, polls, deadLetters, copies, limiter, running);
         this.history = new HistoryCalls(partition, executor, operators, results, running);
@@ -104,6 +113,7 @@ final class PartitionClaims {
                     case ClaimCall.Release c -> workers.release(c, deadline);
                     case ClaimCall.Extend c -> workers.extend(c, deadline);
                     case ClaimCall.Fill c -> workers.fill(c, deadline);
+                    case ClaimCall.Reclaim c -> workers.reclaim(c, deadline);
                     case ClaimCall.Report c -> workers.report(c, deadline);
                     case ClaimCall.Withdraw c -> workers.withdraw(c, deadline);
                     case ClaimCall.Receive c -> queue.receive(c, deadline);

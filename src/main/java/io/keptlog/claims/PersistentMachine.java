@@ -144,6 +144,7 @@ final class PersistentMachine {
             }
             followCut(group.entry().startIn(log.spec()), log);
             forgetSkipsAfterCut(log);
+            forgetBegunAfterCut(log);
         }
     }
 
@@ -174,6 +175,17 @@ final class PersistentMachine {
         if (validEnd < end) {
             RangeSet<Long> valid = skipped.offsets().toRangeSet().subRangeSet(Range.lessThan(validEnd));
             machine.ends.staySkipped(new Change.StaySkipped(log.status().epoch(), OffsetRanges.of(valid)));
+        }
+    }
+
+    /** Does the same for the offsets of the jobs that had begun before a reset, because the new messages can expire. */
+    private void forgetBegunAfterCut(PartitionLog log) {
+        Change.BegunBeforeReset begun = machine.state().begunBeforeReset();
+        long end = begun.offsets().end();
+        long validEnd = Math.min(log.status().endOffset(), GroupStart.afterCuts(begun.epoch(), end, log));
+        if (validEnd < end) {
+            RangeSet<Long> valid = begun.offsets().toRangeSet().subRangeSet(Range.lessThan(validEnd));
+            machine.changes.make(new Change.BegunBeforeReset(log.status().epoch(), OffsetRanges.of(valid)));
         }
     }
 

@@ -88,7 +88,7 @@ final class QueueCalls {
             return new Attempt(null, dead > 0 && waitsForMoves);
         }
         List<Job> deliverable =
-                jobs.stream().takeWhile(job -> job.deliveries < maxDeliveries).toList();
+                jobs.stream().takeWhile(job -> !job.hasNoTryLeft(maxDeliveries)).toList();
         picker.countAsServed(machine, deliverable);
         return new Attempt(machine.queue.receive(deliverable, call), dead > 0);
     }

@@ -49,14 +49,14 @@ final class QueueRules {
     }
 
     /**
-     * Turns the picked jobs that have had their last delivery into dead letters. As in SQS, this happens at the next
+     * Turns the picked jobs that have no try left into dead letters. As in SQS, this happens at the next
      * receive and not at the end of the lease, so that the last receipt handle works until then.
      *
      * @return how many jobs became dead letters
      */
     int redrive(List<Job> picked, int maxDeliveries) {
         List<Job> exhausted =
-                picked.stream().filter(job -> job.deliveries >= maxDeliveries).toList();
+                picked.stream().filter(job -> job.hasNoTryLeft(maxDeliveries)).toList();
         transitions.apply(exhausted, DeliveryState::dead);
         return exhausted.size();
     }

@@ -131,8 +131,8 @@ final class ReportRules {
             Job job = state.window.get(offset);
             if (job != null && JobTransitions.holds(claim, job)) {
                 jobs.add(job);
-            } else if (!claim.released().contains(offset) && !state.isFinished(offset)) {
-                refuse(token, offset, outcome, ErrorCode.CLAIM_EXPIRED);
+            } else if (!isRepeated(claim, offset, outcome)) {
+                refuse(token, offset, ErrorCode.CLAIM_EXPIRED);
             }
         });
         if (!jobs.isEmpty()) {
@@ -140,6 +140,16 @@ final class ReportRules {
             machine.release(claim, jobs, job -> asRelease(token, Objects.requireNonNull(outcomes.get(job.offset))));
             effects.add(new Effect(token, 0, offsets, 0, List.of()));
         }
+    }
+
+    /**
+     * Returns whether the claim has given the job up already. The server also takes jobs out of a claim when an earlier
+     * job of their key comes again. That does for a retry or a return, but a rejection has then not been applied.
+     */
+    private boolean isRepeated(Claim claim, long offset, JobOutcome outcome) {
+        Job job = machine.state().window.get(offset);
+        boolean comesAgain = job != null && job.isAlive() && !job.failedForGood && job.mark.equals(claim.mark());
+        return claim.released().contains(offset) && !(comesAgain && outcome.release() == Release.Outcome.REJECT);
     }
 
     private Release asRelease(long token, JobOutcome outcome) {
@@ -150,7 +160,8 @@ final class ReportRules {
                 outcome.offsets(),
                 outcome.delayMillis(),
                 outcome.reason(),
-                outcome.minDelayMillis());
+                outcome.minDelayMillis(),
+                outcome.onDead());
     }
 
     /**
@@ -162,7 +173,7 @@ final class ReportRules {
         try {
             claim = machine.find(token, call.userId());
         } catch (KeptlogException e) {
-            outcomes.forEach((offset, outcome) -> refuse(token, offset, outcome, e.code()));
+            outcomes.keySet().forEach(offset -> refuse(token, offset, e.code()));
             return null;
         }
         List<Long> foreign = outcomes.keySet().stream()
@@ -175,20 +186,16 @@ final class ReportRules {
         return claim;
     }
 
-    private void refuse(long token, long offset, JobOutcome outcome, ErrorCode code) {
-        // A job whose claim has expired is back in its queue, which is all that a return asks for.
-        if (code != ErrorCode.CLAIM_EXPIRED || outcome.release() != Release.Outcome.RETURN) {
-            refuse(token, offset, code);
-        }
-    }
-
     private void refuse(long token, @Nullable Long offset, ErrorCode code) {
         String reason =
                 switch (code) {
                     case UNAUTHORIZED -> "This claim belongs to another user.";
                     case INVALID_OFFSET -> "This job is not part of the claim.";
                     case ACK_OUT_OF_ORDER -> "An earlier job of this job's key or partition is not done.";
-                    default -> "This claim has ended, for example because its lease ran out.";
+                    default ->
+                        offset == null
+                                ? "This claim has ended, for example because its lease ran out."
+                                : "This claim no longer holds the job, for example because its lease ran out.";
                 };
         refused.add(new Refusal(token, offset, code, reason));
     }

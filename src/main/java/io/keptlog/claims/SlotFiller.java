@@ -5,16 +5,10 @@ import com.google.common.primitives.Longs;
 import io.keptlog.claims.Change.Claim;
 import io.keptlog.claims.Window.PickRequest;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.claims.BatchCounts;
 import io.keptlog.domain.claims.ClaimCall;
-import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.Grant;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -38,11 +32,7 @@ final class SlotFiller {
     private final int maxJobs;
     private final long token;
 
-    private final SortedMap<Long, Integer> deliveries = new TreeMap<>();
-    private final Map<Long, DeadLetterCopy> copies = new HashMap<>();
-    private final Map<Long, Long> returnedMillis = new HashMap<>();
-    private final Map<Long, String> lastReasons = new HashMap<>();
-    private final List<BatchCounts> batches = new ArrayList<>();
+    private final List<Long> offsets = new ArrayList<>();
     private long payloadBytes;
 
     /** @param pick returns null if picking needs another step */
@@ -74,7 +64,7 @@ final class SlotFiller {
         boolean alone = first.getFirst().alone;
         boolean takesMore = mayJoinOthers(first);
         boolean failing = take(first);
-        for (int picks = 1; takesMore && picks < PICKS_MAX && deliveries.size() < maxJobs; picks++) {
+        for (int picks = 1; takesMore && picks < PICKS_MAX && offsets.size() < maxJobs; picks++) {
             // Otherwise the last pick has already taken all jobs that it could.
             boolean mayHaveMore = failing || machine.state().window.count(JobCategory.READY_FAILING) > 0;
             List<Job> further = mayHaveMore ? pickFurther() : List.of();
@@ -86,7 +76,7 @@ final class SlotFiller {
 
     private PickRequest request() {
         return new PickRequest(
-                maxJobs - deliveries.size(),
+                maxJobs - offsets.size(),
                 call.maxBytes() - payloadBytes,
                 prefetches ? PickRequest.Kind.SLOTS_AND_PREFETCH : PickRequest.Kind.SLOTS);
     }
@@ -114,41 +104,31 @@ final class SlotFiller {
         boolean failing = false;
         for (Job job : jobs) {
             failing |= job.isFailing();
-            deliveries.put(job.offset, job.deliveries + 1);
+            offsets.add(job.offset);
             payloadBytes += job.payloadBytes;
-            if (job.copy != null) {
-                copies.put(job.offset, job.copy);
-                returnedMillis.put(job.offset, job.returnedMillis);
-            }
-            if (!job.reason.text().isEmpty()) {
-                lastReasons.put(job.offset, job.reason.text());
-            }
         }
-        batches.addAll(machine.state().batches.countEnded(jobs));
+        // Somebody has lowered the group's limit, or these jobs have had their last delivery through SQS.
+        OffsetRanges unmarked = OffsetRanges.of(jobs.stream()
+                .filter(job -> Boolean.TRUE.equals(call.onDead())
+                        && !job.failedForGood
+                        && job.hasNoTryLeft(machine.options().maxDeliveries())));
         picker.countAsServed(machine, jobs);
         machine.lease(jobs, token);
+        machine.transitions.markFailedForGood(unmarked);
         return failing;
     }
 
     private Grant grant(boolean leaseExpired, boolean alone) {
-        long[] offsets = Longs.toArray(deliveries.keySet());
         // The delivery of a job that comes alone must count, or a job that kills its worker would come for ever.
         boolean prefetched = prefetches && !alone;
-        machine.open(new Claim(
+        var claim = new Claim(
                 token,
                 call.userId(),
                 call.leaseMillis(),
-                OffsetRanges.of(offsets),
+                OffsetRanges.of(Longs.toArray(offsets)),
                 OffsetRanges.NONE,
-                prefetched ? Claim.Status.PREFETCHED : Claim.Status.OPEN));
-        return new Grant(
-                token,
-                call.leaseMillis(),
-                offsets,
-                deliveries.values().stream().mapToInt(Integer::intValue).toArray(),
-                machine.intake.takeGaps(),
-                new Grant.Past(leaseExpired, copies, returnedMillis, batches.isEmpty() ? null : batches),
-                null,
-                new Grant.Filled(prefetched, alone, payloadBytes, lastReasons));
+                prefetched ? Claim.Status.PREFETCHED : Claim.Status.OPEN);
+        machine.open(claim);
+        return FilledClaim.of(machine, claim, leaseExpired);
     }
 }

@@ -11,6 +11,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.Ending;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.storage.ClaimLog;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.carry.CarryLog;
 import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
@@ -126,6 +127,7 @@ final class StepExecutor {
                 T result;
                 try {
                     current.machine.state().window.lines.allowKeyBytes(chargedKeyBytes + memory.roomForKeys(owner));
+                    current.machine.transitions.storeBegunJobs(environment.catalog().uses(Format.BEGUN_JOBS));
                     current.machine.advance(now, group.options(), memory.isShortFor(owner));
                     current.machine.ends.history.beginIfNew();
                     if (caller == Caller.CLAIMER || caller == Caller.WORKER) {

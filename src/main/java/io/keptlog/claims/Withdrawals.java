@@ -55,10 +55,14 @@ final class Withdrawals {
 
     /**
      * Takes a claim or a receive back, and returns how many jobs it still had. This does not wait until the change is
-     * durable, because no client is given a receipt for it.
+     * durable, because no client is given a receipt for it. A claim that was in the replies to several attempts of a
+     * request stays, because the worker may have got it from another one.
      */
     int withdraw(ClaimCall.Withdraw call, Deadline deadline) {
-        int jobs = executor.step(StepExecutor.Caller.WORKER, deadline, machine -> machine.withdraw(call))
+        int jobs = executor.step(
+                        StepExecutor.Caller.WORKER,
+                        deadline,
+                        machine -> machine.state().claims.wasGrantedAgain(call.token()) ? 0 : machine.withdraw(call))
                 .result();
         polls.wakeAll();
         return jobs;

@@ -37,6 +37,7 @@ final class WorkerCalls {
     private final DeadLetterCopies copies;
     private final Withdrawals withdrawals;
     private final ResultStore results;
+    private final RepeatedCalls.OfGroup repeats;
 
     WorkerCalls(
             StepExecutor executor,
@@ -45,7 +46,8 @@ final class WorkerCalls {
             LongPolls polls,
             DeadLetterMover deadLetters,
             DeadLetterCopies copies,
-            ResultStore results) {
+            ResultStore results,
+            RepeatedCalls.OfGroup repeats) {
         this.executor = executor;
         this.fetcher = fetcher;
         this.picker = picker;
@@ -53,6 +55,7 @@ final class WorkerCalls {
         this.deadLetters = deadLetters;
         this.copies = copies;
         this.results = results;
+        this.repeats = repeats;
         this.withdrawals = new Withdrawals(executor, polls);
     }
 
@@ -62,6 +65,10 @@ final class WorkerCalls {
 
     Grant fill(ClaimCall.Fill call, Deadline deadline) {
         return grant(machine -> attempt(machine, call), deadline);
+    }
+
+    Grant reclaim(ClaimCall.Reclaim call, Deadline deadline) {
+        return grant(machine -> Optional.of(attempt(machine, call)), deadline);
     }
 
     private Grant grant(Function<ClaimMachine, Optional<Grant>> attempt, Deadline deadline) {
@@ -89,19 +96,39 @@ final class WorkerCalls {
         return Optional.of(jobs.isEmpty() ? Grant.NOTHING : machine.claim(jobs, call));
     }
 
-    private Optional<Grant> attempt(ClaimMachine machine, ClaimCall.Fill call) {
-        return Optional.ofNullable(new SlotFiller(machine, call, picker, wanted -> pick(machine, wanted)).fill());
+    private Grant attempt(ClaimMachine machine, ClaimCall.Reclaim call) {
+        boolean mayBeRepeat = repeats.takeOver(call, machine.now().millis());
+        Grant again = FilledClaim.again(machine, call.userId(), call.token());
+        return again != null ? again : mayBeRepeat ? Grant.nothing(Grant.Repeat.POSSIBLE) : Grant.NOTHING;
     }
 
-    /** Returns null if picking needs another step. */
+    private Optional<Grant> attempt(ClaimMachine machine, ClaimCall.Fill call) {
+        Long token = call.token();
+        Long attempt = call.attempt();
+        if (token != null && attempt != null) {
+            Grant again = FilledClaim.again(machine, call.userId(), token);
+            if (again != null) {
+                return Optional.of(again);
+            }
+            if (repeats.isOvertaken(token, attempt, machine.now().millis())) {
+                return Optional.of(Grant.nothing(Grant.Repeat.OVER));
+            }
+        }
+        Function<Window.PickRequest, @Nullable List<Job>> pick = Boolean.TRUE.equals(call.onDead())
+                ? wanted -> picker.pick(machine, wanted)
+                : wanted -> pick(machine, wanted);
+        return Optional.ofNullable(new SlotFiller(machine, call, picker, pick).fill());
+    }
+
+    /**
+     * Picks jobs for a worker that runs no hooks. Jobs that have failed for good become dead letters instead, and in an
+     * SQS queue so do those that have had their last delivery. Returns null if picking needs another step.
+     */
     private @Nullable List<Job> pick(ClaimMachine machine, Window.PickRequest wanted) {
         List<Job> jobs = picker.pick(machine, wanted);
         GroupOptions options = machine.options();
-        // If the group is an SQS queue, a picked job may have had its last delivery through SQS, and is then a dead
-        // letter.
-        return jobs == null || (options.queue() != null && machine.queue.redrive(jobs, options.maxDeliveries()) > 0)
-                ? null
-                : jobs;
+        int maxDeliveries = options.queue() == null ? GroupOptions.UNLIMITED_DELIVERIES : options.maxDeliveries();
+        return jobs == null || machine.queue.redrive(jobs, maxDeliveries) > 0 ? null : jobs;
     }
 
     int withdraw(ClaimCall.Withdraw call, Deadline deadline) {

@@ -192,7 +192,8 @@ class DisturbedJobsTest {
                 node.environment(),
                 memory,
                 new JobTimer(node.environment().clock(), JobTimer.Listener.NONE),
-                Ending.Listener.NONE);
+                Ending.Listener.NONE,
+                new RepeatedCalls());
         var deadline = Deadline.inMillis(60_000);
         var claim = new ClaimCall.Claim(USER, 1_000, Long.MAX_VALUE, LEASE);
         small.call(claim, deadline);

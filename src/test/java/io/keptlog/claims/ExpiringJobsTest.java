@@ -115,7 +115,7 @@ class ExpiringJobsTest {
         node.passes(EXPIRES + 1);
         node.release(retried, Outcome.RETRY);
         node.release(rejected, Outcome.REJECT);
-        node.release(returned, Outcome.RETURN);
+        node.release(returned, Outcome.UNSTARTED);
         assertThat(node.decide(RETRY, ClaimsNode.named(0, 1))).isEqualTo(2);
         node.passes(ClaimsNode.LEASE);
         assertExpired(2);

@@ -81,7 +81,8 @@ class WorkCallTest {
 
         assertThat(offsets(refilled)).containsExactly(3L, 6L);
         refilled.has("/claims/0/last_reasons/3", "Zoë is away").has("/claims/0/events/0/delivery_count", 2);
-        assertThat(refusals(refilled)).containsExactly("4 invalid_result", "5 invalid_result");
+        assertThat(refusals(refilled)).isEmpty();
+        assertThat(refilled.header("Keptlog-Warning")).contains("result_not_kept", "job 4 has 65538 bytes");
         assertThat(repeated.at("/refused")).isEqualTo(refilled.at("/refused"));
         assertThat(job(group, 0).text()).contains("\"result\":{\"n\": 1.50}");
         assertThat(job(group, 1)
@@ -91,8 +92,8 @@ class WorkCallTest {
                 .hasSize(1);
         job(group, 2).has("/state", "retrying").has("/delivery_count", 0);
         job(group, 3).has("/state", "running").has("/failures/0/detail", "line 3");
-        assertThat(job(group, 4).has("/state", "dead").text("/reason")).contains("65538 bytes");
-        assertThat(job(group, 5).has("/state", "dead").text("/reason")).contains("101 levels");
+        assertThat(job(group, 4).has("/state", "done").text("/result_error")).contains("65538 bytes");
+        assertThat(job(group, 5).has("/state", "done").text("/result_error")).contains("101 levels");
     }
 
     @ParameterizedTest
@@ -163,7 +164,7 @@ class WorkCallTest {
             assertThat(alone.text()).contains("the lease ran out").doesNotContain("prefetched");
         }
         Reply late = work(group, "", outcome(crashed, 0, "'done'"), outcome(crashed, 0, "'return'"));
-        assertThat(refusals(late)).containsExactly("0 claim_expired");
+        assertThat(refusals(late)).containsExactly("0 claim_expired", "0 claim_expired");
     }
 
     @Test
@@ -274,8 +275,8 @@ class WorkCallTest {
                 outcome(claimed, 1, "'done', 'result': " + whole),
                 outcome(claimed, 2, "'done'"));
 
-        assertThat(refusals(verdict)).containsExactly("0 invalid_result");
-        assertThat(job(group, 0).has("/state", "dead").text("/reason")).contains("half a surrogate pair");
+        assertThat(refusals(verdict)).isEmpty();
+        assertThat(job(group, 0).has("/state", "done").text("/result_error")).contains("half a surrogate pair");
         assertThat(job(group, 1).text()).contains(whole.replace('\'', '"'));
         job(group, 2).has("/state", "done");
     }
@@ -288,7 +289,7 @@ class WorkCallTest {
 
         Map.of(
                         outcome(claimed, 0, "'finished'"),
-                        "done, retry, return or reject",
+                        "done, retry, return, unstarted or reject",
                         outcome(claimed, 0, "'retry', 'result': 1"),
                         "Only the outcome done",
                         outcome(claimed, 0, "'done', 'delay': '1s'"),

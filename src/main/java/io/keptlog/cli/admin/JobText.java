@@ -71,6 +71,8 @@ final class JobText {
         }
         if (job.has("result")) {
             lines.add("Its result is: " + json(job.path("result")));
+        } else if (job.has("result_error")) {
+            lines.add("Its result could not be stored: " + json(job.path("result_error")));
         } else if (job.path("result_gone").asBoolean(false)) {
             lines.add("If it had a result, that has expired or was dropped.");
         }

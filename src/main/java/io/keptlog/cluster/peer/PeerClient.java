@@ -312,6 +312,7 @@ public final class PeerClient implements AutoCloseable {
     public <R> R claims(String address, PartitionSpec spec, int groupId, ClaimCall<R> call, Deadline deadline) {
         boolean write = call instanceof ClaimCall.Claim
                 || call instanceof ClaimCall.Fill
+                || call instanceof ClaimCall.Reclaim
                 || call instanceof ClaimCall.Report
                 || call instanceof ClaimCall.Settling;
         ClaimsRequest request = ClaimCodec.request(partition(spec), groupId, call);

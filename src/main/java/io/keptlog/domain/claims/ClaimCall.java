@@ -77,6 +77,7 @@ public sealed interface ClaimCall<R> {
      * @param offsets null for all messages that the claim still holds
      * @param delayMillis null for the group's back-off after a retry, and for no pause after a return
      * @param minDelayMillis instead of that: the pause is the longer of this and the back-off
+     * @param onDead true if a job that this call would make a dead letter must first come again for its task's hook
      */
     record Release(
             int userId,
@@ -85,15 +86,43 @@ public sealed interface ClaimCall<R> {
             @Nullable List<Long> offsets,
             @Nullable Long delayMillis,
             @Nullable String reason,
-            @Nullable Long minDelayMillis)
+            @Nullable Long minDelayMillis,
+            @Nullable Boolean onDead)
             implements Settling {
         public enum Outcome {
             /** Counts as a delivery, and comes again after a pause. */
             RETRY,
-            /** Does not count. */
+            /** Does not count, but the job has begun. */
             RETURN,
+            /** Does not count, and no handler has started. Brokers know it from the format {@code BEGUN_JOBS} on. */
+            UNSTARTED,
             /** Becomes a dead letter at once. */
-            REJECT
+            REJECT;
+
+            public boolean isFailure() {
+                return this == RETRY || this == REJECT;
+            }
+
+            /** Returns the outcome that stands for this one before the format {@code BEGUN_JOBS}. */
+            public Outcome beforeBegunJobs() {
+                return this == UNSTARTED ? RETURN : this;
+            }
+        }
+
+        public Release(
+                int userId,
+                long token,
+                Outcome outcome,
+                @Nullable List<Long> offsets,
+                @Nullable Long delayMillis,
+                @Nullable String reason,
+                @Nullable Long minDelayMillis) {
+            this(userId, token, outcome, offsets, delayMillis, reason, minDelayMillis, null);
+        }
+
+        /** Returns this call as the previous release understands it. */
+        public Release beforeBegunJobs() {
+            return new Release(userId, token, outcome.beforeBegunJobs(), offsets, delayMillis, reason, minDelayMillis);
         }
     }
 
@@ -105,10 +134,35 @@ public sealed interface ClaimCall<R> {
      * @param token the token that the claim should get, so that {@link Report#unanswered} can name it; null for any
      * @param first whether the worker's reply has no job yet. Only then can the claim have a job that must come
      *     alone, or one that exceeds {@code maxBytes}
+     * @param onDead true if the worker takes jobs that have failed for good, to run their hooks
+     * @param attempt as in {@link Reclaim}. If it is set, a partition that knows the token makes no new claim
      */
     record Fill(
-            int userId, int slots, int prefetch, long maxBytes, long leaseMillis, @Nullable Long token, boolean first)
+            int userId,
+            int slots,
+            int prefetch,
+            long maxBytes,
+            long leaseMillis,
+            @Nullable Long token,
+            boolean first,
+            @Nullable Boolean onDead,
+            @Nullable Long attempt)
             implements ClaimCall<Grant> {
+        @Override
+        public Class<Grant> replyType() {
+            return Grant.class;
+        }
+    }
+
+    /**
+     * Returns the open claim with this token again, for a request that a proxy or a worker may have repeated. If the
+     * request is a repeat, its earlier attempts can claim nothing in this partition afterwards. Brokers know this call
+     * from the format {@code BEGUN_JOBS} on.
+     *
+     * @param attempt a random number that tells this request from others with the same token
+     * @param isRepeat whether another partition has already said that the request may be a repeat
+     */
+    record Reclaim(int userId, long token, long attempt, boolean isRepeat) implements ClaimCall<Grant> {
         @Override
         public Class<Grant> replyType() {
             return Grant.class;

@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  * @param past what happened to these messages before; null if nothing special did
  * @param messages contains all of these, if another broker has sent them with the grant. It pins no memory, and is not
  *     part of the JSON
- * @param filled null unless this is the reply to a {@link ClaimCall.Fill}
+ * @param filled null unless this is the reply to a {@link ClaimCall.Fill} or a {@link ClaimCall.Reclaim}
+ * @param repeat null unless the grant is empty, and its request may have been repeated
  */
 public record Grant(
         long token,
@@ -27,8 +28,20 @@ public record Grant(
         List<Gap> gaps,
         @Nullable Past past,
         @Nullable Slice messages,
-        @Nullable Filled filled) {
+        @Nullable Filled filled,
+        @Nullable Repeat repeat) {
     public static final Grant NOTHING = new Grant(0, 0, new long[0], new int[0], List.of(), null);
+
+    public enum Repeat {
+        /** Another attempt of the request may have claims in other partitions. */
+        POSSIBLE,
+        /** The request must claim nothing more, because its claim has ended or a later attempt has taken over. */
+        OVER
+    }
+
+    public static Grant nothing(Repeat repeat) {
+        return new Grant(0, 0, new long[0], new int[0], List.of(), null, null, null, repeat);
+    }
 
     /**
      * @param leaseExpired whether the one message of this claim comes alone because a lease on it has run out
@@ -53,11 +66,17 @@ public record Grant(
      * @param prefetched whether the end of the lease would count as a delivery for none of the jobs
      * @param alone whether the claim's one job must be the only one of the worker's reply
      * @param lastReasons by offset, the reason with which a job last came back, where it has one
+     * @param failedForGood the offsets of the jobs that come only for their hooks; null if there are none
      */
-    public record Filled(boolean prefetched, boolean alone, long payloadBytes, Map<Long, String> lastReasons) {}
+    public record Filled(
+            boolean prefetched,
+            boolean alone,
+            long payloadBytes,
+            Map<Long, String> lastReasons,
+            @Nullable List<Long> failedForGood) {}
 
     public Grant(long token, long leaseMillis, long[] offsets, int[] deliveries, List<Gap> gaps, @Nullable Past past) {
-        this(token, leaseMillis, offsets, deliveries, gaps, past, null, null);
+        this(token, leaseMillis, offsets, deliveries, gaps, past, null, null, null);
     }
 
     /** Returns the grant in the reply to any call, or null if the reply hands out no job. */
@@ -67,7 +86,7 @@ public record Grant(
     }
 
     public Grant with(Slice all) {
-        return new Grant(token, leaseMillis, offsets, deliveries, gaps, past, all, filled);
+        return new Grant(token, leaseMillis, offsets, deliveries, gaps, past, all, filled, repeat);
     }
 
     public Past pastOrNone() {

@@ -5,11 +5,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Says how the delivery of some jobs of one claim has ended. The pauses and the reason are those of a
+ * Says how the delivery of some jobs of one claim has ended. The pauses, the reason and {@code onDead} are those of
+ * a
  * {@link ClaimCall.Release}.
  *
  * @param release null if the jobs are done
- * @param result the JSON that a single job has returned, or null
+ * @param result the JSON that a single job has returned, the bytes of {@link JobResult#encodeError}, or null
  */
 public record JobOutcome(
         List<Long> offsets,
@@ -17,4 +18,20 @@ public record JobOutcome(
         byte @Nullable [] result,
         @Nullable Long delayMillis,
         @Nullable Long minDelayMillis,
-        @Nullable String reason) {}
+        @Nullable String reason,
+        @Nullable Boolean onDead) {
+    public static JobOutcome done(List<Long> offsets, byte @Nullable [] result) {
+        return new JobOutcome(offsets, null, result, null, null, null, null);
+    }
+
+    public boolean hasResultError() {
+        return result != null && JobResult.isError(result);
+    }
+
+    /** Returns this outcome without what the previous release would misread. */
+    public JobOutcome beforeBegunJobs() {
+        return release == null
+                ? done(offsets, hasResultError() ? null : result)
+                : new JobOutcome(offsets, release.beforeBegunJobs(), null, delayMillis, minDelayMillis, reason, null);
+    }
+}

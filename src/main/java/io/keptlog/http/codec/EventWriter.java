@@ -107,6 +107,9 @@ public final class EventWriter {
                 + (filled == null || filled.lastReasons().isEmpty()
                         ? ""
                         : ",\"last_reasons\":" + ASCII.writeValueAsString(filled.lastReasons()))
+                + (filled == null || filled.failedForGood() == null
+                        ? ""
+                        : ",\"failed_for_good\":" + ASCII.writeValueAsString(filled.failedForGood()))
                 + batches(grant.pastOrNone().batches());
     }
 

@@ -304,7 +304,9 @@ public final class JobWriter {
             buffer.put(skip.survivor() == null ? "" : ",\"gave_way_to\":" + skip.survivor());
         }
         JobResult result = report.job().status().result();
-        if (result != null) {
+        String resultError = result == null ? null : result.error();
+        optional("result_error", resultError, json);
+        if (result != null && resultError == null) {
             buffer.put(result.wasKept() ? ",\"result\":" : ",\"result_gone\":true");
             buffer.put(result.json());
         }

@@ -153,7 +153,7 @@ class ClaimController {
         Outcome outcome = Releases.outcome(Objects.requireNonNullElse(body.outcome(), "retry"));
         if (outcome == null) {
             throw new KeptlogException(
-                    ErrorCode.INVALID_FORMAT, "'outcome' must be retry, return or reject.", "outcome");
+                    ErrorCode.INVALID_FORMAT, "'outcome' must be retry, return, unstarted or reject.", "outcome");
         }
         List<Long> offsets = offsets(body.offsets());
         Releases.Pause pause = Releases.pause(outcome, textOf(body.delay()), textOf(body.minDelay()));

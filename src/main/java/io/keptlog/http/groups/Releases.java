@@ -30,6 +30,7 @@ final class Releases {
         return switch (text.toLowerCase(Locale.ROOT)) {
             case "retry" -> Outcome.RETRY;
             case "return" -> Outcome.RETURN;
+            case "unstarted" -> Outcome.UNSTARTED;
             case "reject" -> Outcome.REJECT;
             default -> null;
         };
@@ -61,18 +62,19 @@ final class Releases {
 
     /** A long reason is cut rather than refused: a worker that reports a stack trace must still get rid of its message. */
     static @Nullable String reason(@Nullable String sent, HttpServletResponse response) {
-        if (sent == null || sent.isEmpty()) {
-            return null;
-        }
+        return sent == null || sent.isEmpty() ? null : cut(sent, "reason", ClaimCall.REASON_MAX_BYTES, response);
+    }
+
+    /** Returns the text's beginning of at most so many bytes in UTF-8, and warns if that is not all. */
+    static String cut(String sent, String member, int maxBytes, HttpServletResponse response) {
         CharBuffer rest = CharBuffer.wrap(sent);
-        ByteBuffer kept = ByteBuffer.allocate(ClaimCall.REASON_MAX_BYTES);
+        ByteBuffer kept = ByteBuffer.allocate(maxBytes);
         if (StandardCharsets.UTF_8
                 .newEncoder()
                 .onMalformedInput(CodingErrorAction.REPLACE)
                 .encode(rest, kept, true)
                 .isOverflow()) {
-            Warning.REASON_CUT.add(
-                    response, "Only the first " + ClaimCall.REASON_MAX_BYTES + " bytes of 'reason' are kept.");
+            Warning.REASON_CUT.add(response, "Only the first " + maxBytes + " bytes of '" + member + "' are kept.");
         }
         return new String(kept.array(), 0, kept.position(), StandardCharsets.UTF_8);
     }

@@ -8,6 +8,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall.Release;
 import io.keptlog.domain.claims.JobOutcome;
+import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.JobValue;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.headers.Warning;
@@ -35,11 +36,12 @@ import tools.jackson.core.json.JsonFactory;
 
 /**
  * Reads the body of {@code POST …/work} without building a tree. Results and progress are cut out of the text as they
- * are. A result that cannot be stored turns the outcome of its job into a rejection, so it harms no other job.
+ * are. A result that cannot be stored is replaced by the reason, so its job is still done.
  */
 final class WorkBody {
     static final int JOBS_MAX = 10_000;
     static final int UNANSWERED_MAX = 16;
+    private static final int RESULT_ERROR_MAX_BYTES = 1 << 10;
 
     /** No result of the allowed size is deeper. Each level costs the parser an object. */
     private static final int PARSED_DEPTH_MAX = JobValue.RESULT_MAX_BYTES / 2 + 8;
@@ -59,11 +61,23 @@ final class WorkBody {
     private static final String OFFSETS = "offsets";
     private static final String OUTCOME = "outcome";
     private static final String RESULT = "result";
+    private static final String RESULT_ERROR = "result_error";
+    private static final String ON_DEAD = "on_dead";
     private static final String REASON = "reason";
     private static final String DETAIL = "detail";
     private static final List<String> MEMBERS = List.of(OUTCOMES, EXTEND, PROGRESS, UNANSWERED);
-    private static final List<String> OF_OUTCOME =
-            List.of(CLAIM_ID, OFFSET, OFFSETS, OUTCOME, RESULT, REASON, DETAIL, Releases.DELAY, Releases.MIN_DELAY);
+    private static final List<String> OF_OUTCOME = List.of(
+            CLAIM_ID,
+            OFFSET,
+            OFFSETS,
+            OUTCOME,
+            RESULT,
+            RESULT_ERROR,
+            REASON,
+            DETAIL,
+            Releases.DELAY,
+            Releases.MIN_DELAY,
+            ON_DEAD);
     private static final List<String> OF_PROGRESS = List.of(CLAIM_ID, OFFSET, PROGRESS);
 
     private static final JsonFactory JSON = JsonFactory.builder()
@@ -84,8 +98,9 @@ final class WorkBody {
     final Map<String, List<JobValue>> extensions = new LinkedHashMap<>();
     final List<String> unanswered = new ArrayList<>();
     final Map<JobName, Detail> details = new HashMap<>();
-    /** The jobs that are rejected because of their results, each with the reason. */
-    final Map<JobName, String> invalidResults = new LinkedHashMap<>();
+    /** Says why the first result that cannot be stored was replaced; null if all can be stored. */
+    @Nullable
+    String resultNotKept;
 
     private final String text;
     private final JsonParser parser;
@@ -159,6 +174,7 @@ final class WorkBody {
         final List<Long> offsets = new ArrayList<>();
         boolean hasOneOffset;
         boolean hasOffsetList;
+        boolean onDead;
 
         @Nullable
         Value value;
@@ -184,6 +200,7 @@ final class WorkBody {
                         hasOffsetList = true;
                         readList(name, JOBS_MAX, () -> offsets.add(readOffset(name)));
                     }
+                    case ON_DEAD -> onDead = readFlag(name);
                     default -> texts.put(name, readText(name));
                 }
             }
@@ -219,10 +236,19 @@ final class WorkBody {
         String word = element.texts.getOrDefault(OUTCOME, "");
         Release.Outcome release = Releases.outcome(word);
         if (release == null && !word.equalsIgnoreCase("done")) {
-            throw invalid(OUTCOME, "'outcome' must be done, retry, return or reject.");
+            throw invalid(OUTCOME, "'outcome' must be done, retry, return, unstarted or reject.");
         }
         if (element.value != null && (release != null || !element.hasOneOffset)) {
             throw invalid(RESULT, "Only the outcome done of a single 'offset' can have a 'result'.");
+        }
+        if (element.texts.containsKey(RESULT_ERROR)
+                && (release != null || !element.hasOneOffset || element.value != null)) {
+            throw invalid(
+                    RESULT_ERROR,
+                    "Only the outcome done of a single 'offset' can have a 'result_error', in place of its 'result'.");
+        }
+        if (element.onDead && (release == null || !release.isFailure())) {
+            throw invalid(ON_DEAD, "Only the outcomes retry and reject can have 'on_dead'.");
         }
         if (release == null) {
             addDone(element);
@@ -233,21 +259,33 @@ final class WorkBody {
 
     private void addDone(Element element) {
         for (String name : element.texts.keySet()) {
-            if (!name.equals(CLAIM_ID) && !name.equals(OUTCOME)) {
+            if (!name.equals(CLAIM_ID) && !name.equals(OUTCOME) && !name.equals(RESULT_ERROR)) {
                 throw invalid(name, "'" + name + "' cannot be combined with the outcome done.");
             }
         }
-        Value result = element.value;
-        String excess = result == null ? null : result.excess(JobValue.RESULT_MAX_BYTES);
-        if (excess == null) {
-            byte[] json = result == null ? null : result.json;
-            outcomes.add(new Outcome(element.claimId(), new JobOutcome(element.offsets, null, json, null, null, null)));
-            return;
+        outcomes.add(new Outcome(element.claimId(), JobOutcome.done(element.offsets, storedResult(element))));
+    }
+
+    private byte @Nullable [] storedResult(Element element) {
+        String error = element.texts.get(RESULT_ERROR);
+        if (error != null) {
+            if (error.isBlank()) {
+                throw invalid(RESULT_ERROR, "'result_error' must not be empty.");
+            }
+            return JobResult.encodeError(Releases.cut(error, RESULT_ERROR, RESULT_ERROR_MAX_BYTES, response));
         }
-        String reason = "The result " + excess;
-        invalidResults.put(new JobName(element.claimId(), element.offsets.getFirst()), reason);
-        element.texts.putAll(Map.of(REASON, reason, DETAIL, reason));
-        addRelease(element, Release.Outcome.REJECT);
+        Value result = element.value;
+        if (result == null) {
+            return null;
+        }
+        String excess = result.excess(JobValue.RESULT_MAX_BYTES);
+        if (excess == null) {
+            return result.json;
+        }
+        if (resultNotKept == null) {
+            resultNotKept = "The result of job " + element.offsets.getFirst() + " " + excess;
+        }
+        return JobResult.encodeError("The result " + excess);
     }
 
     private void addRelease(Element element, Release.Outcome release) {
@@ -256,7 +294,14 @@ final class WorkBody {
         String reason = Releases.reason(texts.get(REASON), response);
         outcomes.add(new Outcome(
                 element.claimId(),
-                new JobOutcome(element.offsets, release, null, pause.delayMillis(), pause.minDelayMillis(), reason)));
+                new JobOutcome(
+                        element.offsets,
+                        release,
+                        null,
+                        pause.delayMillis(),
+                        pause.minDelayMillis(),
+                        reason,
+                        element.onDead)));
         String detail = texts.getOrDefault(DETAIL, "");
         if (!detail.isBlank()) {
             var kept = new Detail(Objects.requireNonNullElse(reason, ""), detail);
@@ -319,6 +364,13 @@ final class WorkBody {
             throw invalid(name, "'" + name + "' takes only strings.");
         }
         return parser.getString();
+    }
+
+    private boolean readFlag(String name) {
+        if (!parser.currentToken().isBoolean()) {
+            throw invalid(name, "'" + name + "' must be true or false.");
+        }
+        return parser.currentToken() == JsonToken.VALUE_TRUE;
     }
 
     private long readOffset(String name) {

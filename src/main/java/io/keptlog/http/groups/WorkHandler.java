@@ -59,11 +59,13 @@ class WorkHandler {
     private static final Logger LOG = LoggerFactory.getLogger(WorkHandler.class);
 
     private static final String CALL_ID = "call_id";
+    private static final String ON_DEAD = "on_dead";
     private static final Extras.Known KNOWN = new Extras.Known(
             Set.of(
                     "slots",
                     "prefetch",
                     CALL_ID,
+                    ON_DEAD,
                     "max_bytes",
                     "wait",
                     "lease",
@@ -156,15 +158,8 @@ class WorkHandler {
             if (verdict.failure() != null) {
                 throw verdict.failure();
             }
-            for (Refusal one : verdict.refused()) {
-                refuse(one);
-                Long offset = one.offset();
-                if (offset != null) {
-                    body.invalidResults.remove(new JobName(one.claimId(), offset));
-                }
-            }
-            body.invalidResults.forEach(
-                    (job, reason) -> refuse(new Refusal(job.claimId(), job.offset(), "invalid_result", reason)));
+            verdict.refused().forEach(this::refuse);
+            warn(Warning.RESULT_NOT_KEPT, body.resultNotKept);
             warn(Warning.RESULT_NOT_KEPT, verdict.resultsNotKept());
             warn(Warning.PROGRESS_NOT_KEPT, verdict.progressNotKept());
             return new Wish(slots, worker, verdict.claimed() != null);
@@ -186,7 +181,8 @@ class WorkHandler {
                             ClaimHandler.partition(request, "partition_id"),
                             ClaimHandler.partition(request, ClaimHandler.PREFER)),
                     callId == null ? null : WorkBody.requireCallId(callId, CALL_ID),
-                    hasVerdict);
+                    hasVerdict,
+                    WireValues.flag(request.getParameter(ON_DEAD), ON_DEAD));
         }
 
         private int jobCount(String parameter) {

@@ -64,13 +64,13 @@ public enum Warning {
     HEADER_TOO_LONG(
             "The key or the content type of a claimed message has more than 1 KiB, so its header was left out. Claim as JSON to"
                     + " get it."),
-    REASON_CUT("The reason of a release has more than 255 bytes. Only its beginning was kept."),
+    REASON_CUT("The reason of a release has more than 255 bytes, or a `result_error` more than 1 KiB. Only its beginning was kept."),
     DETAIL_CUT("The detail of a release has more than 8 KiB. Only its beginning and its end were kept."),
     DETAIL_NOT_KEPT(
             "The messages were released, but their detail was not kept: the disk is nearly full, or the release has no `offsets` and"
                     + " this server does not remember the claim."),
     RESULT_NOT_KEPT(
-            "The jobs are done, but their results were not kept: the disk is full, or the result log is damaged. The reason says which."),
+            "The jobs are done, but their results were not kept: a result is too large or too deep, the disk is full, or the result log is damaged. The reason says which."),
     PROGRESS_NOT_KEPT(
             "The lease was extended, but some progress was not kept: it has more than 1 KiB, its message is not part of the claim, or the group's memory for progress is full."),
     JOBS_HELD(

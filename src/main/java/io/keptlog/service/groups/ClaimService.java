@@ -22,6 +22,7 @@ import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.Arrays;
@@ -258,7 +259,10 @@ public final class ClaimService {
     }
 
     private Receipt call(Group group, PartitionSpec partition, ClaimCall.Settling call) {
-        Settled settled = router.call(partition, group.entry.id(), call, Deadline.in(writeTimeout));
+        ClaimCall.Settling sent = call instanceof ClaimCall.Release release && !catalog.uses(Format.BEGUN_JOBS)
+                ? release.beforeBegunJobs()
+                : call;
+        Settled settled = router.call(partition, group.entry.id(), sent, Deadline.in(writeTimeout));
         if (!(call instanceof ClaimCall.Extend)) {
             new Permits(router, group).leasesEnded();
         }

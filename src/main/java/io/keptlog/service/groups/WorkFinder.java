@@ -108,7 +108,7 @@ final class WorkFinder {
         if (search.found.isEmpty() && search.noMemory != null) {
             throw search.noMemory;
         }
-        if (search.found.isEmpty() && !request.waitFor.isZero()) {
+        if (search.found.isEmpty() && !search.isOver && !request.waitFor.isZero()) {
             waiters.await(
                     search.groupId,
                     request.only,
@@ -160,6 +160,10 @@ final class WorkFinder {
         private int partitions;
         private int lastTried;
         private int failures;
+
+        /** Whether a partition has said that this request must claim nothing more. */
+        private boolean isOver;
+
         private @Nullable KeptlogException failure;
         private @Nullable KeptlogException noMemory;
         private Deadline failureCounts = Deadline.inMillis(0);
@@ -200,7 +204,9 @@ final class WorkFinder {
                 }
             }
             if (found.isEmpty()) {
-                return failures > failuresBefore ? ClaimWaiters.Attempt.FAILED : ClaimWaiters.Attempt.EMPTY;
+                return isOver
+                        ? ClaimWaiters.Attempt.CLAIMED
+                        : failures > failuresBefore ? ClaimWaiters.Attempt.FAILED : ClaimWaiters.Attempt.EMPTY;
             }
             if (permits.commit(permit, found.getFirst().partition, foundJobs(), Deadline.in(writeTimeout))) {
                 return ClaimWaiters.Attempt.CLAIMED;
@@ -227,7 +233,7 @@ final class WorkFinder {
             int first = preferred != null && preferred < partitions
                     ? preferred.intValue()
                     : nextPartitions.get(groupId, id -> 0);
-            for (int tried = 0; tried < partitions && found.isEmpty() && !deadline.passed(); tried++) {
+            for (int tried = 0; tried < partitions && found.isEmpty() && !isOver && !deadline.passed(); tried++) {
                 int partition = (first + tried) % partitions;
                 if (partitions > 1 && preferred == null) {
                     nextPartitions.put(groupId, partition + 1);
@@ -243,7 +249,7 @@ final class WorkFinder {
             var deadline = Deadline.inMillis(FILLING_MAX_MILLIS);
             for (int tried = 1; tried < partitions && foundJobs() < request.maxJobs && !deadline.passed(); tried++) {
                 Taker further = taker.after(found);
-                if (further == null) {
+                if (further == null || isOver) {
                     return;
                 }
                 taker = further;
@@ -275,6 +281,11 @@ final class WorkFinder {
                 PartitionLog log = openLogs.require(partition, deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
                 Grant grant = router.call(
                         partition, group.entry().id(), taker.call(group.entry().options(), maxJobs), deadline);
+                if (grant.repeat() == Grant.Repeat.OVER) {
+                    // This ends the request's wait, and the partition's work is offered to the next worker.
+                    isOver = true;
+                    return ClaimWaiters.Attempt.CLAIMED;
+                }
                 if (grant.isEmpty()) {
                     return ClaimWaiters.Attempt.EMPTY;
                 }

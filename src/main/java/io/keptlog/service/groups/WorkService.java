@@ -23,6 +23,7 @@ import io.keptlog.service.groups.ClaimService.Group;
 import io.keptlog.service.groups.WorkFinder.Taken;
 import io.keptlog.service.send.ParallelTasks;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -33,6 +34,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -48,6 +50,7 @@ public final class WorkService {
     private final ClaimService claims;
     private final Duration writeTimeout;
     private final LostClaims lostClaims;
+    private final EarlierClaims earlierClaims;
 
     public WorkService(
             Catalog catalog, OpenLogs openLogs, ClaimRouter router, ClaimService claims, Duration writeTimeout) {
@@ -57,14 +60,16 @@ public final class WorkService {
         this.claims = claims;
         this.writeTimeout = writeTimeout;
         this.lostClaims = new LostClaims(router);
+        this.earlierClaims = new EarlierClaims(openLogs, router, writeTimeout);
     }
 
     /**
      * @param wanted has the number of free slots as its {@code maxMessages}, which can be 0
-     * @param callId lets a later call take back the jobs of this one; null if the worker has sent none
+     * @param callId lets a later call get the jobs of this one again, or take them back; null if the worker has sent none
      * @param hasVerdict whether the reply has a verdict, and therefore hides an error of the claiming
+     * @param onDead whether the worker takes jobs that have failed for good, to run their hooks
      */
-    public record Slots(ClaimRequest wanted, @Nullable String callId, boolean hasVerdict) {}
+    public record Slots(ClaimRequest wanted, @Nullable String callId, boolean hasVerdict, boolean onDead) {}
 
     public record Outcome(String claimId, JobOutcome outcome) {}
 
@@ -111,13 +116,13 @@ public final class WorkService {
         List<Part> parts = List.copyOf(sorted.parts.values());
         Part only = parts.size() == 1 && canFillInOneStep(parts.getFirst(), wanted, group) ? parts.getFirst() : null;
         ClaimCall.Fill fill =
-                only == null ? null : new SlotTaker(slots).call(group.entry().options(), wanted.maxMessages());
+                only == null ? null : takerFor(slots).call(group.entry().options(), wanted.maxMessages());
         ParallelTasks.start(parts.size(), index -> parts.get(index).send(report, group, fill))
                 .close();
         if (!report.outcomes.isEmpty() || !report.unanswered.isEmpty()) {
             new Permits(router, group).leasesEnded();
         }
-        return verdict(sorted.refused, parts, only == null ? null : only.claimed(group));
+        return verdict(sorted, parts, only == null ? null : only.claimed(group));
     }
 
     /**
@@ -134,9 +139,12 @@ public final class WorkService {
                         : named == part.partition.ref().partitionId());
     }
 
-    private Verdict verdict(List<Refusal> refused, List<Part> parts, @Nullable List<Claimed> claimed) {
+    private Verdict verdict(SortedReport sorted, List<Part> parts, @Nullable List<Claimed> claimed) {
+        List<Refusal> refused = sorted.refused;
         var effects = new ArrayList<Effect>();
-        String resultsNotKept = null;
+        String resultsNotKept = sorted.dropsResultErrors
+                ? "A 'result_error' is not kept until every broker of the cluster is upgraded."
+                : null;
         String progressNotKept = null;
         RuntimeException failure = null;
         for (Part part : parts) {
@@ -164,17 +172,22 @@ public final class WorkService {
     }
 
     /**
-     * Claims jobs for the free slots, with at most one claim in each partition.
+     * Claims jobs for the free slots, with at most one claim in each partition. A repeated call gets the claims of its
+     * earlier attempt instead.
      *
      * @param sleepWrapper as for {@link ClaimService#claim}
      */
     public List<Claimed> fill(Slots slots, Consumer<Runnable> sleepWrapper) {
         ClaimRequest wanted = slots.wanted;
         WorkFinder.Request search = claims.searchFor(wanted, wanted.partitionId() == null);
-        var taker = new SlotTaker(slots);
+        var taker = takerFor(slots);
         List<Taken> found;
         try {
-            found = claims.finder().find(search, sleepWrapper, taker);
+            Long token = taker.token();
+            List<Taken> earlier = token == null || !catalog.uses(Format.BEGUN_JOBS)
+                    ? null
+                    : earlierClaims.find(search, token, taker.attempt, taker::gotNoReply);
+            found = earlier != null ? earlier : claims.finder().find(search, sleepWrapper, taker);
         } catch (KeptlogException e) {
             // A worker that gets the error names this call itself, or repeats it under the same id.
             if (slots.hasVerdict) {
@@ -188,12 +201,11 @@ public final class WorkService {
 
     /** Takes back what silent partitions may have granted to a call, except the claims that it has got after all. */
     private void withdrawUnseen(SlotTaker taker, Group group, List<Taken> found) {
-        String callId = taker.slots.callId;
-        if (callId == null || taker.silent.isEmpty()) {
+        Long token = taker.token();
+        if (token == null || taker.silent.isEmpty()) {
             return;
         }
         int userId = taker.slots.wanted.userId();
-        long token = tokenOf(userId, callId);
         for (PartitionSpec partition : taker.silent) {
             if (found.stream()
                     .noneMatch(taken -> taken.partition().ref().equals(partition.ref())
@@ -210,12 +222,24 @@ public final class WorkService {
                 .asLong();
     }
 
-    /** @param silent collects the partitions that have given no reply */
-    private record SlotTaker(Slots slots, long maxBytes, boolean isFirst, Set<PartitionSpec> silent)
+    private SlotTaker takerFor(Slots slots) {
+        boolean onDead = slots.onDead && catalog.uses(Format.BEGUN_JOBS);
+        long attempt = ThreadLocalRandom.current().nextLong();
+        return new SlotTaker(slots, onDead, attempt, slots.wanted.maxBytes(), true, new HashSet<>());
+    }
+
+    /**
+     * @param attempt tells this request from its repeats
+     * @param silent collects the partitions that have given no reply
+     */
+    private record SlotTaker(
+            Slots slots, boolean onDead, long attempt, long maxBytes, boolean isFirst, Set<PartitionSpec> silent)
             implements WorkFinder.Taker {
-        SlotTaker(Slots slots) {
-            this(slots, slots.wanted.maxBytes(), true, new HashSet<>());
+        @Nullable
+        Long token() {
+            return slots.callId == null ? null : Long.valueOf(tokenOf(slots.wanted.userId(), slots.callId));
         }
+
 
         @Override
         public void gotNoReply(PartitionSpec partition) {
@@ -226,15 +250,16 @@ public final class WorkService {
         public ClaimCall.Fill call(GroupOptions options, int maxJobs) {
             ClaimRequest wanted = slots.wanted;
             ClaimCall.Claim claim = ClaimService.callFor(wanted, options, maxJobs);
-            String callId = slots.callId;
             return new ClaimCall.Fill(
                     wanted.userId(),
                     maxJobs,
                     Objects.requireNonNullElse(claim.prefetch(), 0),
                     maxBytes,
                     claim.leaseMillis(),
-                    callId == null ? null : Long.valueOf(tokenOf(wanted.userId(), callId)),
-                    isFirst);
+                    token(),
+                    isFirst,
+                    onDead,
+                    attempt);
         }
 
         @Override
@@ -244,7 +269,7 @@ public final class WorkService {
                     .toList();
             long bytesLeft = slots.wanted.maxBytes()
                     - filled.stream().mapToLong(Grant.Filled::payloadBytes).sum();
-            return bytesLeft <= 0 || filled.getFirst().alone() ? null : new SlotTaker(slots, bytesLeft, false, silent);
+            return bytesLeft <= 0 || filled.getFirst().alone() ? null : new SlotTaker(slots, onDead, attempt, bytesLeft, false, silent);
         }
     }
 
@@ -252,6 +277,7 @@ public final class WorkService {
     private final class SortedReport {
         final Map<Integer, Part> parts = new TreeMap<>();
         final List<Refusal> refused = new ArrayList<>();
+        boolean dropsResultErrors;
 
         private final ClaimService.GroupName name;
         private final Group group;
@@ -262,10 +288,13 @@ public final class WorkService {
         SortedReport(Report report, ClaimService.GroupName name, Group group) {
             this.name = name;
             this.group = group;
+            boolean knowsBegunJobs = catalog.uses(Format.BEGUN_JOBS);
             for (Outcome one : report.outcomes) {
                 try {
                     Place place = places.computeIfAbsent(one.claimId, this::find);
-                    place.part.outcomes.add(new ClaimCall.Report.Entry(place.token, one.outcome));
+                    JobOutcome outcome = knowsBegunJobs ? one.outcome : one.outcome.beforeBegunJobs();
+                    dropsResultErrors |= one.outcome.hasResultError() && !knowsBegunJobs;
+                    place.part.outcomes.add(new ClaimCall.Report.Entry(place.token, outcome));
                 } catch (NoSuchClaim e) {
                     refuse(refused, one.claimId, one.outcome, e.why);
                 }
@@ -320,11 +349,9 @@ public final class WorkService {
     }
 
     private static void refuse(List<Refusal> refused, String claimId, JobOutcome outcome, KeptlogException why) {
-        if (why.code() != ErrorCode.CLAIM_EXPIRED || outcome.release() != ClaimCall.Release.Outcome.RETURN) {
-            outcome.offsets()
-                    .forEach(offset ->
-                            refused.add(new Refusal(claimId, offset, why.code().code(), why.reason())));
-        }
+        outcome.offsets()
+                .forEach(offset ->
+                        refused.add(new Refusal(claimId, offset, why.code().code(), why.reason())));
     }
 
     /** One partition's part of a report, and then its reply. The end of the parallel tasks publishes the reply. */

@@ -129,7 +129,10 @@ class ClaimServiceTest {
 
     private static WorkService.Slots slots(int slots, String callId) {
         return new WorkService.Slots(
-                new ClaimRequest(GROUP, 1, slots, null, 1_000, Duration.ZERO, 600_000L, null, null), callId, false);
+                new ClaimRequest(GROUP, 1, slots, null, 1_000, Duration.ZERO, 600_000L, null, null),
+                callId,
+                false,
+                false);
     }
 
     private void assertThatAJobComesUncountedOncePartitionZeroIsBack() {

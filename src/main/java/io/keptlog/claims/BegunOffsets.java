@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Range;
+import com.google.common.collect.RangeSet;
+import com.google.common.collect.TreeRangeSet;
+import io.keptlog.domain.claims.JobEnd;
+
+/**
+ * Finds the jobs that have begun among those that a reset repeats, so that they do not expire when the group reads them
+ * again. The history does not say whether a finished job had begun, so every job counts unless the group knows that it
+ * has not: it is still waiting for its first start, the server has skipped it, or it lay before the group's start.
+ */
+final class BegunOffsets {
+    /** Beyond this number of ranges, the jobs between the oldest ranges count as begun too, and so may run late. */
+    private static final int RANGES_MAX = 10_000;
+
+    private final ClaimState state;
+    private final long from;
+    private final RangeSet<Long> begun = TreeRangeSet.create();
+
+    private BegunOffsets(ClaimState state, long from) {
+        this.state = state;
+        this.from = Math.min(Math.max(from, state.firstJobOffset()), state.window.endOffset());
+    }
+
+    /** Returns the offsets from {@code from} on whose jobs have begun, together with those of earlier resets. */
+    static OffsetRanges of(ClaimState state, long from) {
+        return new BegunOffsets(state, from).find();
+    }
+
+    private OffsetRanges find() {
+        begun.add(Range.closedOpen(from, state.window.endOffset()));
+        removeWaiting();
+        removeEnded();
+        begun.addAll(state.begunBeforeReset().offsets().toRangeSet());
+        int excess = begun.asRanges().size() - RANGES_MAX;
+        if (excess > 0) {
+            begun.add(Range.closedOpen(
+                    begun.span().lowerEndpoint(),
+                    Iterables.get(begun.asRanges(), excess).upperEndpoint()));
+        }
+        return OffsetRanges.of(begun);
+    }
+
+    /** Removes each run of consecutive jobs that have not begun, unless none of them can expire anyway. */
+    private void removeWaiting() {
+        Window window = state.window;
+        if (window.nextExpiryMillis() == Long.MAX_VALUE && window.count(JobCategory.UNREAD) == 0) {
+            return;
+        }
+        long runFrom = from;
+        long runTo = from;
+        boolean mayExpire = false;
+        for (Job job = window.next(JobCategory.ALL, from);
+                job != null && hasRoom();
+                job = window.next(JobCategory.ALL, job.offset + 1)) {
+            if (job.mark.isUntouched() || job.canExpire()) {
+                if (job.offset != runTo) {
+                    removeIf(mayExpire, runFrom, runTo);
+                    runFrom = job.offset;
+                    mayExpire = false;
+                }
+                runTo = job.offset + 1;
+                mayExpire |= !job.read || job.canExpire();
+            }
+        }
+        removeIf(mayExpire, runFrom, runTo);
+    }
+
+    private void removeEnded() {
+        long exactFrom = state.history.snapshot().exactFrom();
+        for (long to = state.window.endOffset(); to > from && hasRoom(); ) {
+            JobHistory.Span span = state.history.endingWith(to - 1);
+            boolean wasPassed = span.outcome().end() == JobEnd.FINISHED && span.from() >= exactFrom;
+            removeIf(wasPassed || state.history.skips.causeOf(to - 1) != null, span.from(), to);
+            to = span.from();
+        }
+    }
+
+    private boolean hasRoom() {
+        return begun.asRanges().size() < RANGES_MAX;
+    }
+
+    private void removeIf(boolean hasNotBegun, long first, long end) {
+        if (hasNotBegun) {
+            begun.remove(Range.closedOpen(first, end));
+        }
+    }
+}

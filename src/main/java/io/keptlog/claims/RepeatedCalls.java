@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import com.google.common.hash.BloomFilter;
+import com.google.common.hash.Funnels;
+import io.keptlog.domain.claims.ClaimCall;
+import java.util.LinkedHashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Recognises the repeats of {@code POST …/work}, for all groups of a server. It remembers the tokens of recent requests
+ * in Bloom filters. If these take a new request for a repeat, it merely asks more partitions than it had to. For each
+ * repeat, it also remembers which attempt has come last, because only that one may still claim. Thread-safe.
+ */
+final class RepeatedCalls {
+    /** A request is remembered for at least this time, which covers its longest wait. */
+    private static final long KEPT_MILLIS = 90_000;
+
+    /** A filter of this many tokens takes 240 KB. A busier server takes more new requests for repeats. */
+    private static final int TOKENS_PER_FILTER = 200_000;
+
+    private static final double FALSE_REPEATS = 0.01;
+    private static final int LAST_ATTEMPTS_MAX = 10_000;
+
+    private record Key(long incarnation, int groupId, long token) {}
+
+    private record Attempt(long id, long untilMillis) {}
+
+    private final LinkedHashMap<Key, Attempt> lastAttempts = new LinkedHashMap<>();
+    private @Nullable BloomFilter<Long> newer;
+    private @Nullable BloomFilter<Long> older;
+    private long newerUntilMillis;
+
+    /** The requests of one group in one partition, from the time at which this server has loaded that group. */
+    final class OfGroup {
+        private final GroupPartition partition;
+        private final long sinceMillis;
+
+        OfGroup(GroupPartition partition, long sinceMillis) {
+            this.partition = partition;
+            this.sinceMillis = sinceMillis;
+        }
+
+        /** Returns whether the request may be a repeat. If so, it is now the last attempt. */
+        boolean takeOver(ClaimCall.Reclaim call, long nowMillis) {
+            // Shortly after a restart or a failover, the first attempt may have gone to another process.
+            boolean isRepeat = call.isRepeat()
+                    || isKnownAfterAdding(call.token(), nowMillis)
+                    || nowMillis - sinceMillis < KEPT_MILLIS;
+            if (isRepeat) {
+                putLast(key(call.token()), new Attempt(call.attempt(), nowMillis + KEPT_MILLIS), nowMillis);
+            }
+            return isRepeat;
+        }
+
+        boolean isOvertaken(long token, long attempt, long nowMillis) {
+            Attempt last = last(key(token));
+            return last != null && last.id != attempt && nowMillis < last.untilMillis;
+        }
+
+        private Key key(long token) {
+            return new Key(partition.log().spec().incarnation(), partition.groupId(), token);
+        }
+    }
+
+    private synchronized boolean isKnownAfterAdding(long token, long nowMillis) {
+        if (newer == null || nowMillis >= newerUntilMillis) {
+            older = newer;
+            newer = BloomFilter.create(Funnels.longFunnel(), TOKENS_PER_FILTER, FALSE_REPEATS);
+            newerUntilMillis = nowMillis + KEPT_MILLIS;
+        }
+        return !newer.put(token) || (older != null && older.mightContain(token));
+    }
+
+    private synchronized void putLast(Key key, Attempt attempt, long nowMillis) {
+        lastAttempts.putLast(key, attempt);
+        while (lastAttempts.size() > LAST_ATTEMPTS_MAX
+                || lastAttempts.firstEntry().getValue().untilMillis <= nowMillis) {
+            lastAttempts.pollFirstEntry();
+        }
+    }
+
+    private synchronized @Nullable Attempt last(Key key) {
+        return lastAttempts.get(key);
+    }
+}
