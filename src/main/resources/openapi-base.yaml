@@ -294,6 +294,7 @@ paths:
       parameters:
         - {name: offset, in: path, required: true, example: 0, schema: {type: integer, format: int64, minimum: 0}}
         - {name: wait, in: query, description: "Waits up to this long, and at most 60s, until the job has ended or has become a dead letter. If the time runs out, the reply shows the job as it is.", schema: {type: string}}
+        - {name: follow, in: query, description: "For a job that gave way, true shows the job that has stayed in its place, and a wait goes on with that job.", schema: {type: boolean, default: false}}
         - {name: payload, in: query, description: base64 gives the exact bytes of the payload., schema: {type: string, enum: [base64]}}
         - {name: id, in: query, description: "The id of the job's message. If the offset now holds another message, the reply is a 404.", schema: {type: string}}
       responses:
@@ -323,6 +324,7 @@ paths:
                 details: {type: boolean, default: true, description: "false leaves out failures, and the time, deliveries and worker of a finished job. That is much faster."}
                 wait: {type: string, description: "Waits up to this long, and at most 60s. Only the jobs that have ended, are dead letters or have an error then get an answer."}
                 until: {type: string, enum: [any, all], description: "Whether the wait ends with the first such job, which is the default, or with the last."}
+                follow: {type: boolean, default: false, description: "For a job that gave way, true answers with the job that has stayed in its place, and a wait goes on with that job."}
       responses:
         "200":
           description: The answers, in any order.
@@ -1106,7 +1108,8 @@ components:
                 failed: {type: integer, format: int32, description: "Dead letters, and jobs that have ended without being done."}
                 open: {type: integer, format: int32, description: The jobs for which the last job waits.}
             skip_reason: {type: string, enum: [gave_way, expired], description: "Only for a job that the server itself has skipped: it gave way to a job of the same name, or it expired before it began."}
-            gave_way_to: {type: integer, format: int64, description: "The offset of the job, in the same partition, to which this job gave way. It is kept for the last 10,000 such jobs."}
+            gave_way_to: {type: integer, format: int64, description: "The offset of the job, in the same partition, that has stayed in this job's place. It is kept for the last 10,000 such jobs, or for fewer while memory is short."}
+            gave_way_to_id: {type: string, description: "The message_id of that job, unless its message is gone."}
             started: {type: string, format: date-time, description: "When a running job was handed out. Absent if that was before a restart or a failover."}
             progress: {description: "The JSON that the worker of a running job has last reported."}
             cancelled: {type: boolean, description: "Only if true: the running job is cancelled."}

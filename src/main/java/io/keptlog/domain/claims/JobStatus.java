@@ -59,6 +59,11 @@ public record JobStatus(
         return running != null && running.cancelled();
     }
 
+    /** Returns the offset of the job to which this one has given way, or null if there is none or it is forgotten. */
+    public @Nullable Long survivor() {
+        return skip == null ? null : skip.survivor();
+    }
+
     public int resultBytes() {
         return result == null ? 0 : result.json().length;
     }

@@ -89,9 +89,22 @@ public record JobOptions(long expiresMillis, @Nullable Name name, int batchJobs,
         }
         JobOptions options = expires == null ? NONE : NONE.withExpires(parseExpires(expires));
         if (unique != null) {
-            return options.withName(new Name(unique, Mode.UNIQUE));
+            return options.withName(parseName(unique, Mode.UNIQUE));
         }
-        return replace == null ? options : options.withName(new Name(replace, Mode.REPLACE));
+        return replace == null ? options : options.withName(parseName(replace, Mode.REPLACE));
+    }
+
+    /** Refuses a flag, which would give all jobs of a task one name. Stored jobs and schedules may have such a name. */
+    private static Name parseName(String text, Mode mode) {
+        if (text.equalsIgnoreCase("true") || text.equalsIgnoreCase("false")) {
+            String field = mode.wireName();
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "'" + field + "' takes a name such as doc-7, not " + text
+                            + ". Jobs of one task and name count as one job. Leave it out for an ordinary job.",
+                    field);
+        }
+        return new Name(text, mode);
     }
 
     /**

@@ -26,6 +26,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -302,6 +303,7 @@ public final class JobWriter {
         if (skip != null) {
             json.text("skip_reason", skip.cause().wireName());
             buffer.put(skip.survivor() == null ? "" : ",\"gave_way_to\":" + skip.survivor());
+            optional("gave_way_to_id", Objects.toString(report.job().survivorId(), null), json);
         }
         JobResult result = report.job().status().result();
         String resultError = result == null ? null : result.error();

@@ -26,6 +26,7 @@ import io.keptlog.http.read.ReadEventsHandler;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.groups.EndedJobs;
 import io.keptlog.service.groups.FoundJob;
+import io.keptlog.service.groups.JobAddress;
 import io.keptlog.service.groups.JobIdSearch;
 import io.keptlog.service.groups.JobLookup;
 import io.keptlog.service.groups.JobService;
@@ -63,9 +64,10 @@ class JobQueryController {
     private static final String CURSOR = "cursor";
     private static final String PAYLOAD = "payload";
     private static final String WAIT = "wait";
+    static final String FOLLOW = "follow";
     private static final Extras.Known OF_A_LIST =
             new Extras.Known(Set.of(STATE, KEY, REASON, ID, TASK, EXACT_TASK, "limit", CURSOR, PAYLOAD), List.of());
-    private static final Extras.Known OF_ONE_JOB = new Extras.Known(Set.of(WAIT, PAYLOAD, ID), List.of());
+    private static final Extras.Known OF_ONE_JOB = new Extras.Known(Set.of(WAIT, FOLLOW, PAYLOAD, ID), List.of());
     private static final Extras.Known OF_A_SEARCH = new Extras.Known(Set.of(ID, KEY, SCAN, CURSOR, PAYLOAD), List.of());
     private static final Pattern UNFINISHED_CURSOR = Pattern.compile("j(\\d{1,9})-(\\d{1,18})");
     private static final Pattern FINISHED_CURSOR = Pattern.compile("e([0-7]?\\p{XDigit}{1,15})-(\\d{1,9})-(\\d{1,18})");
@@ -155,13 +157,15 @@ class JobQueryController {
         Extras.refuseAll(request, OF_ONE_JOB);
         boolean exactBytes = exactBytes(request);
         int userId = access.caller().userId();
-        FoundJob job = lookup.await(
-                JobAddresses.of(request, name, partitionId, offset),
-                new JobLookup.Wait(
-                        ClaimHandler.waitFor(parameter(request, WAIT)),
-                        true,
-                        userId,
-                        wait -> budget.whileWaiting(userId, wait)));
+        JobAddress address = JobAddresses.of(request, name, partitionId, offset);
+        var wait = new JobLookup.Wait(
+                ClaimHandler.waitFor(parameter(request, WAIT)),
+                true,
+                userId,
+                step -> budget.whileWaiting(userId, step));
+        FoundJob job = WireValues.flag(parameter(request, FOLLOW), FOLLOW)
+                ? lookup.follow(address, wait)
+                : lookup.await(address, wait);
         // The lookup may have waited for the owner of the partition.
         CallerCheck.current().ifOld();
         replies.one(job, exactBytes, response);

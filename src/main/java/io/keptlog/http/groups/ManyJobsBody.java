@@ -24,6 +24,7 @@ import tools.jackson.databind.json.JsonMapper;
  * The body of a call for many jobs.
  *
  * @param waitFor null if the call answers for open jobs too
+ * @param follows whether the survivor answers for a job that has given way
  * @param withBatches whether a cancellation includes the open jobs of each last job's batch
  */
 record ManyJobsBody(
@@ -33,6 +34,7 @@ record ManyJobsBody(
         boolean details,
         @Nullable Duration waitFor,
         boolean forAll,
+        boolean follows,
         boolean withBatches) {
     private static final String JOBS = "jobs";
     private static final String PAYLOAD = "payload";
@@ -46,7 +48,8 @@ record ManyJobsBody(
     private static final Extras.Known NO_PARAMETERS = new Extras.Known(Set.of(), List.of());
 
     static ManyJobsBody ofLookup(HttpServletRequest request, JsonMapper mapper) throws IOException {
-        return read(request, mapper, List.of(JOBS, PAYLOAD, DETAILS, WAIT, UNTIL), ManyJobs.LOOKED_UP_MAX);
+        List<String> members = List.of(JOBS, PAYLOAD, DETAILS, WAIT, UNTIL, JobQueryController.FOLLOW);
+        return read(request, mapper, members, ManyJobs.LOOKED_UP_MAX);
     }
 
     static ManyJobsBody ofCancellation(HttpServletRequest request, JsonMapper mapper) throws IOException {
@@ -69,6 +72,7 @@ record ManyJobsBody(
                 flag(body, DETAILS, true),
                 body.hasNonNull(WAIT) ? ClaimHandler.waitFor(body.path(WAIT).asString("")) : null,
                 "all".equals(until),
+                flag(body, JobQueryController.FOLLOW, false),
                 flag(body, JobController.BATCH, false));
     }
 

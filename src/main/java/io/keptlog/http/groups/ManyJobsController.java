@@ -57,7 +57,7 @@ class ManyJobsController {
         var body = ManyJobsBody.ofLookup(request, mapper);
         Duration waitFor = body.waitFor();
         if (waitFor == null) {
-            reply(jobs.find(name, body.jobs(), body.withPayloads()), body, response);
+            reply(jobs.find(name, body.jobs(), body.follows(), body.withPayloads()), body, response);
             return;
         }
         int userId = access.caller().userId();
@@ -66,7 +66,7 @@ class ManyJobsController {
             RequestBudget.releaseBody(request);
             budget.whileWaiting(userId, step);
         });
-        reply(jobs.await(name, body.jobs(), body.withPayloads(), wait), body, response);
+        reply(jobs.await(name, body.jobs(), body.follows(), body.withPayloads(), wait), body, response);
     }
 
     @Operation(hidden = true)

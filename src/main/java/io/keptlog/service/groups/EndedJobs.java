@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.Set;
+import java.util.UUID;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -127,6 +128,7 @@ public final class EndedJobs {
         private int batch;
         private long historyMillis;
         private Map<Long, Skip> skips = Map.of();
+        private Map<Long, UUID> survivorIds = Map.of();
         private Set<Long> maybeSkipped = Set.of();
 
         /** The append time of the previous candidate. It is used for the next one if that one's message is gone. */
@@ -175,6 +177,7 @@ public final class EndedJobs {
             historyMillis = found.historyMillis();
             skips = found.skips();
             maybeSkipped = found.maybeSkipped();
+            survivorIds = lookup.survivorIds(log, skips.values().stream().map(Skip::survivor));
             toOffset = found.searchedFrom();
             boolean isEmpty = found.offsets().length == 0;
             if (isEmpty && toOffset <= fromOffset) {
@@ -220,7 +223,8 @@ public final class EndedJobs {
                     group,
                     log,
                     offset,
-                    new JobStatus(null, filter.end, false, historyMillis).withSkip(skips.get(offset)));
+                    new JobStatus(null, filter.end, false, historyMillis).withSkip(skips.get(offset)),
+                    survivorIds);
         }
     }
 }

@@ -8,6 +8,7 @@ import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobStatus;
 import io.keptlog.domain.message.EventAttributes;
 import java.util.Objects;
+import java.util.UUID;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -16,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param messages reads the job's message, which may be gone
  * @param sourceQueue gives the name of the queue that a dead letter comes from
+ * @param survivorId the id of the message to which the job has given way, or null if there is none or it is unknown
  */
 public record FoundJob(
         TopicEntry topic,
@@ -24,7 +26,8 @@ public record FoundJob(
         long offset,
         JobStatus status,
         JobMessages messages,
-        Function<EventAttributes, @Nullable String> sourceQueue) {
+        Function<EventAttributes, @Nullable String> sourceQueue,
+        @Nullable UUID survivorId) {
 
     /** Returns the job's state, as replies name it. */
     public String stateName() {

@@ -28,11 +28,12 @@ import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
@@ -111,6 +112,21 @@ public final class JobLookup {
         return find(address);
     }
 
+    /** Works like {@link #await}, but goes on with the survivor of a job that has given way, within the same time. */
+    public FoundJob follow(JobAddress address, Wait wait) {
+        var deadline = Deadline.in(wait.time);
+        FoundJob job = await(address, wait);
+        for (Long survivor = job.status().survivor();
+                survivor != null;
+                survivor = job.status().survivor()) {
+            requireUnchanged(address.group(), job.group(), job.partition());
+            job = await(
+                    new JobAddress(address.group(), address.partitionId(), survivor, MessageSearch.ANY),
+                    new Wait(Duration.ofNanos(deadline.remainingNanos()), true, wait.userId, wait.whileWaiting));
+        }
+        return job;
+    }
+
     /** Call this after a wait, because another message or another group may have a job's offset or the group's id by then. */
     void requireUnchanged(GroupName name, GroupEntry group, PartitionSpec partition) {
         if (Group.find(catalog.state(), name).entry().createdAtMicros() != group.createdAtMicros()
@@ -174,18 +190,22 @@ public final class JobLookup {
                 .filter(i -> seen.get(i).answer == null)
                 .mapToObj(i -> new ClaimCall.FindJob(jobs.get(i).offset, seen.get(i).message, withResult))
                 .toList();
-        Iterator<JobStatus> statuses = unsettled.isEmpty()
-                ? Collections.emptyIterator()
+        List<JobStatus> found = unsettled.isEmpty()
+                ? List.of()
                 : call(log.spec(), group.entry(), new ClaimCall.FindJobs(unsettled))
-                        .statuses()
-                        .iterator();
+                        .statuses();
+        Map<Long, UUID> survivorIds = survivorIds(log, found.stream().map(JobStatus::survivor));
+        Iterator<JobStatus> statuses = found.iterator();
         var answers = new ArrayList<Answer>(jobs.size());
         for (Seen one : seen) {
             if (one.answer == null && !statuses.hasNext()) {
                 break;
             }
             long offset = jobs.get(answers.size()).offset;
-            answers.add(one.answer != null ? one.answer : answer(group, log, offset, one, statuses.next(), gaps));
+            answers.add(
+                    one.answer != null
+                            ? one.answer
+                            : answer(group, log, offset, one, statuses.next(), gaps, survivorIds));
         }
         return answers;
     }
@@ -229,7 +249,14 @@ public final class JobLookup {
         return new Answer(null, new KeptlogException(ErrorCode.PARTITION_DAMAGED, reason), 0);
     }
 
-    private Answer answer(Group group, PartitionLog log, long offset, Seen seen, JobStatus status, List<Gap> gaps) {
+    private Answer answer(
+            Group group,
+            PartitionLog log,
+            long offset,
+            Seen seen,
+            JobStatus status,
+            List<Gap> gaps,
+            Map<Long, UUID> survivorIds) {
         ClaimCall.FindJob.Message message = seen.message;
         if (message == null && !status.holdsWithoutMessage()) {
             Gap gap = gaps.stream()
@@ -244,7 +271,8 @@ public final class JobLookup {
         if (!status.isJob() || (status.end() == JobEnd.FINISHED && seen.isBeforeStart)) {
             return Answer.no(offset, "lies before the group's start");
         }
-        return new Answer(job(group, log, offset, status), null, message == null ? 0 : message.payloadBytes());
+        return new Answer(
+                job(group, log, offset, status, survivorIds), null, message == null ? 0 : message.payloadBytes());
     }
 
     /** Fails if the message at this offset has another id. A message that retention has deleted passes. */
@@ -258,7 +286,34 @@ public final class JobLookup {
         }
     }
 
-    FoundJob job(Group group, PartitionLog log, long offset, JobStatus status) {
+    /** Reads the ids of the messages at these offsets. It leaves out those that are gone or damaged. */
+    Map<Long, UUID> survivorIds(PartitionLog log, Stream<@Nullable Long> survivors) {
+        long[] offsets = survivors
+                .filter(Objects::nonNull)
+                .mapToLong(Long::longValue)
+                .sorted()
+                .distinct()
+                .toArray();
+        if (offsets.length == 0) {
+            return Map.of();
+        }
+        Map<Long, UUID> ids = new HashMap<>();
+        try {
+            List<Gap> unused = messages(log, offsets, Map.of())
+                    .forEach((index, message, attributes) ->
+                            ids.put(offsets[index], new UUID(message.idHigh(), message.idLow())));
+        } catch (KeptlogException e) {
+            // Damage to one message must not hide the status of another job. A lookup of the survivor reports it.
+            if (e.code() != ErrorCode.PARTITION_DAMAGED) {
+                throw e;
+            }
+        }
+        return ids;
+    }
+
+    /** @param survivorIds the result of {@link #survivorIds} */
+    FoundJob job(Group group, PartitionLog log, long offset, JobStatus status, Map<Long, UUID> survivorIds) {
+        Long survivor = status.survivor();
         JobPage.Listed open = status.open();
         DeadLetterCopy copy = open == null ? null : open.copy();
         return new FoundJob(
@@ -268,7 +323,8 @@ public final class JobLookup {
                 offset,
                 status,
                 messages(log, new long[] {offset}, copy == null ? Map.of() : Map.of(offset, copy)),
-                attributes -> JobService.sourceQueue(catalog.state(), group, attributes));
+                attributes -> JobService.sourceQueue(catalog.state(), group, attributes),
+                survivor == null ? null : survivorIds.get(survivor));
     }
 
     JobMessages messages(PartitionLog log, long[] offsets, Map<Long, DeadLetterCopy> copies) {

@@ -78,24 +78,33 @@ public final class ManyJobs {
     public record Failed(int index, KeptlogException error) {}
 
     /**
-     * @param found by partition and offset
+     * @param found by partition and offset, with the survivors after the other jobs
      * @param more whether a limit has left jobs without an answer
      */
     public record Answers(List<Found> found, List<Failed> failed, boolean more) {}
 
-    /** @param withPayloads whether the reply has the payloads, which then count towards its size */
-    public Answers find(GroupName name, List<Named> jobs, boolean withPayloads) {
+    /**
+     * @param follows whether the survivor answers for a job that has given way
+     * @param withPayloads whether the reply has the payloads, which then count towards its size
+     */
+    public Answers find(GroupName name, List<Named> jobs, boolean follows, boolean withPayloads) {
         var request = new Request(name, jobs, withPayloads);
-        request.answer(job -> true);
+        request.follows = follows;
+        do {
+            request.answer(job -> true);
+        } while (request.goesOnWithSurvivors());
         return request.answers();
     }
 
     /** Waits, and then answers only for the jobs that have ended, are dead letters, or have an error. */
-    public Answers await(GroupName name, List<Named> jobs, boolean withPayloads, JobLookup.Wait wait) {
+    public Answers await(GroupName name, List<Named> jobs, boolean follows, boolean withPayloads, JobLookup.Wait wait) {
         var deadline = Deadline.in(wait.time());
         var request = new Request(name, jobs, withPayloads);
-        request.await(wait, deadline);
-        request.answer(job -> job.status().isEndedOrDead());
+        request.follows = follows;
+        do {
+            request.await(wait, deadline);
+            request.answer(job -> job.status().isEndedOrDead());
+        } while (request.goesOnWithSurvivors());
         return request.answers();
     }
 
@@ -118,12 +127,17 @@ public final class ManyJobs {
         /** The jobs that still need an answer. Those of a partition are sorted by their offsets. */
         private final Map<PartitionSpec, List<Placed>> pending = new LinkedHashMap<>();
 
+        /** The survivors that must answer for other jobs, and the jobs for which a wait would go on beside them. */
+        private final Map<PartitionSpec, List<Placed>> nextRound = new LinkedHashMap<>();
+
         /** The error of each partition in which some jobs could not be cancelled. */
         private final Map<PartitionSpec, KeptlogException> unreached = new HashMap<>();
 
         private final List<Found> found = new ArrayList<>();
         private final List<Failed> failed = new ArrayList<>();
         private boolean cancelsBatches;
+        private boolean follows;
+        private boolean hasSurvivors;
         private long replyBytes;
         private boolean more;
 
@@ -144,7 +158,27 @@ public final class ManyJobs {
             if (!byId.isEmpty()) {
                 placeById(byId);
             }
+            sortPending();
+        }
+
+        private void sortPending() {
             pending.values().forEach(placed -> placed.sort(Comparator.comparingLong(job -> job.asked.offset())));
+        }
+
+        private void askAgain(PartitionSpec partition, Placed job) {
+            nextRound.computeIfAbsent(partition, first -> new ArrayList<>()).add(job);
+        }
+
+        /** Returns whether the last answers have led to survivors, which are then pending. */
+        boolean goesOnWithSurvivors() {
+            if (!hasSurvivors || more) {
+                return false;
+            }
+            hasSurvivors = false;
+            pending.putAll(nextRound);
+            nextRound.clear();
+            sortPending();
+            return true;
         }
 
         private void place(int index, Position first, int count, MessageSearch id) {
@@ -196,11 +230,14 @@ public final class ManyJobs {
                                 .toArray());
             });
             BiPredicate<PartitionSpec, Placed> isOpen = (partition, job) -> ends.isOpen(partition, job.asked.offset());
-            boolean hasAnAnswer = !failed.isEmpty() || !allPending(isOpen);
+            boolean hasAnAnswer = !failed.isEmpty() || !found.isEmpty() || !allPending(isOpen);
             ends.run(wait, hasAnAnswer && !wait.forAll() ? Deadline.inMillis(0) : deadline, waitingClients);
             // If the wait has brought nothing, all jobs are looked up. That finds those with another id.
             if (!failed.isEmpty() || !allPending(isOpen)) {
-                pending.forEach((partition, jobs) -> jobs.removeIf(job -> isOpen.test(partition, job)));
+                pending.forEach((partition, jobs) -> {
+                    jobs.stream().filter(job -> isOpen.test(partition, job)).forEach(job -> askAgain(partition, job));
+                    jobs.removeIf(job -> isOpen.test(partition, job));
+                });
             }
             forEachPartition((partition, jobs) -> lookup.requireUnchanged(name, group.entry(), partition));
         }
@@ -269,13 +306,19 @@ public final class ManyJobs {
                 JobLookup.Answer answer = answers.get(taken);
                 int index = jobs.get(taken).index;
                 FoundJob job = answer.job();
-                if (job == null) {
+                Long survivor = follows && job != null ? job.status().survivor() : null;
+                if (survivor != null) {
+                    hasSurvivors = true;
+                    askAgain(partition, new Placed(index, new Asked(survivor, MessageSearch.ANY)));
+                } else if (job == null) {
                     failed.add(new Failed(index, Objects.requireNonNull(answer.error())));
                 } else if (notCancelled != null && mayStillRun(job.status())) {
                     failed.add(new Failed(index, notCancelled));
                 } else if (wanted.test(job)) {
                     found.add(new Found(index, job));
                     replyBytes += job.status().resultBytes() + (withPayloads ? answer.payloadBytes() : 0);
+                } else {
+                    askAgain(partition, jobs.get(taken));
                 }
             }
             jobs.subList(0, taken).clear();
