@@ -20,6 +20,13 @@ test("a report can be cancelled", async () => {
   assert.match(await (await app.request(`/jobs/${job.id}`)).text(), /skipped/);
 });
 
+test("cancelling a batch cancels its reports", async () => {
+  const reply = await app.request("/batches?customer=acme&customer=globex", { method: "POST" });
+  await app.request(`${reply.headers.get("Location") ?? ""}/cancel`, { method: "POST" });
+  const { ready, held } = await reports.counts();
+  assert.deepEqual([ready, held], [0, 0]);
+});
+
 test("the pages of a batch are counted", async () => {
   const reply = await app.request("/batches?customer=acme&customer=globex", { method: "POST" });
   await drain(reports);

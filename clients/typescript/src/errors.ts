@@ -77,7 +77,7 @@ export class JobNotFound extends KeptlogError {
   override name = "JobNotFound";
 }
 
-/** A job has finished, but the server no longer has its result. */
+/** A job has finished, but its result has expired, was lost or could not be kept. The message says which. */
 export class ResultGone extends KeptlogError {
   override name = "ResultGone";
 }

@@ -50,7 +50,7 @@ export class Job<Result = unknown> {
    *
    * @throws JobFailed if the job is dead, was cancelled, or has ended in another way
    * @throws TimeoutError if the job has not ended in time
-   * @throws ResultGone if the result has expired
+   * @throws ResultGone if the result has expired, or could not be kept
    * @throws JobNotFound
    * @throws KeptlogError if a handler would wait for a job in one of its own worker's queues
    */
@@ -70,7 +70,7 @@ export class Job<Result = unknown> {
 
   /**
    * Makes sure that the job never starts again, and aborts the signal of a handler that is running it. A job that has
-   * already ended stays as it is.
+   * already ended stays as it is. Cancelling the last job of a batch also cancels the batch's open jobs.
    *
    * @throws JobNotFound
    */

@@ -26,7 +26,7 @@ export interface Question {
 const BRIEF = { payload: "none", details: false };
 const KINDS = {
   status: { action: "lookup", jobsMax: 1_000, members: {}, mayPass: isTransient },
-  cancel: { action: "cancel", jobsMax: 1_000, members: {}, mayPass: isTransient },
+  cancel: { action: "cancel", jobsMax: 1_000, members: { batch: true }, mayPass: isTransient },
   /** The answers have states and results, but no inputs and no failures. */
   outcome: { action: "lookup", jobsMax: 5_000, members: BRIEF, mayPass: isOutage },
   /** The answers are those of `outcome`, but each comes only when its job has ended. */

@@ -13,7 +13,10 @@ import { NO_ID } from "./wire.js";
 import { isSameQueue } from "./worker/context.js";
 
 export interface SendManyOptions {
-  /** A job that runs when all others have ended, also if some have failed. With it, all jobs are stored or none. */
+  /**
+   * A job that runs when all others are done. If one has failed, it becomes a dead letter without running, unless its
+   * task has `afterFailures`. With it, all jobs are stored or none.
+   */
   last?: PreparedJob | undefined;
   /** Within the queue's `idempotency_window`, another call with this key and the same jobs returns the first jobs. */
   idempotencyKey?: string | undefined;
@@ -122,7 +125,7 @@ class Sending {
   async asBatch(key: string | undefined, traceHeaders: Post["traceHeaders"]): Promise<void> {
     const post = { query: "ids=true&last=true", key: key && `:batch:${key}`, traceHeaders };
     const cancelled = await this.#store(0, this.#jobs.map(eventOf), post);
-    // The last job runs even if others are cancelled, so only its own cancellation fails a repeat.
+    // A last job may run although others are cancelled, so only its own cancellation fails a repeat.
     if (cancelled.includes(this.#jobs.length - 1)) throw cancelledRepeat(this.stored.at(-1)?.id ?? NO_ID);
   }
 

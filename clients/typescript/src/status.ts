@@ -35,8 +35,12 @@ export interface JobStatus<Result = unknown> {
   skipReason: SkipReason | undefined;
   /** The last job of a batch counts the other jobs here. */
   batch: { total: number; done: number; failed: number; open: number } | undefined;
-  /** The result of a job that is done, unless it has expired. */
+  /** The result of a job that is done, unless `resultGone` is true. */
   result: Result | undefined;
+  /** Whether the job has finished, but its result has expired, was lost or could not be kept. */
+  resultGone: boolean;
+  /** Why the result could not be kept, for example because it is not JSON. */
+  resultError: string | undefined;
   /** Why the last try has failed. */
   reason: string | undefined;
   /** The last ten failed tries, newest first. The `detail` of a thrown error is its stack. */
@@ -69,6 +73,8 @@ export function statusOf<Result>(job: WireJob, id = job.message_id ?? NO_ID): Jo
     skipReason: job.skip_reason,
     batch: batch && { total: batch.total, done: batch.done, failed: batch.failed, open: batch.open },
     result: withDigits(job.result) as Result | undefined,
+    resultGone: isResultGone(job),
+    resultError: job.result_error,
     reason: job.reason,
     failures: (job.failures ?? []).map(({ time, reason, detail }) => ({
       time: new Date(time),
@@ -93,14 +99,19 @@ export function failureOf(job: WireJob, id = job.message_id ?? NO_ID): JobFailed
 
 /** @internal Returns the result of a job that has ended, or throws why it has none. */
 export function resultOf(job: WireJob, id = job.message_id ?? NO_ID): unknown {
-  if (job.result_gone || job.state === "finished") {
-    throw new ResultGone(`The job ${id} has finished, but its result is no longer kept.`);
+  if (job.result_error !== undefined) {
+    throw new ResultGone(`The job ${id} is done, but its result could not be kept. ${job.result_error}`);
   }
+  if (isResultGone(job)) throw new ResultGone(`The job ${id} has finished, but its result is no longer kept.`);
   const failure = failureOf(job, id);
   if (failure !== undefined) throw failure;
   const rounding = roundingIn(job.result);
   if (rounding !== undefined) throw new KeptlogError(`The job ${id} is done, but its result ${rounding}`);
   return job.result;
+}
+
+function isResultGone(job: WireJob): boolean {
+  return job.result_gone === true || job.result_error !== undefined || job.state === "finished";
 }
 
 /** @internal */

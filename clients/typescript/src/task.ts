@@ -35,9 +35,15 @@ export interface RunningJob {
   readonly scheduledFor: Date | undefined;
   /**
    * Is aborted when the job is cancelled, its time is up, its lease is lost, or a shutdown cannot wait any longer.
-   * From then on, whatever the handler returns or throws is ignored.
+   * From then on, whatever the handler returns or throws is ignored. But a handler that has never read this member
+   * cannot notice, so its job is done if it returns.
    */
   readonly signal: AbortSignal;
+  /**
+   * Becomes true when the worker begins to shut down, as at SIGTERM. A long handler can then save its place and throw
+   * `new Snooze(0)`, so that another worker carries on.
+   */
+  readonly stopping: boolean;
   /** Reports up to 1 KiB of JSON, which `status` shows within 2 s. It makes no request, so call it as you like. */
   readonly progress: (value: unknown) => void;
 }
@@ -49,7 +55,7 @@ export type Handler<Input, Result> = (input: Input, job: RunningJob) => Result;
 export type AroundHook = (job: RunningJob, run: () => Promise<unknown>) => unknown;
 
 export interface TaskOptions<Input = never> {
-  /** How long one try may take. After that, the handler's signal is aborted and the try has failed. Default: an hour. */
+  /** How long one try may take. Then `job.signal` is aborted, which fails the try if the handler has it. Default: an hour. */
   timeLimit?: Duration | undefined;
   /**
    * After so many tries, a job is a dead letter. Crashes and time limits count too. The default is the queue's limit,
@@ -61,10 +67,12 @@ export interface TaskOptions<Input = never> {
   /** Whether a try that has thrown this error is worth repeating. If not, the job is a dead letter at once. */
   retryOn?: ((error: unknown) => boolean) | undefined;
   /**
-   * Runs at least once when a job has failed for good, also by a crash or a time limit. `job.reason` says why. The task
-   * leaves the queue's last delivery for this hook.
+   * Runs at least once when a job has failed for good, also by a crash, a time limit or a shutdown. `job.reason` says
+   * why. The task leaves the queue's last delivery for this hook.
    */
   onDead?: Handler<Input, unknown> | undefined;
+  /** Lets the last job of a batch run although other jobs have failed. By default, it is a dead letter without running. */
+  afterFailures?: boolean | undefined;
 }
 
 /** A worker needs this definition to run the jobs of a task. */
@@ -76,7 +84,10 @@ export interface TaskDefinition extends TaskRules {
   readonly schema: Schema | undefined;
   readonly retryOn: TaskOptions["retryOn"];
   readonly onDead: TaskOptions["onDead"];
+  readonly afterFailures: boolean;
 }
+
+const OPTIONS = ["schema", "timeLimit", "maxDeliveries", "backoff", "retryOn", "onDead", "afterFailures"];
 
 export function defineTask(
   queue: Queue,
@@ -85,8 +96,8 @@ export function defineTask(
   handler: Handler<never, unknown> | undefined,
 ): TaskDefinition {
   if (typeof handler !== "function") throw new TypeError(`The task "${name}" needs a function as its last argument.`);
-  checkOptions(options, ["schema", "timeLimit", "maxDeliveries", "backoff", "retryOn", "onDead"], "A task");
-  const { schema, maxDeliveries, retryOn, onDead } = options;
+  checkOptions(options, OPTIONS, "A task");
+  const { schema, maxDeliveries, retryOn, onDead, afterFailures = false } = options;
   if (schema !== undefined && !("~standard" in schema)) {
     throw new TypeError("schema must follow Standard Schema, as those of Zod 3.24 and later do.");
   }
@@ -101,7 +112,9 @@ export function defineTask(
     throw new TypeError("retryOn must be a function such as (error) => error instanceof TypeError.");
   }
   if (onDead !== undefined && typeof onDead !== "function") throw new TypeError("onDead must be a function.");
-  return { name, queue, handler, schema, timeLimit, maxDeliveries, backoff, retryOn, onDead, hasOnDead: !!onDead };
+  if (typeof afterFailures !== "boolean") throw new TypeError("afterFailures must be true or false.");
+  const rules = { timeLimit, maxDeliveries, backoff, hasOnDead: !!onDead };
+  return { name, queue, handler, schema, retryOn, onDead, afterFailures, ...rules };
 }
 
 function isErrorClass(value: object): boolean {

@@ -36,6 +36,8 @@ export interface WireClaim {
   batches?: (WireBatch & { offset: number })[];
   /** By offset, the reason with which a job last came back. */
   last_reasons?: Record<number, string | undefined>;
+  /** The offsets of the jobs that come only for their task's `onDead`. */
+  failed_for_good?: number[];
 }
 
 /** The other jobs of a batch have the offsets from `from_offset` up to that of the last job. */
@@ -70,6 +72,7 @@ export interface WireJob extends WireEvent {
   cancelled?: boolean;
   result?: unknown;
   result_gone?: boolean;
+  result_error?: string;
 }
 
 /** The answer about the job that has this index in its request. */

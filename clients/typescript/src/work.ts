@@ -20,11 +20,14 @@ export interface WorkOptions {
   /** Shuts the worker down, as SIGTERM and SIGINT do. */
   signal?: AbortSignal | undefined;
   /**
-   * How long a shutdown waits for running handlers, before it aborts them and gives their jobs back. A handler that has
-   * passed its time limit gets as long to end. Default: 30 s.
+   * How long a shutdown waits for running handlers, before it aborts them. Their jobs go back uncounted, but a last try
+   * has failed. A handler that has passed its time limit gets as long to end. Default: 30 s.
    */
   shutdownTimeout?: Duration | undefined;
-  /** Hears of each failed try, for example to report it to an error tracker. The try is also logged. */
+  /**
+   * Hears of each failed try, for example to report it to an error tracker. The try is also logged. A crash is reported
+   * by the worker that gets its job next.
+   */
   onFailure?: ((error: unknown, job: RunningJob) => unknown) | undefined;
 }
 

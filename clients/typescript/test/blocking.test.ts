@@ -101,6 +101,18 @@ test("a handler that blocks beyond its time limit and the shutdown timeout loses
   await worker.printed(/A job has failed.*time limit/);
 });
 
+test("a handler that blocks beyond its time limit is done if it returns before its job is given up", async (t) => {
+  const f = new Fixture(t);
+  const proxy = await startProxy(t);
+  const { input, unblock } = blocker(f);
+  const job = await f.queue({ maxDeliveries: 1, lease: "3s" }).send("block briefly", input);
+  new Program(f, [process.execPath, inPackage("build/programs/worker.js")], { KEPTLOG_CLIENT_URL: proxy.url });
+  // The first extension comes after a second, and so after the time limit.
+  await eventually(() => proxy.seen.some(extendsLeases));
+  unblock();
+  assert.equal(await job.result(PATIENCE), "unblocked");
+});
+
 test("a worker keeps its leases while Node's thread pool is full, although each request needs a name lookup", async (t) => {
   const f = new Fixture(t);
   const proxy = await startProxy(t);

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate, setTimeout as sleep } from "node:timers/promises";
 import { drain } from "keptlog/testing";
-import { api, Fixture, PATIENCE } from "./support/fixture.js";
+import { api, Fixture, gate, PATIENCE } from "./support/fixture.js";
 
 test("hooks nest in the order of their declaration around every try, and share the handler's context", async (t) => {
   const f = new Fixture(t);
@@ -80,6 +80,71 @@ test("a hook can skip or mend a try, and one that forgets to await it loses neit
       "AssertionError: at once",
     ],
   );
+});
+
+test("only an error that a hook has caught is forgiven, also if the hook outlasts the handler", async (t) => {
+  const queue = new Fixture(t).queue({ maxDeliveries: 1 });
+  type Hook = (run: () => Promise<unknown>, failed: Promise<unknown>) => unknown;
+  const nothing = () => undefined;
+  const inTry = async (action: () => Promise<unknown>) => {
+    try {
+      await action();
+    } catch {
+      await setImmediate();
+    }
+  };
+  const dropping: Record<string, Hook> = {
+    then: (run, failed) => (void run().then(nothing), failed),
+    finally: (run, failed) => (void run().finally(nothing), failed),
+    rethrow: (run, failed) => (void run().catch((error: unknown) => Promise.reject(error as Error)), failed),
+    resolve: (run, failed) => (void Promise.resolve(run()).then(nothing), failed),
+    race: (run, failed) => Promise.race([run(), Promise.resolve()]).then(() => failed),
+    allSettled: (run, failed) => Promise.allSettled([run(), failed]).then(nothing),
+    twice: (run) => (void run(), run().catch(nothing)),
+  };
+  const catching: Record<string, Hook> = {
+    await: (run) => inTry(run),
+    chain: (run) => inTry(() => run().then(nothing).finally(nothing)),
+    nested: (run) => inTry(async () => run()),
+    catch: (run) => Promise.resolve(run()).finally(nothing).catch(nothing),
+    callback: (run) => new Promise((resolve) => void run().then(resolve, () => resolve(undefined))),
+    beforeRace: (run, failed) => Promise.race([run().catch(nothing), failed]),
+    again: (run) => inTry(run).then(() => inTry(run)),
+  };
+  const hooks = { ...dropping, ...catching };
+  let failing = gate();
+  queue.around(({ key = "" }, run) => {
+    failing = gate();
+    const failed = failing.opened.then(() => setImmediate());
+    return hooks[key]?.(run, failed);
+  });
+  const task = queue.task("fail", async () => {
+    await setImmediate();
+    failing.open();
+    throw new Error("in the handler");
+  });
+  const sent = await queue.sendMany(Object.keys(hooks).map((key) => task.prepare({}, { key })));
+  await drain(queue);
+  assert.deepEqual(
+    (await sent.statuses()).map(({ key, state, reason }) => [key, reason ?? state]),
+    Object.keys(hooks).map((key) => [key, key in catching ? "done" : "Error: in the handler"]),
+  );
+});
+
+test("a task with onDead does not run in another queue that has only one delivery", async (t) => {
+  const f = new Fixture(t);
+  const [urgent, docs] = [f.queue({ maxDeliveries: 1 }, "urgent"), f.queue({}, "docs")];
+  const task = docs.task("ocr", { onDead: () => undefined }, () => "read");
+  const message = /"ocr" needs 2 deliveries.*"urgent" allows only 1/;
+  await assert.rejects(drain(urgent), { name: "RangeError", message });
+
+  // Most queues with tasks of their own never get such a job, so their workers start.
+  const [own, guest] = [await urgent.task("own", () => 1).send(), await task.send({}, { queue: urgent })];
+  await drain(urgent);
+  assert.equal(await own.result(), 1);
+  const { state, reason = "" } = await guest.status();
+  assert.equal(state, "retrying");
+  assert.match(reason, message);
 });
 
 test("a worker of another queue runs an imported task, with the hooks and the limit of the task's own", async (t) => {

@@ -206,11 +206,30 @@ test("a last job is held until its batch has ended, and then reads the results i
   assert.deepEqual(await empty.last.result(), [0, 0, []]);
 });
 
-test("a last job also runs after failures, and batch.results then makes it a dead letter", async (t) => {
+test("the last job of a failed batch is dead without running, and a retry of the dead letters completes it", async (t) => {
   const queue = new Fixture(t).queue();
-  const step = queue.task("step", ({ ok }: { ok: boolean }) => ok || Promise.reject(new Reject("broken")));
-  const strict = queue.task("strict", (_, { batch }) => batch?.results());
-  const lenient = queue.task("lenient", async (_, { batch }) => (await batch?.statuses())?.map(({ state }) => state));
+  const steps: unknown[] = [];
+  let isPaid = false;
+  const charge = queue.task("charge", () => isPaid || Promise.reject(new Reject("declined")));
+  const ship = queue.task("ship", { onDead: (_, { reason }) => steps.push(reason) }, () => steps.push("shipped"));
+  const { last } = await queue.sendMany([charge.prepare()], { last: ship.prepare() });
+  await drain(queue);
+  const reason = "1 of the 1 jobs of its batch has failed.";
+  await assert.rejects(last.result(), { state: "dead", reason });
+
+  isPaid = true;
+  assert.equal(await queue.retry({ state: "dead" }), 2);
+  await drain(queue);
+  assert.deepEqual([steps, (await last.status()).state], [[reason, "shipped"], "done"]);
+});
+
+test("with afterFailures a last job runs, and batch.results then makes it a dead letter", async (t) => {
+  const queue = new Fixture(t).queue();
+  const step = queue.task("step", ({ ok }: { ok: boolean }) => (ok ? new Map() : Promise.reject(new Reject("broken"))));
+  const strict = queue.task("strict", { afterFailures: true }, (_, { batch }) => batch?.results());
+  const lenient = queue.task("lenient", { afterFailures: true }, async (_, { batch }) =>
+    (await batch?.statuses())?.map(({ state, resultGone }) => `${state} ${resultGone}`),
+  );
   const steps = [true, false].map((ok) => step.prepare({ ok }));
   const one = await queue.sendMany(steps, { last: strict.prepare() });
   const other = await queue.sendMany(steps, { last: lenient.prepare() });
@@ -219,7 +238,21 @@ test("a last job also runs after failures, and batch.results then makes it a dea
   const { state, reason, deliveryCount } = await one.last.status();
   assert.deepEqual([state, deliveryCount], ["dead", 1]);
   assert.match(reason ?? "", /A job of its batch has failed.*broken/);
-  assert.deepEqual(await other.last.result(), ["done", "dead"]);
+  assert.deepEqual(await other.last.result(), ["done true", "dead false"]);
+});
+
+test("cancelling a last job cancels the open jobs of its batch, and no others", async (t) => {
+  const queue = new Fixture(t).queue();
+  const step = queue.task("step", () => 1);
+  const steps = [step.prepare(), step.prepare({}, { delay: "1h" })];
+  const send = () => queue.sendMany(steps, { last: step.prepare() });
+  const [cancelled, other] = [await send(), await send()];
+  await drain(queue);
+  assert.equal((await queue.job(cancelled.last.id).cancel()).state, "skipped");
+  assert.deepEqual(
+    [...(await cancelled.statuses()), ...(await other.statuses())].map(({ state }) => state),
+    ["done", "skipped", "done", "scheduled"],
+  );
 });
 
 test("a batch is stored once or not at all", async (t) => {

@@ -8,7 +8,7 @@ import { reportToSentry } from "./recipes/sentry.js";
 import { eventually, Fixture, gate, inState } from "./support/fixture.js";
 import { Program } from "./support/program.js";
 
-test("Sentry hears of each failed try with that job's own user, also when jobs run at once", async (t) => {
+test("Sentry hears once of each failed try, with that job's own user, also when jobs run at once", async (t) => {
   const events: Sentry.Event[] = [];
   Sentry.init({
     dsn: "http://key@127.0.0.1/1",
@@ -33,7 +33,7 @@ test("Sentry hears of each failed try with that job's own user, also when jobs r
   });
   const snoozed = await queue.task("snooze", () => Promise.reject(new Snooze("1h"))).send();
   const jobs = [await fail.send({ user: "ann" }), await fail.send({ user: "ben" }), await fail.send()];
-  f.work(queue);
+  f.work(queue, { onFailure: (error) => Sentry.captureException(error) });
   await Promise.all([inState(snoozed, "retrying"), ...jobs.map((job) => inState(job, "dead"))]);
   await eventually(() => events.length >= 3);
 

@@ -9,6 +9,21 @@ test("the order of an input's members does not matter for a repeat, and neither 
   assert.equal((await queue.send("charge", { a: 2, b: 1 }, { idempotencyKey: "7", delay: "2h" })).id, first.id);
 });
 
+test("a repeat may have a later at, also with headers and in a batch", async (t) => {
+  const queue = new Fixture(t).queue();
+  const send = async (hours: number) => {
+    const options = { at: new Date(Date.now() + hours * 3_600_000), headers: { tenant: "acme" } };
+    const job = queue.prepare("remind", {}, options);
+    const sent = [
+      await queue.send("remind", {}, { ...options, idempotencyKey: "one" }),
+      ...(await queue.sendMany([job], { idempotencyKey: "many" })).jobs,
+      (await queue.sendMany([job], { last: job, idempotencyKey: "batch" })).last,
+    ];
+    return sent.map(({ id }) => id);
+  };
+  assert.deepEqual(await send(1), await send(2));
+});
+
 test("a send with the idempotency key of a cancelled job fails, and names the cancellation", async (t) => {
   const f = new Fixture(t);
   const queue = f.queue();

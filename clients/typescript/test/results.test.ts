@@ -5,7 +5,7 @@ import { once, setMaxListeners } from "node:events";
 import { test } from "node:test";
 import { JobNotFound, Reject, ResultGone, TimeoutError } from "keptlog";
 import { drain } from "keptlog/testing";
-import { api, atEnd, eventually, Fixture, gate, inState, PATIENCE } from "./support/fixture.js";
+import { api, atEnd, eventually, Fixture, gate, inState, PATIENCE, SERVER } from "./support/fixture.js";
 import { extendsLeases, startProxy } from "./support/proxy.js";
 
 test("the sender, the handler and another client know a job by the same id", async (t) => {
@@ -41,27 +41,38 @@ test("many results can be awaited at once, even if together they exceed one ackn
   (await results).forEach((result, n) => assert.equal(result, textOf(n)));
 });
 
-test("a result that cannot be JSON or is too large makes a dead letter at its first try", async (t) => {
-  const queue = new Fixture(t).queue();
+test("a job is done whatever its handler returns, and its status and result say why it has no result", async (t) => {
+  const f = new Fixture(t);
+  const proxy = await startProxy(t);
+  proxy.fault = ({ body }) => (body.includes("too much for the proxy") ? 413 : undefined);
+  const queue = f.queue({ client: f.client({ url: proxy.url }) });
   const deep = Array.from({ length: 300 }).reduce((inner) => [inner], 0);
-  const results = ["fine", new Map(), "x".repeat(70_000), deep, "fine"];
-  const task = queue.task("bad", ({ index }: { index: number }) => results[index]);
-  const jobs = [];
-  for (const index of results.keys()) jobs.push(await task.send({ index }));
+  const mail = () => Promise.resolve();
+  const cases: [() => unknown, RegExp][] = [
+    [() => Promise.all(["ann", "ben"].map(mail)), /cannot be JSON: "0" is undefined/],
+    [() => fetch(`${SERVER}/ping`), /cannot be JSON: it is of the type Response/],
+    [() => ({ toJSON: () => assert.fail("broken") }), /cannot be JSON: broken/],
+    [() => "x".repeat(70_000), /has 70002 bytes/],
+    [() => deep, /300 levels/],
+    [() => "too much for the proxy", /refused as too large/],
+  ];
+  let runs = 0;
+  const onDead = () => runs++;
+  const task = queue.task("bad", { onDead }, ({ index }: { index: number }) => (runs++, cases[index]?.[0]()));
+  const jobs = await Promise.all(cases.map(async ([, why], index) => ({ why, job: await task.send({ index }) })));
+  const empty = await task.send({ index: -1 });
   await drain(queue);
 
-  const statuses = await Promise.all(jobs.map((job) => job.status()));
-  assert.deepEqual(
-    statuses.map((status) => status.state),
-    ["done", "dead", "dead", "dead", "done"],
-  );
-  assert.deepEqual(
-    statuses.map((status) => status.deliveryCount),
-    [1, 1, 1, 1, 1],
-  );
-  assert.match(statuses[1]?.reason ?? "", /The result cannot be JSON: it is of the type Map/);
-  assert.match(statuses[2]?.reason ?? "", /The result has 70002 bytes/);
-  assert.match(statuses[3]?.reason ?? "", /The result has 300 levels/);
+  assert.equal(runs, cases.length + 1);
+  for (const { job, why } of jobs) {
+    const { state, resultGone, resultError = "" } = await job.status();
+    assert.deepEqual([state, resultGone], ["done", true]);
+    assert.match(resultError, why);
+    await assert.rejects(job.result(), { name: "ResultGone", message: why });
+  }
+  assert.deepEqual([await empty.result(), (await empty.status()).resultGone], [undefined, false]);
+  assert.equal(f.warningsWith("done without its result").length, 2);
+  assert.equal(f.warningsWith("result_not_kept").length, 1);
 });
 
 test("result says why a job has no result, and never waits for one that cannot come", async (t) => {
@@ -78,6 +89,7 @@ test("result says why a job has no result, and never waits for one that cannot c
   for (const id of [randomUUID(), "7", "../x"]) await assert.rejects(queue.job(id).result(), JobNotFound);
   await assert.rejects(f.queue({}, "other").job(done.id).status(), JobNotFound);
   await eventually(async () => (await done.status()).result === undefined);
+  assert.equal((await done.status()).resultGone, true);
   await assert.rejects(done.result(), ResultGone);
 });
 

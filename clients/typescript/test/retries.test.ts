@@ -46,7 +46,7 @@ test("a task's back-off doubles up to the queue's longest, and yields to the del
   }
 });
 
-test("an error that retryOn refuses, a Reject and a bad result each make a dead letter at once, and run onDead", async (t) => {
+test("an error that retryOn refuses and a Reject each make a dead letter at once, and run onDead", async (t) => {
   const f = new Fixture(t);
   const queue = f.queue({ backoff: "1h" });
   const dead: string[] = [];
@@ -58,15 +58,14 @@ test("an error that retryOn refuses, a Reject and a bad result each make a dead 
     breaksRetryOn: () => Promise.reject(undefined as unknown as Error),
     other: () => Promise.reject(new Error("no such user")),
     reject: () => Promise.reject(new Reject("busy for ever")),
-    result: () => new Map(),
   };
   type End = { end: keyof typeof ends };
   const task = queue.task("end", { retryOn, onDead: ({ end }) => dead.push(end) }, ({ end }: End) => ends[end]());
   const jobs = await Promise.all(Object.keys(ends).map((end) => task.send({ end } as End)));
   await drain(queue);
   const states = await Promise.all(jobs.map(async (job) => (await job.status()).state));
-  assert.deepEqual(states, ["retrying", "retrying", "retrying", "retrying", "dead", "dead", "dead"]);
-  assert.deepEqual(dead.sort(), ["other", "reject", "result"]);
+  assert.deepEqual(states, ["retrying", "retrying", "retrying", "retrying", "dead", "dead"]);
+  assert.deepEqual(dead.sort(), ["other", "reject"]);
   assert.equal(f.warningsWith("retryOn has thrown").length, 1);
 });
 
@@ -103,12 +102,12 @@ test("a job with one delivery kills only one worker even among prefetched jobs, 
   const second = Program.start(f, "worker");
 
   assert.match((await inState(killer, "dead")).reason ?? "", /lease/);
-  await second.printed(/onDead of 7: .*lease/);
+  await second.printed(/A job has failed.*"kill once".*try=1.*crashed[^]*onDead of 7: .*lease/);
   await eventually(async () => (await api("GET", f.groupPath())).done === 300);
   assert.doesNotMatch(second.output, /killing/);
 });
 
-test("after a crash, a job runs alone in its task's last delivery, and not at all beyond it", async (t) => {
+test("after a crash, a job runs alone in its task's last delivery and not at all beyond it, and onFailure hears of it", async (t) => {
   const f = new Fixture(t);
   const queue = f.queue();
   const steps: string[] = [];
@@ -124,27 +123,63 @@ test("after a crash, a job runs alone in its task's last delivery, and not at al
   const jobs = [await twice.send(), await twice.send(), await single.send()] as const;
   // This claim stands for a worker that has been killed.
   await api("POST", `${f.groupPath()}/claims?lease=1s&max_messages=3`);
-  f.work(queue);
+  const heard: string[] = [];
+  const onFailure = (error: unknown, { task, deliveryCount, lastDelivery }: RunningJob) =>
+    heard.push(`${task} ${deliveryCount} ${lastDelivery} ${/crashed/.test(String(error))}`);
+  f.work(queue, { onFailure });
   await Promise.all([jobs[0].result(PATIENCE), jobs[1].result(PATIENCE), inState(jobs[2], "dead")]);
   assert.deepEqual(steps, ["twice begins 2", "twice ends", "twice begins 2", "twice ends"]);
+  assert.deepEqual(heard.sort(), ["once 1 true true", "twice 1 false true", "twice 1 false true"]);
 });
 
-test("if a shutdown interrupts onDead, the next worker runs the hook again, but not the handler", async (t) => {
+test("if shutdowns interrupt onDead, the next workers run the hook again, but not the handler", async (t) => {
   const f = new Fixture(t);
-  const queue = f.queue();
+  // With two queues, a worker waits for jobs without claiming them.
+  const [queue, idle] = [f.queue({ maxDeliveries: 2 }), f.queue({}, "idle")];
+  const roomy = f.queue({}, "roomy");
   const steps: unknown[] = [];
-  const onDead = (_: object, job: RunningJob) => steps.push(job.reason) === 2 && gate().opened;
-  const task = queue.task("fail", { maxDeliveries: 1, onDead }, () => {
+  const onDead = (_: object, job: RunningJob) => steps.push(job.reason) < 4 && gate().opened;
+  const task = queue.task("fail", { onDead }, () => {
     steps.push("handler");
+    throw new Reject("broken");
+  });
+  for (const host of [queue, roomy]) {
+    steps.length = 0;
+    const job = await task.send({}, { queue: host });
+    for (const count of [2, 3]) {
+      const stop = f.work([host, idle]);
+      await eventually(() => steps.length === count);
+      await stop();
+    }
+    await drain(host);
+    assert.deepEqual(steps, ["handler", "broken", "broken", "broken"]);
+    await assert.rejects(job.result({ timeout: 0 }), { state: "dead", reason: "broken" });
+  }
+});
+
+test("onDead runs if somebody lowers the queue's limit below the tries of a waiting or a running job", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue({ maxDeliveries: 5 });
+  const steps: string[] = [];
+  const [paused, lowered] = [gate(), gate()];
+  const onDead = (_: object, { key, reason }: RunningJob) => steps.push(`${key} is dead: ${reason}`);
+  const task = queue.task("fail", { onDead, backoff: 0 }, async (_, { key, deliveryCount }) => {
+    steps.push(`${key} ${deliveryCount}`);
+    if (deliveryCount === 2 && key === "running") await lowered.opened;
+    if (deliveryCount === 2 && key === "waiting") await paused.opened;
     throw new Error("broken");
   });
-  const job = await task.send();
-  const stop = f.work(queue);
-  await eventually(() => steps.length === 2);
-  await stop();
-  await drain(queue);
-  assert.deepEqual(steps, ["handler", "Error: broken", "Error: broken"]);
-  await assert.rejects(job.result({ timeout: 0 }), { state: "dead", reason: "Error: broken" });
+  const jobs = [await task.send({}, { key: "waiting" }), await task.send({}, { key: "running" })] as const;
+  f.work(queue);
+  await eventually(() => steps.length === 4);
+  await queue.pause();
+  paused.open();
+  await eventually(async () => (await jobs[0].status()).state !== "running");
+  await api("PUT", f.groupPath(), { options: { max_deliveries: 2 } });
+  lowered.open();
+  await queue.resume();
+  await Promise.all(jobs.map((job) => inState(job, "dead")));
+  assert.deepEqual(steps.slice(4).sort(), ["running is dead: Error: broken", "waiting is dead: Error: broken"]);
 });
 
 test("a worker does not start if a task needs more deliveries than its queue allows", async (t) => {
@@ -168,6 +203,7 @@ test("a task refuses options that cannot work", (t) => {
     { backoff: "soon" },
     { retryOn: TypeError },
     { onDead: 1 },
+    { afterFailures: "yes" },
   ];
   for (const options of wrong) {
     assert.throws(() => queue.task("t", options as object, () => 1), new RegExp(`${Object.keys(options).join()} must`));

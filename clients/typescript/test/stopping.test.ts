@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { describe, test, type TestContext } from "node:test";
+import { type JobFailed, type RunningJob, Snooze } from "keptlog";
 import { drain } from "keptlog/testing";
-import { eventually, Fixture, PATIENCE } from "./support/fixture.js";
+import { z } from "zod";
+import { eventually, Fixture, gate, PATIENCE } from "./support/fixture.js";
 import { inPackage, Program } from "./support/program.js";
 import { reportsOutcomes, startProxy } from "./support/proxy.js";
 
@@ -11,7 +13,7 @@ import { reportsOutcomes, startProxy } from "./support/proxy.js";
 void describe("the end of a worker", { concurrency: true }, () => {
   test("at SIGTERM a worker takes no more jobs, finishes its own for a while, and returns the rest uncounted", async (t) => {
     const f = new Fixture(t);
-    const queue = f.queue({ maxDeliveries: 1 });
+    const queue = f.queue({ maxDeliveries: 2 });
     const [finishing, endless] = [await queue.send("finish after SIGTERM"), await queue.send("endless")];
     const worker = Program.start(f, "worker", '{"concurrency": 2, "shutdownTimeout": "1s"}');
     await Promise.all([worker.printed(/waiting for SIGTERM/), worker.printed(/endless/)]);
@@ -23,6 +25,75 @@ void describe("the end of a worker", { concurrency: true }, () => {
     for (const name of ["endless", "quick"]) queue.task(name, (_, job) => `here, try ${job.deliveryCount}`);
     await drain(queue);
     assert.deepEqual([await endless.result(), await waiting.result()], ["here, try 1", "here, try 1"]);
+  });
+
+  test("a last try that outlasts the shutdown has failed, and only its onDead runs in the next worker", async (t) => {
+    const f = new Fixture(t);
+    const [single, queue] = [f.queue({ maxDeliveries: 1 }, "single"), f.queue()];
+    const steps: string[] = [];
+    const hang = (_: object, { task }: RunningJob) => (steps.push(task), gate().opened);
+    const onDead = (_: object, { reason }: RunningJob) => steps.push(`onDead: ${reason}`);
+    const jobs = [
+      await single.task("a", hang).send(),
+      await queue.task("b", { maxDeliveries: 1 }, hang).send(),
+      await queue.task("c", { maxDeliveries: 1, onDead }, hang).send(),
+    ];
+    const heard: string[] = [];
+    const stop = f.work([single, queue], { onFailure: (_, { task }) => heard.push(task) });
+    await eventually(() => steps.length === 3);
+    await stop();
+    f.work([single, queue]);
+
+    const reason = "The worker has shut down during the job's last try.";
+    for (const job of jobs) await assert.rejects(job.result(PATIENCE), { state: "dead", reason });
+    assert.deepEqual(steps.sort(), ["a", "b", "c", `onDead: ${reason}`]);
+    assert.deepEqual(heard.sort(), ["a", "b", "c"]);
+  });
+
+  test("a handler sees that its worker is stopping, and can hand its only try over with a Snooze", async (t) => {
+    const f = new Fixture(t);
+    const queue = f.queue({ maxDeliveries: 1 });
+    const seen: boolean[] = [];
+    const task = queue.task("save", async (_, job) => {
+      if (seen.push(job.stopping) > 1) return job.deliveryCount;
+      await eventually(() => job.stopping);
+      seen.push(job.signal.aborted);
+      throw new Snooze(0);
+    });
+    const job = await task.send();
+    const stop = f.work(queue, { shutdownTimeout: "1m" });
+    await eventually(() => seen.length === 1);
+    await stop();
+    await drain(queue);
+    assert.deepEqual([seen, await job.result()], [[false, false, false], 1]);
+  });
+
+  test("a job that has begun never expires, but one that went back before its handler started does", async (t) => {
+    const f = new Fixture(t);
+    const queue = f.queue();
+    const [checking, began] = [gate(), new Set<string>()];
+    const first = ({ task }: RunningJob) => !began.has(task) && !!began.add(task);
+    let isChecking = false;
+    const schema = z.object({}).refine(() => ((isChecking = true), checking.opened.then(() => true)));
+    queue.task("hang", (_, job) => first(job) && gate().opened);
+    queue.task("snooze", (_, job) => first(job) && Promise.reject(new Snooze("1h")));
+    queue.task("check", { schema }, (_, job) => first(job));
+    const stop = f.work(queue);
+    const send = (task: string, expires: string) => f.queue().send(task, {}, { expires });
+    // The jobs must get their first delivery in time.
+    await eventually(async () => (await queue.workers()).length > 0);
+    const jobs = await Promise.all(["hang", "snooze", "check", "unknown"].map((task) => send(task, "4s")));
+    const expiry = Date.now() + 4_000;
+    await eventually(async () => began.size === 2 && isChecking && (await queue.counts()).retrying === 2);
+    await stop();
+    checking.open();
+    await eventually(() => Date.now() > expiry);
+    await queue.retry({ state: "retrying", task: "snooze" });
+    f.work(queue);
+
+    const ends = jobs.map((job) => job.result(PATIENCE).catch((error: unknown) => (error as JobFailed).skipReason));
+    assert.deepEqual(await Promise.all(ends), [false, false, "expired", "expired"]);
+    assert.equal(began.has("check"), false);
   });
 
   void describe("SIGTERM ends a process that something else keeps alive", { concurrency: true }, () => {

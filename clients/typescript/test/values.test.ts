@@ -51,7 +51,7 @@ async function post(f: Fixture, body: string, type = "application/json") {
   return ((await reply.json()) as { message_id: string }).message_id;
 }
 
-test("a value that would lose data is refused with advice, and as a result it makes a dead letter", async (t) => {
+test("a value that would lose data is refused with advice, and as a result it is not kept", async (t) => {
   const queue = new Fixture(t).queue();
   const task = queue.task("lossy", ({ index }: { index: number }) => ({ value: LOSSY[index]?.[0] }));
   for (const [value, message] of LOSSY) {
@@ -62,7 +62,7 @@ test("a value that would lose data is refused with advice, and as a result it ma
   );
   const jobs = await Promise.all(LOSSY.map(async ([, reason], index) => ({ reason, job: await task.send({ index }) })));
   await drain(queue);
-  for (const { job, reason } of jobs) await assert.rejects(job.result(), { state: "dead", reason });
+  for (const { job, reason } of jobs) await assert.rejects(job.result(), { name: "ResultGone", message: reason });
 });
 
 test("toJSON, undefined members, own getters and instances with only public fields pass", async (t) => {
@@ -201,7 +201,7 @@ test("each generated value arrives and returns as it was sent, or is refused", a
   const shown = (value: unknown) => inspect(value, { depth: null, showHidden: true });
   for (const { input, job } of sent) {
     assert.equal(shown(arrived.get(job.id)), shown(input));
-    const { state, result, reason = "" } = await job.status();
+    const { state, result, resultError: reason = "" } = await job.status();
     // The server may refuse a result with half a surrogate pair.
     const isRefused = reason.includes("half a surrogate pair") && JSON.stringify(input).includes("\\ud800");
     if (!isRefused) assert.equal(shown(result), shown(input), `${state} ${reason} ${f.warnings.join()}`);

@@ -4,6 +4,7 @@ const WAITING = 0;
 const STARTED = 1;
 const TAKEN_BACK = 2;
 const TIMED_OUT = 3;
+const GIVEN_UP = 4;
 
 /**
  * The states of one reply's jobs, on which the main thread and the keeper must agree without waiting for each other.
@@ -33,6 +34,15 @@ export class Cells {
 
   /** A handler that blocks the event loop can end before the keeper's message about its time limit is read. */
   hasTimedOut(index: number): boolean {
-    return Atomics.load(this.#cells, index) === TIMED_OUT;
+    return Atomics.load(this.#cells, index) >= TIMED_OUT;
+  }
+
+  /** The handler has not ended after its time limit, and the keeper has reported its try as failed. */
+  giveUp(index: number): void {
+    Atomics.store(this.#cells, index, GIVEN_UP);
+  }
+
+  isGivenUp(index: number): boolean {
+    return Atomics.load(this.#cells, index) === GIVEN_UP;
   }
 }

@@ -37,6 +37,9 @@ export class Delivery {
   readonly lastReason: string | undefined;
   /** Only the last job of a batch has this. */
   readonly batch: WireBatch | undefined;
+  /** Whether the job's previous try has ended with its lease, as it does when a worker crashes. */
+  readonly followsCrash: boolean;
+  readonly #hasFailedForGood: boolean;
   readonly #queue: QueueRules;
 
   constructor(
@@ -51,23 +54,30 @@ export class Delivery {
     this.limit = Math.max(1, Math.min(task.maxDeliveries ?? Infinity, this.queueLimit - Number(task.hasOnDead)));
     this.lastReason = claim.last_reasons?.[event.offset];
     this.batch = claim.batches?.find(({ offset }) => offset === event.offset);
+    this.#hasFailedForGood = claim.failed_for_good?.includes(event.offset) ?? false;
+    // `lease_expired` outlasts a snooze, which replaces the reason. A job that has failed for good keeps its reason.
+    this.followsCrash = !!claim.lease_expired && (this.#hasFailedForGood || /\blease\b/.test(this.lastReason ?? ""));
     this.#queue = queue;
   }
 
   get isLast(): boolean {
-    return this.count >= this.limit;
+    return this.#hasFailedForGood || this.count >= this.limit;
   }
 
   /** Whether the handler's last try has ended without making a dead letter, as after a crash. Only `onDead` may run. */
   get isSpent(): boolean {
-    return this.count > this.limit && this.#hasOwnLimit;
+    return this.#hasFailedForGood || (this.count > this.limit && this.#hasOwnLimit);
   }
 
-  /** Applies the task's limit and back-off to a failed try. After the last one, `onDead` gets the next delivery. */
+  /** Applies the task's limit and back-off to a failed try. After the last one, the job comes again for `onDead`. */
   afterFailure(failure: Release): Release {
-    if (this.isLast && this.#hasOwnLimit) {
-      return this.task.hasOnDead && !this.isSpent ? delayed(failure, 0) : asRejection(failure);
-    }
+    if (this.isSpent) return asRejection(failure);
+    const release = this.isLast && this.#hasOwnLimit ? asRejection(failure) : this.#withBackoff(failure);
+    // An earlier try asks for the hook too, because somebody may have lowered the queue's limit while it ran.
+    return this.task.hasOnDead ? { ...release, on_dead: true } : release;
+  }
+
+  #withBackoff(failure: Release): Release {
     if (failure.delay !== undefined || failure.min_delay !== undefined) return failure;
     const { backoff } = this.task;
     if (backoff === undefined) return { ...failure, min_delay: this.#queue.minDelay };

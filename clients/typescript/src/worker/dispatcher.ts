@@ -8,7 +8,7 @@ import { type CrashRisk, crashRiskOf, Isolation } from "./isolation.js";
 import { type Leased, Leases } from "./leases.js";
 import type { FromKeeper, Interruption, Jobs, KeeperSettings, PoolSettings } from "./messages.js";
 import { Outbox } from "./outbox.js";
-import { failed, type Outcome, putOff, type Release, RETURNED } from "./outcome.js";
+import { failed, goesBack, type Outcome, putOff, type Release, UNSTARTED } from "./outcome.js";
 import { HOLD_TIME } from "./prefetch.js";
 import { type Ended, Source } from "./source.js";
 import type { Work } from "./work-call.js";
@@ -68,7 +68,7 @@ interface Job extends Ended, Leased {
   timer: NodeJS.Timeout | undefined;
   /** Set when `onDead` begins. The job is dead for this reason even if the hook passes the time limit. */
   rejection: Release | undefined;
-  /** Set at the time limit. It replaces whatever outcome comes later. */
+  /** Set at the time limit. It replaces any later outcome but `done`, which comes if the handler cannot have noticed. */
   failure: Release | undefined;
 }
 
@@ -229,7 +229,7 @@ export class Dispatcher {
           risk: crashRiskOf(claim, delivery),
           isAdmitted: false,
           hasEnded: false,
-          outcome: RETURNED,
+          outcome: UNSTARTED,
           progress: undefined,
           timer: undefined,
           rejection: undefined,
@@ -241,10 +241,10 @@ export class Dispatcher {
       // A crash does not count for a prefetched job, so one that may run only once must come in an ordinary claim.
       const hasSingleTry = jobs.some(({ delivery }) => delivery.limit === 1);
       if (hasSingleTry) source.prefetch.suspend();
-      const goesBack = this.#state !== "working" || this.#alone !== undefined || (hasSingleTry && claim.prefetched);
+      const mustGoBack = this.#state !== "working" || this.#alone !== undefined || (hasSingleTry && claim.prefetched);
       for (const job of jobs) {
         this.#jobs.set(job.number, job);
-        if (goesBack) this.#takeBack(job);
+        if (mustGoBack) this.#takeBack(job);
         else if (job.risk !== "isolated" && this.#isolation.allows(job.risk)) this.#admit(job);
         else this.#isolate(job);
       }
@@ -308,7 +308,7 @@ export class Dispatcher {
   }
 
   /** Gives a job back unless it has started, and returns whether it did. */
-  #takeBack(job: Job, outcome = RETURNED): boolean {
+  #takeBack(job: Job, outcome = UNSTARTED): boolean {
     const isTakenBack = job.arrival.cells.takeBack(indexOf(job));
     if (isTakenBack) this.#end(job, outcome);
     return isTakenBack;
@@ -319,23 +319,26 @@ export class Dispatcher {
     job.timer = setTimeout(() => this.#timeIsUp(job), job.delivery.task.timeLimit);
   }
 
-  /** The try has failed, but the job keeps its lease while the handler runs, so that limits and order still hold. */
+  /** Tells the handler to stop. The job keeps its lease while the handler runs, so that limits and order still hold. */
   #timeIsUp(job: Job): void {
     this.readOutbox();
     if (job.hasEnded) return;
     const { arrival, delivery } = job;
     const reason = `The handler has passed its time limit of ${delivery.task.timeLimit} ms.`;
-    job.failure = job.rejection ?? delivery.afterFailure(failed(reason));
+    const failure = (job.failure = job.rejection ?? delivery.afterFailure(failed(reason)));
     arrival.cells.timeOut(indexOf(job));
     this.#interrupt(job, "timeLimit");
     job.timer = setTimeout(() => {
+      this.readOutbox();
+      if (job.hasEnded) return;
       const { log, settings } = arrival.queue.source;
       log.warn(
         "A handler has not stopped after its time limit, so its job is given up and may run again beside it: " +
           `queue=${settings.name} task=${JSON.stringify(job.task)} id=${uuidOf(job)}`,
       );
+      arrival.cells.giveUp(indexOf(job));
       this.#post({ type: "givenUp", job: job.number });
-      this.#end(job, RETURNED);
+      this.#end(job, failure);
     }, this.#settings.stopTimeout);
   }
 
@@ -382,9 +385,9 @@ export class Dispatcher {
     const { pool, source } = arrival.queue;
     job.hasEnded = true;
     job.progress = undefined;
-    job.outcome = job.failure ?? outcome;
+    job.outcome = outcome.outcome === "done" ? outcome : (job.failure ?? outcome);
     // A return without a reason would erase the one that the job came with.
-    if (job.outcome.outcome === "return") job.outcome = { reason: delivery.lastReason, ...job.outcome };
+    if (goesBack(job.outcome)) job.outcome = { reason: delivery.lastReason, ...job.outcome };
     clearTimeout(job.timer);
     if (this.#alone === job && !job.isAdmitted) this.#alone = undefined;
     if (job.isAdmitted) arrival.queue.ended++;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Batch } from "../batch.js";
-import { InvalidInput, messageOf, Reject, Retry, Snooze } from "../errors.js";
+import { InvalidInput, KeptlogError, messageOf, Reject, Retry, Snooze } from "../errors.js";
 import { isObject, roundingIn, toJson } from "../json.js";
 import { validate } from "../schema.js";
 import type { RunningJob, TaskDefinition } from "../task.js";
@@ -12,8 +12,10 @@ import { asRejection, type Delivery } from "./delivery.js";
 import { within } from "./hooks.js";
 import type { Interruption, ToKeeper } from "./messages.js";
 import {
-  delayed,
+  type Done,
+  doneWithoutResult,
   failed,
+  goesBack,
   type Outcome,
   putOff,
   rejected,
@@ -21,6 +23,7 @@ import {
   releaseFor,
   RETURNED,
   traceOf,
+  UNSTARTED,
   unwrapped,
 } from "./outcome.js";
 import type { WorkedQueue } from "./worked-queue.js";
@@ -37,8 +40,11 @@ const INTERRUPTIONS: Record<Interruption | "shutdown", [message: string, name: s
   cancelled: ["The job was cancelled.", "AbortError"],
   timeLimit: ["The handler has passed its time limit.", "TimeoutError"],
   leaseLost: ["The worker has lost the job's lease, so another worker may be running it.", "AbortError"],
-  shutdown: ["The worker is shutting down, and has given the job back.", "AbortError"],
+  shutdown: ["The worker is shutting down, and cannot wait any longer.", "AbortError"],
 };
+
+const OUTLASTED_SHUTDOWN = "The worker has shut down during the job's last try.";
+const CRASHED = "The job's lease has run out, so its worker has crashed, was killed or has lost the server.";
 
 const GET_SIGNAL = Symbol("getSignal");
 /** All jobs share this getter. One for each job would double the time that the worker spends on a short job. */
@@ -72,11 +78,16 @@ export interface ExecutionListener {
 export class Execution {
   readonly #claimed: ClaimedJob;
   readonly #listener: ExecutionListener;
-  readonly #job: RunningJob & { reason: string | undefined };
+  readonly #job: RunningJob & { reason: string | undefined; stopping: boolean };
   readonly #context: JobContext;
   #hasFailed = false;
-  /** The outcome if a shutdown cannot wait for the end. */
-  #ifAbandoned: Release = RETURNED;
+  #hasBegun = false;
+  /** Whether the handler or a hook has read `job.signal`. Without that, nothing can tell them to stop. */
+  #hasTakenSignal = false;
+  /** Why the signal is aborted. */
+  #interruption: keyof typeof INTERRUPTIONS | undefined;
+  /** Set when `onDead` begins. */
+  #rejection: Release | undefined;
   /** Made when it is first needed, because it costs more than a short job. */
   #controller: AbortController | undefined;
 
@@ -94,11 +105,15 @@ export class Execution {
       headers: headersOf(event),
       batch: delivery.batch && new Batch(queue.remote, event.partition_id, delivery.batch),
       reason: undefined,
+      stopping: false,
       deliveryCount: delivery.count,
       lastDelivery: delivery.isLast,
       scheduledFor: scheduledFor === undefined ? undefined : new Date(scheduledFor),
       progress: (value: unknown) => this.#progress(value),
-      [GET_SIGNAL]: () => (this.#controller ??= new AbortController()).signal,
+      [GET_SIGNAL]: () => {
+        this.#hasTakenSignal = true;
+        return (this.#controller ??= new AbortController()).signal;
+      },
     };
     this.#job = Object.defineProperty(job, "signal", LAZY_SIGNAL) as typeof job & { signal: AbortSignal };
   }
@@ -109,25 +124,30 @@ export class Execution {
   }
 
   async #deliver(): Promise<Outcome> {
-    const { task, delivery } = this.#claimed;
+    const { task, delivery, queue } = this.#claimed;
     if (task === undefined) return this.#withoutTask();
+    if (delivery.followsCrash) this.#reportCrash();
     if (delivery.isSpent && !task.hasOnDead) return this.#spent();
+    const unsafe = delivery.isSpent ? undefined : queue.whyUnsafe(task, delivery.queueLimit);
+    if (unsafe !== undefined) return this.#leaveToNewerCode(`onDead of ${task.name}`, unsafe);
     let { input } = this.#job;
     if (!isObject(input)) return this.#reject("The job's payload is not a JSON object.");
     const rounding = roundingIn(input);
     if (rounding !== undefined) return this.#reject(`The input ${rounding}`);
     try {
       if (task.schema !== undefined) input = await validate(task.schema, input, task.name);
-      const outcome = delivery.isSpent ? this.#spent() : await this.#try(task, input);
-      if (this.#isInterrupted()) return RETURNED;
-      if (outcome.outcome === "done" || outcome.outcome === "return") return outcome;
+      if (this.#isInterrupted()) return this.#stopped();
+      const outcome = this.#refusal(task) ?? (await this.#try(task, input));
+      if (this.#isInterrupted() && !(outcome.outcome === "done" && this.#isUnaware)) return this.#stopped();
+      if (outcome.outcome === "done") return this.#done(outcome);
+      if (goesBack(outcome)) return outcome;
       const isFinal = outcome.outcome === "reject" || delivery.isLast;
       if (isFinal && task.hasOnDead) return await this.#runOnDead(task, input, asRejection(outcome));
       return outcome.outcome === "reject" ? outcome : delivery.afterFailure(outcome);
     } catch (error) {
       // Only the schema can have thrown. Its own failure counts like any other, because its check may need a database.
       if (error instanceof InvalidInput) return this.#leaveToNewerCode(`input of ${task.name}`, error.message);
-      if (this.#isInterrupted()) return RETURNED;
+      if (this.#isInterrupted()) return this.#stopped();
       const release = this.#releaseFor(task, error);
       return release.outcome === "retry" ? delivery.afterFailure(release) : release;
     } finally {
@@ -135,11 +155,21 @@ export class Execution {
     }
   }
 
+  /** The rejection of a job whose handler must not run. */
+  #refusal({ afterFailures }: TaskDefinition): Release | undefined {
+    const { isSpent, batch } = this.#claimed.delivery;
+    if (isSpent) return this.#spent();
+    if (batch === undefined || batch.failed === 0 || afterFailures) return undefined;
+    const verb = batch.failed === 1 ? "has" : "have";
+    return this.#reject(`${batch.failed} of the ${batch.total} jobs of its batch ${verb} failed.`);
+  }
+
   /** Runs the handler inside its hooks. The outcome does not yet follow the task's limit and back-off. */
   async #try(task: TaskDefinition, input: unknown): Promise<Outcome> {
     const { event, queue } = this.#claimed;
     const job = this.#job;
     let result: unknown;
+    this.#hasBegun = true;
     try {
       const span = { id: job.id, task: task.name, queue: queue.queue.name };
       result = await traced(event, span, () => within(task.queue.hooks, job, () => task.handler(input as never, job)));
@@ -149,8 +179,16 @@ export class Execution {
     try {
       return { outcome: "done", result: result === undefined ? undefined : toJson(result, RESULT_MAX_BYTES) };
     } catch (error) {
-      return this.#isInterrupted() ? RETURNED : this.#reject(`The result ${messageOf(error)}`);
+      return doneWithoutResult(`The result ${messageOf(error)}`);
     }
+  }
+
+  /** A handler that returns nothing useful does so in each job, so the log gets one line a minute for each task. */
+  #done(done: Done): Done {
+    if (done.resultError === undefined) return done;
+    const message = `A job is done without its result: ${this.#fields()} ${done.resultError}`;
+    this.#claimed.queue.log.atTimes(`result of ${this.#job.task}`, message);
+    return done;
   }
 
   #releaseFor({ retryOn }: TaskDefinition, error: unknown): Release {
@@ -167,7 +205,7 @@ export class Execution {
     }
   }
 
-  /** The rejection of a job whose last try has ended with a crash or a time limit. */
+  /** The rejection of a job whose last try has ended without `onDead`, as by a crash or a time limit. */
   #spent(): Release {
     const { lastReason, limit } = this.#claimed.delivery;
     const reason = lastReason || `The job has used up its task's ${limit} deliveries.`;
@@ -177,10 +215,9 @@ export class Execution {
 
   /** The job stays under its lease until the hook has ended, so after a crash the next delivery runs the hook again. */
   async #runOnDead({ onDead }: TaskDefinition, input: unknown, rejection: Release): Promise<Release> {
-    const { number, delivery } = this.#claimed;
+    const { number } = this.#claimed;
     this.#job.reason = rejection.reason;
-    // The failed try must count, so that the handler does not run beyond its limit.
-    if (!delivery.isSpent) this.#ifAbandoned = delayed({ ...rejection, outcome: "retry" }, 0);
+    this.#rejection = rejection;
     this.#listener.post({ type: "onDead", job: number, outcome: rejection });
     try {
       await onDead?.(input as never, this.#job);
@@ -190,47 +227,90 @@ export class Execution {
     return rejection;
   }
 
+  announceShutdown(): void {
+    this.#job.stopping = true;
+  }
+
   /** Aborts the handler's signal. Only the first reason counts. */
   interrupt(why: keyof typeof INTERRUPTIONS): void {
-    if (this.#controller?.signal.aborted) return;
+    if (this.#interruption !== undefined) return;
+    this.#interruption = why;
     const reason = new DOMException(...INTERRUPTIONS[why]);
     this.#context.run(() => {
       (this.#controller ??= new AbortController()).abort(reason);
-      if (why === "timeLimit" || why === "leaseLost") this.#fail(reason);
+      if (why !== "timeLimit" && why !== "leaseLost") return;
+      // A handler that cannot notice may still return, and then its try has not failed.
+      if (this.#isUnaware) this.#warn("A handler goes on, because it has not taken job.signal", reason.message);
+      else this.#fail(reason);
     });
   }
 
-  /** Aborts the handler because a shutdown cannot wait any longer, and returns the job's outcome. */
+  /** Aborts the handler because the worker cannot wait any longer, and returns the job's outcome. */
   abandon(): Release {
-    this.interrupt("shutdown");
-    return this.#ifAbandoned;
+    if (!this.#isInterrupted()) this.interrupt("shutdown");
+    return this.#context.run(() => this.#stopped());
   }
 
   #isInterrupted(): boolean {
     if (this.#claimed.cells.hasTimedOut(this.#claimed.index)) this.interrupt("timeLimit");
-    return this.#controller?.signal.aborted ?? false;
+    return this.#interruption !== undefined;
+  }
+
+  /** Whether the handler cannot notice an interruption, so that its job is done if it returns. */
+  get #isUnaware(): boolean {
+    const { cells, index } = this.#claimed;
+    return this.#hasBegun && !this.#hasTakenSignal && this.#rejection === undefined && !cells.isGivenUp(index);
+  }
+
+  /** The outcome of a delivery that was interrupted. After a time limit, the keeper replaces it with a failure. */
+  #stopped(): Release {
+    const { delivery } = this.#claimed;
+    const why = this.#interruption;
+    const reason = this.#controller?.signal.reason as DOMException;
+    if (this.#rejection !== undefined) return { ...this.#rejection, on_dead: true };
+    if (!this.#hasBegun) return UNSTARTED;
+    // If a last try went back uncounted, a task with one try would begin twice.
+    if (why === "cancelled" || (why === "shutdown" && !delivery.isLast)) return RETURNED;
+    this.#fail(reason);
+    if (!delivery.isLast) return RETURNED;
+    return delivery.afterFailure(failed(why === "shutdown" ? OUTLASTED_SHUTDOWN : reason.message));
+  }
+
+  /** A worker that has crashed can report nothing, so the worker that gets its job next does that. */
+  #reportCrash(): void {
+    const { count, isSpent } = this.#claimed.delivery;
+    const job = { ...this.#job, deliveryCount: Math.max(1, count - 1), lastDelivery: isSpent };
+    // Copying the job has read its signal.
+    this.#hasTakenSignal = false;
+    this.#report(Object.assign(new KeptlogError(CRASHED), { stack: CRASHED }), job);
   }
 
   /** Reports the try's first failure. */
   #fail(error: unknown): void {
     if (this.#hasFailed) return;
     this.#hasFailed = true;
-    this.#warn("A job has failed", `error=${traceOf(error)}`);
-    if (this.#listener.onFailure !== undefined) void this.#tellOnFailure(error);
+    this.#report(error, this.#job);
   }
 
-  async #tellOnFailure(error: unknown): Promise<void> {
+  #report(error: unknown, job: RunningJob): void {
+    this.#warn("A job has failed", `error=${traceOf(error)}`, job);
+    if (this.#listener.onFailure !== undefined) void this.#tellOnFailure(error, job);
+  }
+
+  async #tellOnFailure(error: unknown, job: RunningJob): Promise<void> {
     try {
-      await this.#listener.onFailure?.(error, this.#job);
+      await this.#listener.onFailure?.(error, job);
     } catch (thrown) {
       this.#claimed.queue.log.warn(`onFailure has thrown an error: ${traceOf(thrown)}`);
     }
   }
 
-  #warn(what: string, field: string): void {
-    const { log, queue } = this.#claimed.queue;
-    const { task, id, deliveryCount } = this.#job;
-    log.warn(`${what}: queue=${queue.name} task=${JSON.stringify(task)} id=${id} try=${deliveryCount} ${field}`);
+  #warn(what: string, more: string, job?: RunningJob): void {
+    this.#claimed.queue.log.warn(`${what}: ${this.#fields(job)} ${more}`);
+  }
+
+  #fields({ task, id, deliveryCount }: RunningJob = this.#job): string {
+    return `queue=${this.#claimed.queue.queue.name} task=${JSON.stringify(task)} id=${id} try=${deliveryCount}`;
   }
 
   #reject(reason: string): Release {
@@ -248,10 +328,13 @@ export class Execution {
   #leaveToNewerCode(subject: string, reason: string): Outcome {
     const { log, queue } = this.#claimed.queue;
     log.atTimes(subject, `A job goes back to the queue "${queue.name}", in case newer code can run it. ${reason}`);
-    const { time, deliver_at = time } = this.#claimed.event;
+    const { event, delivery } = this.#claimed;
+    const { time, deliver_at = time } = event;
+    // The hook `onDead` still needs the reason of the last try.
+    const kept = (delivery.isSpent && delivery.lastReason) || reason;
     const dueFor = Date.now() - Math.max(Date.parse(time), Date.parse(deliver_at));
-    if (dueFor < UNFIT_PATIENCE) return putOff(reason, UNFIT_DELAY);
-    return this.#claimed.delivery.afterFailure({ ...failed(reason), min_delay: `${UNFIT_DELAY}ms` });
+    if (dueFor < UNFIT_PATIENCE) return putOff(kept, UNFIT_DELAY);
+    return delivery.afterFailure({ ...failed(kept), min_delay: `${UNFIT_DELAY}ms` });
   }
 
   /** Progress is only for display, so a value that cannot be sent does not fail the job. */

@@ -37,7 +37,7 @@ export class Outbox {
     const written = Atomics.load(this.#counters, WRITTEN);
     const isOpen =
       Atomics.load(this.#counters, DETOURS) === 0 && ((written - Atomics.load(this.#counters, READ)) | 0) < ENTRIES;
-    const result = outcome.outcome === "done" ? (outcome.result ?? "") : undefined;
+    const result = outcome.outcome === "done" && outcome.resultError === undefined ? (outcome.result ?? "") : undefined;
     if (!isOpen || result === undefined || Buffer.byteLength(result) > ENTRY_BYTES - RESULT_AT) {
       Atomics.add(this.#counters, DETOURS, 1);
       return false;

@@ -4,18 +4,31 @@ import { Reject, Retry, Snooze } from "../errors.js";
 
 /** The outcome of a job that is not done, with its members as they are on the wire. */
 export interface Release {
-  readonly outcome: "retry" | "return" | "reject";
+  readonly outcome: "retry" | "reject" | "return" | "unstarted";
   readonly reason?: string | undefined;
   readonly detail?: string | undefined;
   readonly delay?: string;
   readonly min_delay?: string | undefined;
+  /** The task's `onDead` has not run to its end. In place of a dead letter, the job comes again for that hook alone. */
+  readonly on_dead?: true;
 }
 
-/** How a try has ended. A job that is done has the JSON of its result, unless its handler has returned nothing. */
-export type Outcome = { readonly outcome: "done"; readonly result: string | undefined } | Release;
+/** The outcome of a job whose handler has returned. */
+export interface Done {
+  readonly outcome: "done";
+  /** The JSON of the result, unless the handler has returned nothing or the result cannot be kept. */
+  readonly result: string | undefined;
+  /** Why the result cannot be kept. */
+  readonly resultError?: string;
+}
 
-/** Gives a job back at once, without counting its try. */
+/** How a try has ended. */
+export type Outcome = Done | Release;
+
+/** Gives back a job whose handler has started. Its try does not count, but the job has begun, so it never expires. */
 export const RETURNED: Release = { outcome: "return" };
+/** Gives back a job whose handler has not started. Its delivery does not count, and the job can still expire. */
+export const UNSTARTED: Release = { outcome: "unstarted" };
 
 const REASON_MAX_BYTES = 255;
 const DETAIL_MAX_BYTES = 8 << 10;
@@ -26,6 +39,15 @@ const CAUSES_MAX = 8;
 
 const scratch = Buffer.alloc(DETAIL_MAX_BYTES);
 
+export function doneWithoutResult(why: string): Done {
+  return { outcome: "done", result: undefined, resultError: beginning(why, REASON_MAX_BYTES) };
+}
+
+/** Whether the server does not count the delivery that ends with this outcome. */
+export function goesBack(end: Outcome): end is Release & { outcome: "return" | "unstarted" } {
+  return end.outcome === "return" || end.outcome === "unstarted";
+}
+
 export function rejected(reason: string): Release {
   return { outcome: "reject", ...described(reason) };
 }
@@ -35,9 +57,9 @@ function described(reason: string): Pick<Release, "reason" | "detail"> {
   return { reason: beginning(reason, REASON_MAX_BYTES), detail: beginning(reason, DETAIL_MAX_BYTES) };
 }
 
-/** Gives a job back for so many milliseconds, without counting its try. */
+/** Gives back a job whose handler has not started, for so many milliseconds. */
 export function putOff(reason: string, delay: number): Release {
-  return { outcome: "return", reason: beginning(reason, REASON_MAX_BYTES), delay: delayText(delay) };
+  return { outcome: "unstarted", reason: beginning(reason, REASON_MAX_BYTES), delay: delayText(delay) };
 }
 
 export function failed(reason: string): Release {
@@ -59,7 +81,7 @@ export function unwrapped(thrown: unknown, depth = 0): unknown {
 
 /** The release for whatever a handler has thrown. */
 export function releaseFor(thrown: unknown): Release {
-  if (thrown instanceof Snooze) return putOff(thrown.message, thrown.delay);
+  if (thrown instanceof Snooze) return { ...putOff(thrown.message, thrown.delay), ...RETURNED };
   const chain = causesOf(thrown);
   const detail = beginning(traceOf(thrown), DETAIL_MAX_BYTES);
   if (thrown instanceof Reject) return { ...rejected(thrown.message), detail };

@@ -5,7 +5,7 @@ import { Cells } from "./cells.js";
 import { Delivery } from "./delivery.js";
 import { type ClaimedJob, Execution, type ExecutionListener } from "./execution.js";
 import type { Interruption, Jobs, PoolSettings } from "./messages.js";
-import { type Outcome, RETURNED } from "./outcome.js";
+import { type Outcome, UNSTARTED } from "./outcome.js";
 import type { WorkedQueue } from "./worked-queue.js";
 
 /** A test's fake timers may replace this function later. */
@@ -77,15 +77,17 @@ export class Slots {
 
   /** Frees the slot of a handler that may never end. The keeper has already reported the failure of its try. */
   giveUp(number: number): void {
-    this.#end(number, RETURNED);
+    const execution = this.#running.get(number)?.execution;
+    if (execution !== undefined) this.#end(number, execution.abandon());
   }
 
-  /** Starts no more jobs. The keeper gives back those that are waiting. */
+  /** Starts no more jobs, and lets the running ones know. The keeper gives back those that are waiting. */
   stop(): void {
     this.#isStopped = true;
+    for (const { execution } of this.#running.values()) execution.announceShutdown();
   }
 
-  /** Aborts the handlers that are still running, and gives their jobs back. */
+  /** Aborts the handlers that are still running, and ends their tries without waiting for them. */
   abandon(): void {
     for (const [number, { execution }] of this.#running) this.#end(number, execution.abandon());
   }
@@ -129,7 +131,7 @@ export class Slots {
       if (job.successor !== undefined) pool.ready.push(job.successor);
     } else {
       for (let later = job.successor; later !== undefined; later = later.successor) {
-        this.#listener.ended(later.number, RETURNED);
+        this.#listener.ended(later.number, UNSTARTED);
       }
     }
     this.#schedule();

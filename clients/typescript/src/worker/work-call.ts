@@ -8,7 +8,7 @@ import type { Transport } from "../http/transport.js";
 import { isObject, tryParse } from "../json.js";
 import type { WireWork } from "../wire.js";
 import { Outage } from "./outage.js";
-import { type Outcome, rejected } from "./outcome.js";
+import { doneWithoutResult, goesBack, type Outcome } from "./outcome.js";
 
 /** The server knows a running job by these two. */
 export interface JobRef {
@@ -56,11 +56,11 @@ export class WorkCall {
 
   /** Tries once to report outcomes and to claim jobs. */
   async work(reports: readonly Report[], { slots, prefetch, wait }: Wanted): Promise<Work> {
-    if (slots === 0) return this.#post("", outcomesOf(reports));
+    if (slots === 0) return this.#report(reports);
     const id = randomUUID();
-    const query = `?slots=${slots}&prefetch=${prefetch}&wait=${wait}ms&call_id=${id}`;
+    const query = `?slots=${slots}&prefetch=${prefetch}&wait=${wait}ms&call_id=${id}&on_dead=true`;
     try {
-      return await this.#post(query, outcomesOf(reports), REQUEST_TIMEOUT + wait);
+      return await this.#report(reports, query, REQUEST_TIMEOUT + wait);
     } catch (error) {
       if (error instanceof RequestFailed && isOutage(error) && !(error instanceof NotSent)) this.#unanswered.push(id);
       // The calls at the beginning and at the end of a long outage are the ones that can have reached the server.
@@ -75,14 +75,16 @@ export class WorkCall {
     if (first === undefined) return;
     const policy = { deadline: performance.now() + REPEAT_TIME, mayPass: this.outage.mayPass };
     try {
-      await retrying(this.#transport.log, policy, () => this.#post("", outcomesOf(reports)));
+      await retrying(this.#transport.log, policy, () => this.#report(reports));
     } catch (error) {
       if (!(error instanceof RequestFailed)) throw error;
       if (isRefusal(error, 413) && reports.length > 1) {
         await this.repeat(reports.slice(0, reports.length >> 1));
         await this.repeat(reports.slice(reports.length >> 1));
-      } else if (isRefusal(error, 413) && first.outcome.outcome === "done") {
-        await this.repeat([{ ...first, outcome: rejected(`The result was refused as too large: ${error.message}`) }]);
+      } else if (isRefusal(error, 413) && first.outcome.outcome === "done" && first.outcome.result !== undefined) {
+        const why = `The result was refused as too large: ${error.message}`;
+        this.#transport.log.atTimes("result", `A job is done without its result: path=${this.#groupPath} ${why}`);
+        await this.repeat([{ ...first, outcome: doneWithoutResult(why) }]);
       } else {
         this.#unconfirmed(first.offset, reports.length, error.message);
       }
@@ -122,6 +124,18 @@ export class WorkCall {
     }
   }
 
+  async #report(reports: readonly Report[], query = "", timeout?: number): Promise<Work> {
+    const work = await this.#post(query, outcomesOf(reports), timeout);
+    if (work.reply.refused.length === 0) return work;
+    // A job that could not go back has already gone back with the end of its lease, so nothing is lost.
+    const ends = new Set(reports.filter(({ outcome }) => !goesBack(outcome)).map(refOf));
+    const lost = work.reply.refused.filter(({ claim_id: claimId, offset = -1 }) =>
+      ends.has(refOf({ claimId, offset })),
+    );
+    if (lost[0] !== undefined) this.#unconfirmed(lost[0].offset, lost.length, lost[0].reason);
+    return work;
+  }
+
   async #post(query: string, members: string[], timeout?: number): Promise<Work> {
     const unanswered = [...this.#unanswered];
     if (unanswered.length > 0) members.push(`"unanswered":${JSON.stringify(unanswered)}`);
@@ -133,21 +147,16 @@ export class WorkCall {
     const reply = parsed as unknown as WireWork;
     this.outage.succeeded();
     this.#unanswered = this.#unanswered.filter((id) => !unanswered.includes(id));
-    this.#logLosses(reply);
+    this.#logGaps(reply);
     return { reply, text };
   }
 
-  #logLosses({ refused, claims }: WireWork): void {
+  #logGaps({ claims }: WireWork): void {
     const { log } = this.#transport;
     for (const gap of claims.flatMap(({ gaps }) => gaps)) {
       const range = `partition=${gap.partition_id} from=${gap.from_offset} to=${gap.to_offset}`;
       log.warn(`Jobs were lost before they ran: path=${this.#groupPath} ${range} reason=${gap.reason}`);
     }
-    for (const { offset, reason } of refused.filter(({ code }) => code === "invalid_result")) {
-      log.warn(`A job is dead because of its result: path=${this.#groupPath} offset=${String(offset)} ${reason}`);
-    }
-    const lost = refused.filter(({ code, offset }) => code !== "invalid_result" && offset !== undefined);
-    if (lost[0] !== undefined) this.#unconfirmed(lost[0].offset, lost.length, lost[0].reason);
   }
 
   #unconfirmed(offset: number | undefined, count: number, why: string): void {
@@ -160,6 +169,10 @@ function refOf({ claimId, offset }: JobRef): string {
   return `"claim_id":${JSON.stringify(claimId)},"offset":${offset}`;
 }
 
+function hasReturnedNothing(outcome: Outcome): boolean {
+  return outcome.outcome === "done" && outcome.result === undefined && outcome.resultError === undefined;
+}
+
 /** The member `outcomes`, if there are any. Neighbours of one claim that are done without a result share an entry. */
 function outcomesOf(reports: readonly Report[]): string[] {
   const entries: string[] = [];
@@ -170,10 +183,12 @@ function outcomesOf(reports: readonly Report[]): string[] {
       entries.push(JSON.stringify({ claim_id: claimId, offset, ...outcome }));
     } else if (outcome.result !== undefined) {
       entries.push(`{${refOf(report)},"outcome":"done","result":${outcome.result}}`);
+    } else if (outcome.resultError !== undefined) {
+      entries.push(`{${refOf(report)},"outcome":"done","result_error":${JSON.stringify(outcome.resultError)}}`);
     } else {
       run.push(offset);
       const next = reports[index + 1];
-      if (next?.claimId === claimId && next.outcome.outcome === "done" && next.outcome.result === undefined) return;
+      if (next?.claimId === claimId && hasReturnedNothing(next.outcome)) return;
       entries.push(JSON.stringify({ claim_id: claimId, offsets: run, outcome: "done" }));
       run = [];
     }

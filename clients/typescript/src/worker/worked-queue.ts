@@ -21,7 +21,7 @@ export class WorkedQueue implements QueueRules {
 
   /**
    * @param workerQueues all queues of the worker, including this one
-   * @throws RangeError if one of the queue's own tasks needs more deliveries than the queue allows
+   * @throws RangeError if the queue allows too few deliveries for one of its tasks
    */
   constructor(
     readonly queue: Queue,
@@ -34,7 +34,22 @@ export class WorkedQueue implements QueueRules {
     this.groupPath = groupPath;
     this.minDelay = parseDuration(options.backoff ?? "") > 0 ? undefined : "1s";
     this.backoffMax = parseDuration(options.backoff_max ?? "") || DEFAULT_BACKOFF_MAX;
-    for (const task of queue.tasks.values()) checkLimit(task, Number(options.max_deliveries) || Infinity);
+    const limit = Number(options.max_deliveries) || Infinity;
+    for (const task of queue.tasks.values()) checkLimit(task, limit);
+    // As in `checkTasks`, a queue with tasks of its own is not refused for jobs that it may never get.
+    for (const task of queue.tasks.size === 0 ? [...tasksFor(queue).values()].flat() : []) {
+      const why = this.whyUnsafe(task, limit);
+      if (why !== undefined) throw new RangeError(why);
+    }
+  }
+
+  /** Says why another queue's task must not run here, if a crash would leave no delivery for its `onDead`. */
+  whyUnsafe({ name, queue, hasOnDead }: TaskDefinition, limit: number): string | undefined {
+    if (!hasOnDead || limit > 1 || queue === this.queue) return undefined;
+    return (
+      `The task "${name}" needs 2 deliveries, of which one is for onDead, but the queue "${this.queue.name}" allows ` +
+      "only 1. Raise the queue's maxDeliveries, and give the task maxDeliveries: 1."
+    );
   }
 
   /** Takes up the tasks that the process has declared so far, and returns their rules for the keeper. */
