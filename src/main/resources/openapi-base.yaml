@@ -350,6 +350,7 @@ paths:
                 jobs: {$ref: "#/components/schemas/NamedJobs"}
                 payload: {type: string, enum: [none, base64], description: As in a lookup.}
                 details: {type: boolean, default: true, description: As in a lookup.}
+                batch: {type: boolean, default: false, description: "With true, the open jobs of each named last job's batch are cancelled too."}
       responses:
         "200":
           description: The jobs afterwards, in any order. The decisions are stored as the topic's consumer_offset_durability says.
@@ -449,6 +450,7 @@ paths:
       parameters:
         - {name: offset, in: path, required: true, example: 0, schema: {type: integer, format: int64, minimum: 0}}
         - {name: id, in: query, description: "The id of the job's message. If the offset now holds another message, the reply is a 404.", schema: {type: string}}
+        - {name: batch, in: query, description: "With true, the open jobs of a last job's batch are cancelled too.", schema: {type: boolean, default: false}}
       responses:
         "200":
           description: The job afterwards. The decision is stored as the topic's consumer_offset_durability says.
@@ -562,7 +564,7 @@ paths:
         - {name: group, in: query, description: "The receipt of a repeat lists the jobs that are cancelled in this group. Needs a single event, or ids.", schema: {type: string}}
         - name: Idempotency-Key
           in: header
-          description: Within the topic's idempotency_window, the same key with the same body, task and job options stores nothing and gets the first receipt. Trace headers may differ. X-Idempotency-Key works too.
+          description: Within the topic's idempotency_window, the same key with the same body, task and job options stores nothing and gets the first receipt. Trace headers and times of delivery may differ. X-Idempotency-Key works too.
           schema: {type: string}
         - {name: Keptlog-Key, in: header, description: The same as key., schema: {type: string}}
         - {name: Keptlog-Task, in: header, description: "The same as task, in UTF-8.", schema: {type: string}}

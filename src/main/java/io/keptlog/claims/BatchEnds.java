@@ -87,13 +87,21 @@ final class BatchEnds {
         });
     }
 
+    /** Returns whether this job is in the batch of a last job that the group has read and not finished. */
+    boolean isAwaited(long offset) {
+        return lastJobOf(offset) != null;
+    }
+
+    private @Nullable Job lastJobOf(long offset) {
+        Job last = window.count(JobCategory.LAST) == 0 ? null : window.next(JobCategory.LAST, offset + 1);
+        return last == null || last.batchOffset() > offset ? null : last;
+    }
+
     /** Returns the end of a finished job if an unfinished last job has it in its batch, and otherwise null. */
     @Nullable
     JobEnd endOf(long offset) {
-        Job last = window.count(JobCategory.LAST) == 0 ? null : window.next(JobCategory.LAST, offset + 1);
-        return last == null || last.batchOffset() > offset
-                ? null
-                : Objects.requireNonNull(last.batch).endOf((int) (offset - last.batchOffset()));
+        Job last = lastJobOf(offset);
+        return last == null ? null : Objects.requireNonNull(last.batch).endOf((int) (offset - last.batchOffset()));
     }
 
     /** Returns the counts for the last jobs among these, whose batches must have ended. */

@@ -29,6 +29,7 @@ final class PartitionClaims {
     private final DeadLetterCopies copies;
     private final JobLimiter limiter;
     private final ResultStore results;
+    private final BatchResults batchResults;
     private final WorkerCalls workers;
     private final QueueCalls queue;
     private final OperatorCalls operators;
@@ -65,7 +66,9 @@ final class PartitionClaims {
         this.copies = new DeadLetterCopies(partition, executor, environment);
         this.deadLetters = new DeadLetterMover(partition, executor, polls, copies, environment);
         this.limiter = new JobLimiter(partition, executor, memory);
-        this.results = new ResultStore(partition, executor, environment);
+        var unreadBatch = new UnreadBatch(log);
+        this.results = new ResultStore(partition, executor, environment, unreadBatch);
+        this.batchResults = new BatchResults(executor, results, unreadBatch);
         var running = new RunningJobs(partition, timer);
         this.workers = new WorkerCalls(
                 executor,
@@ -102,6 +105,7 @@ final class PartitionClaims {
                 || call instanceof ClaimCall.IsStalled
                 || call instanceof ClaimCall.ListUnfinished
                 || call instanceof ClaimCall.ListResults
+                || call instanceof ClaimCall.KeepResults
                 || call instanceof ClaimCall.ListFinished
                 || call instanceof ClaimCall.OldestNeededCopy)) {
             usedAtMillis = environment.nowMillis();
@@ -142,6 +146,7 @@ final class PartitionClaims {
                     case ClaimCall.ListEnded c -> history.list(c, deadline);
                     case ClaimCall.ListUnfinished c -> operators.listUnfinished(c, deadline);
                     case ClaimCall.ListResults c -> results.list(c, deadline);
+                    case ClaimCall.KeepResults c -> batchResults.keep(c, deadline);
                     case ClaimCall.NoteResultLoss c -> results.noteLoss(c.cause(), deadline);
                     case ClaimCall.Repeat c when c.dryRun() -> operators.checkRewind(c, deadline);
                     case ClaimCall.Repeat c ->

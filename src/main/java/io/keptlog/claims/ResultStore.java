@@ -12,6 +12,7 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.ResultLoss;
 import io.keptlog.domain.claims.ResultOffsets;
+import io.keptlog.domain.message.JobOptions;
 import io.keptlog.storage.results.ResultIndex;
 import io.keptlog.storage.results.ResultLog;
 import io.keptlog.storage.results.ResultLog.LostNodeException;
@@ -22,6 +23,7 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -68,6 +70,7 @@ final class ResultStore {
     private final GroupPartition partition;
     private final StepExecutor executor;
     private final ClaimEnvironment environment;
+    private final UnreadBatch unread;
     private final ReentrantLock moving = new ReentrantLock();
 
     /** The monotonic time of the last move, or of the last check that found nothing to move. */
@@ -76,7 +79,8 @@ final class ResultStore {
     /** Null unless the last move has failed. */
     private volatile @Nullable Failure failure;
 
-    ResultStore(GroupPartition partition, StepExecutor executor, ClaimEnvironment environment) {
+    ResultStore(GroupPartition partition, StepExecutor executor, ClaimEnvironment environment, UnreadBatch unread) {
+        this.unread = unread;
         this.partition = partition;
         this.executor = executor;
         this.environment = environment;
@@ -253,10 +257,18 @@ final class ResultStore {
      * the group's step.
      *
      * @param mayBeDropped whether the job's result, if it has none now, may have been dropped
-     * @param expiredUpToMillis the results of acknowledgements up to this Unix time have expired
+     * @param isAwaited whether the job is in the batch of an unfinished last job that the group has read
+     * @param readEnd the group has read the messages before this offset
      */
     record Lookup(
-            long offset, @Nullable JobResult pending, ResultIndex index, boolean mayBeDropped, long expiredUpToMillis) {
+            long offset,
+            @Nullable JobResult pending,
+            ResultIndex index,
+            boolean mayBeDropped,
+            boolean isAwaited,
+            long readEnd,
+            long nowMillis,
+            long expiryMillis) {
         static Lookup of(ClaimMachine machine, long offset) {
             ResultTable table = machine.state().results;
             return new Lookup(
@@ -264,32 +276,96 @@ final class ResultStore {
                     table.pending().get(offset),
                     table.index(),
                     table.mayBeDropped(offset),
-                    machine.now().wallMillis() - machine.options().resultExpiryMillis());
+                    machine.state().batches.isAwaited(offset),
+                    machine.state().window.endOffset(),
+                    machine.now().wallMillis(),
+                    machine.options().resultExpiryMillis());
         }
     }
 
     /** Returns the result of a finished job, {@link JobResult#GONE} if it may have expired or been dropped, or null if the job had none. */
     @Nullable
     JobResult find(Lookup lookup, Deadline deadline) {
-        JobResult found = lookup.pending;
-        if (found == null && lookup.offset < lookup.index.endOffset()) {
-            ResultLog log = findLog();
-            if (log == null) {
-                return JobResult.GONE;
-            }
-            try {
-                found = log.find(lookup.index, lookup.offset);
-                if (JobResult.GONE.equals(found) && log.retains(lookup.index, lookup.offset)) {
-                    noteDamage(deadline);
-                }
-            } catch (LostNodeException e) {
-                found = log.find(repaired(lookup.index, deadline), lookup.offset);
-            }
-        }
+        JobResult found = lookup.pending != null ? lookup.pending : findLogged(lookup.index, lookup.offset, deadline);
         if (found == null || found.isNothing()) {
             return lookup.mayBeDropped ? JobResult.GONE : null;
         }
-        return found.endedMillis() > lookup.expiredUpToMillis ? found : JobResult.GONE;
+        return hasExpired(found, lookup) ? JobResult.GONE : found;
+    }
+
+    private boolean hasExpired(JobResult result, Lookup lookup) {
+        long ageMillis = lookup.nowMillis - result.endedMillis();
+        if (ageMillis < lookup.expiryMillis) {
+            return false;
+        }
+        return ageMillis >= BatchResults.KEPT_MAX_MILLIS || !(lookup.isAwaited || isInUnreadBatch(lookup));
+    }
+
+    private boolean isInUnreadBatch(Lookup lookup) {
+        return lookup.readEnd - lookup.offset <= JobOptions.BATCH_MAX_JOBS
+                && unread.jobsBefore(lookup.readEnd).contains(lookup.offset);
+    }
+
+    /** Returns what the result log has for this job, even if it has expired; see {@link ResultLog#find}. */
+    @Nullable
+    JobResult findLogged(ResultIndex index, long offset, Deadline deadline) {
+        if (offset >= index.endOffset()) {
+            return null;
+        }
+        ResultLog log = findLog();
+        if (log == null) {
+            return JobResult.GONE;
+        }
+        try {
+            JobResult found = log.find(index, offset);
+            if (JobResult.GONE.equals(found) && log.retains(index, offset)) {
+                noteDamage(deadline);
+            }
+            return found;
+        } catch (LostNodeException e) {
+            return log.find(repaired(index, deadline), offset);
+        }
+    }
+
+    /** See {@link ResultLog#locate}. */
+    NavigableMap<Long, Long> locate(ResultIndex index, long[] offsets, Deadline deadline) {
+        ResultLog log = offsets.length == 0 ? null : findLog();
+        if (log == null) {
+            return new TreeMap<>();
+        }
+        try {
+            return log.locate(index, offsets);
+        } catch (LostNodeException e) {
+            return log.locate(repaired(index, deadline), offsets);
+        }
+    }
+
+    /** Runs the action while no results are moved, so that only a reset, a recovery or a repair changes the index. */
+    <T> T withoutMoves(Deadline deadline, Supplier<T> action) {
+        lock(deadline);
+        try {
+            return action.get();
+        } finally {
+            moving.unlock();
+        }
+    }
+
+    /**
+     * Appends logged results once more, so that retention can delete their old positions. The group ignores the copies if
+     * its index is no longer {@code base}. Call it inside {@link #withoutMoves}.
+     */
+    void writeAgain(ResultIndex base, NavigableMap<Long, JobResult> results, TopicOptions options, Deadline deadline) {
+        try {
+            ResultIndex index = write(log -> log.add(base, results, options, deadline));
+            executor.run(Caller.READ_ONLY, deadline, machine -> {
+                if (machine.state().results.index().equals(base)) {
+                    machine.ends.results.logged(OffsetRanges.NONE, index);
+                }
+            });
+        } catch (LostNodeException e) {
+            // The old positions stay needed, so the next round of retention comes here again.
+            repair(base, deadline);
+        }
     }
 
     /** A recent loss is reported already, so repeated lookups write nothing. A lookup must not fail for its note. */

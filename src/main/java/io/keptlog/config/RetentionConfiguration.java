@@ -13,6 +13,7 @@ import io.keptlog.service.carry.CarryCleaner;
 import io.keptlog.service.carry.Needs;
 import io.keptlog.service.carry.RetriedCopies;
 import io.keptlog.service.groups.UnfinishedJobs;
+import io.keptlog.service.retention.AwaitedResults;
 import io.keptlog.service.retention.DeletionGuard;
 import io.keptlog.service.retention.DiskSpace;
 import io.keptlog.service.retention.ResultEviction;
@@ -45,6 +46,7 @@ import org.springframework.context.annotation.Primary;
     UnfinishedJobs.class,
     RetentionPreview.class,
     ResultLogs.class,
+    AwaitedResults.class,
     ResultRetention.class,
     ResultEviction.class
 })

@@ -37,6 +37,7 @@ final class Batches {
     static void send(List<Message> messages) {
         Message last = messages.getLast();
         last.batch = List.copyOf(messages.subList(0, messages.size() - 1));
+        last.batch.forEach(message -> message.lastJob = last);
         Api.Call call = last.topic.model.api.http(
                 "POST",
                 last.topic.path + "/events?last=true",
@@ -69,6 +70,12 @@ final class Batches {
     /** Returns whether the job can only be the original, because a copy belongs to no batch. */
     static boolean isOriginal(Job job) {
         return !job.message.copy && job.appends() == 1 && job.message.addressedAppends == 0;
+    }
+
+    /** Returns whether the job belongs to a batch whose last job has certainly never ended. */
+    static boolean isAwaited(Job job) {
+        Job last = job.message.lastJob == null ? null : job.group.job(job.message.lastJob);
+        return last != null && last.isOwed() && last.doubts == 0 && !last.mayBeLost && isOriginal(last);
     }
 
     /** Checks a job that has just been handed out. */

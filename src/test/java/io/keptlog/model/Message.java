@@ -54,6 +54,9 @@ final class Message {
 
     /** The other messages of its batch, if it is a last job. */
     List<Message> batch = List.of();
+    /** The last job of its batch, if it is one of the others. */
+    @Nullable
+    Message lastJob;
 
     /** The id in its receipt, if that had one. */
     @Nullable

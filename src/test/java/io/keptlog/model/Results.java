@@ -4,12 +4,14 @@ package io.keptlog.model;
 import io.keptlog.system.harness.Reply;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
 /** The results that one job may show, by what its workers have sent and the replies that they got. */
 final class Results {
     private static final int ASKED_MAX = 10;
+    private static final long AWAITED_MILLIS = TimeUnit.DAYS.toMillis(30);
 
     /**
      * One acknowledgement of the job.
@@ -181,6 +183,7 @@ final class Results {
         return (sent.json != null || job.group.hasResults)
                 && (sent.mayBeDropped
                         || model.diskWasShort
-                        || model.latest() - sent.millis >= job.group.shortestResultExpiryMillis);
+                        || model.latest() - sent.millis
+                                >= (Batches.isAwaited(job) ? AWAITED_MILLIS : job.group.shortestResultExpiryMillis));
     }
 }

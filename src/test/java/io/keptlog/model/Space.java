@@ -136,6 +136,10 @@ final class Space {
     }
 
     private static boolean mayStayForItsResult(Job job) {
+        // The model does not know when a last job has ended, and until then its batch keeps its results.
+        if (job.message.lastJob != null) {
+            return job.results.mayHaveOneSince(0);
+        }
         return job.results.mayHaveOneSince(
                 job.group.topic.model.now() - RESULT_LEAVES.multipliedBy(2).toMillis());
     }

@@ -464,6 +464,20 @@ public sealed interface ClaimCall<R> {
         }
     }
 
+    /**
+     * Asks which results before {@code endPosition} of the group's result log belong to batches whose last jobs are
+     * unfinished. Brokers know this call from the format {@code BEGUN_JOBS} on.
+     *
+     * @param fromOffset the first job to look at
+     * @param renews whether the group writes those results again, so that a later call finds them behind that position
+     */
+    record KeepResults(long fromOffset, long endPosition, boolean renews) implements ClaimCall<NeededResults> {
+        @Override
+        public Class<NeededResults> replyType() {
+            return NeededResults.class;
+        }
+    }
+
     /** Records that some of the group's results are deleted before their expiry. The reply is always true. */
     record NoteResultLoss(ResultLoss.Cause cause) implements ClaimCall<Boolean> {
         @Override

@@ -61,6 +61,7 @@ public final class ResultEviction {
 
     private final Catalog catalog;
     private final ResultLogs logs;
+    private final AwaitedResults awaited;
     private final DeletionGuard guard;
     private final WaitingJobs carried;
     private final ClaimRouter router;
@@ -75,6 +76,7 @@ public final class ResultEviction {
     public ResultEviction(
             Catalog catalog,
             ResultLogs logs,
+            AwaitedResults awaited,
             DeletionGuard guard,
             WaitingJobs carried,
             ClaimRouter router,
@@ -82,6 +84,7 @@ public final class ResultEviction {
             InstantSource clock) {
         this.catalog = catalog;
         this.logs = logs;
+        this.awaited = awaited;
         this.guard = guard;
         this.carried = carried;
         this.router = router;
@@ -197,7 +200,7 @@ public final class ResultEviction {
 
     private void delete(Results results, PartitionLog log, AgedSegment newest) {
         guard.requireNoDoubt(log.spec());
-        boolean isEarly = newest.ageMicros() <= results.expiryMicros();
+        boolean isEarly = newest.ageMicros() <= results.expiryMicros() || mayBeAwaited(results, newest);
         boolean mustNote = isEarly && !noteLoss(results);
         long bytes = logs.delete(results, log, newest.endOffset());
         if (isEarly && bytes > 0) {
@@ -209,6 +212,19 @@ public final class ResultEviction {
                     results.group().id(),
                     bytes,
                     isNoted);
+        }
+    }
+
+    /** Returns whether the last job of a batch may still need results up to the end of this segment. */
+    private boolean mayBeAwaited(Results results, AgedSegment newest) {
+        try {
+            return awaited.unneededEnd(results, newest.endOffset(), false) < newest.endOffset();
+        } catch (KeptlogException e) {
+            LOG.debug(
+                    "A group cannot say which results it needs: partition={}: {}",
+                    results.spec().ref(),
+                    e.reason());
+            return true;
         }
     }
 

@@ -7,19 +7,28 @@ import io.keptlog.service.retention.SegmentAges.AgedSegment;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 
-/** Deletes the segments of expired results from the result logs that this server owns. Thread-safe. */
+/** Deletes the segments of expired results from the result logs that this server owns, unless a batch needs them. Thread-safe. */
 public final class ResultRetention {
     /** The active segment is sealed after this part of the expiry, which is how much longer its first result may stay on the disk. */
     private static final int SEGMENTS_PER_EXPIRY = 4;
 
     private static final Duration SEAL_WAIT = Duration.ofSeconds(5);
 
+    /**
+     * A segment with the results of a waiting batch stays at least this long, before those results are written again.
+     * Most batches have ended by then, and a short expiry does not multiply the writes.
+     */
+    private static final long RENEWS_AFTER_MICROS = TimeUnit.HOURS.toMicros(1);
+
     private final ResultLogs logs;
+    private final AwaitedResults awaited;
     private final DeletionGuard guard;
 
-    public ResultRetention(ResultLogs logs, DeletionGuard guard) {
+    public ResultRetention(ResultLogs logs, AwaitedResults awaited, DeletionGuard guard) {
         this.logs = logs;
+        this.awaited = awaited;
         this.guard = guard;
     }
 
@@ -42,7 +51,8 @@ public final class ResultRetention {
         if (end > 0) {
             guard.requireRestoreSeen(log.spec());
             guard.requireNoDoubt(log.spec());
-            long unused = logs.delete(results, log, end);
+            boolean renews = segments.getFirst().ageMicros() > RENEWS_AFTER_MICROS;
+            long unused = logs.delete(results, log, awaited.unneededEnd(results, end, renews));
         }
     }
 }

@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -89,6 +90,48 @@ public final class ResultLog {
         var listing = new Listing(index, fromOffset, Math.min(toOffset, index.endOffset()), max);
         listing.visit(index.root(), index.height(), 0);
         return listing.found;
+    }
+
+    /**
+     * Returns, by the offsets of these jobs, the oldest position that {@link #find} needs for each. That is the job's
+     * result, or the node that says that it has none. Jobs whose results are gone are left out. It reads only nodes.
+     *
+     * @param offsets ascending
+     * @throws LostNodeException if the index needs a repair
+     */
+    public NavigableMap<Long, Long> locate(ResultIndex index, long[] offsets) {
+        var found = new TreeMap<Long, Long>();
+        for (long offset : offsets) {
+            if (offset < index.endOffset()) {
+                found.put(offset, index.root());
+            }
+        }
+        long firstPosition = log.status().firstOffset();
+        if (index.root() >= firstPosition) {
+            descend(index, index.root(), index.height(), 0, found);
+        }
+        found.values().removeIf(position -> position < firstPosition);
+        return found;
+    }
+
+    /** @param below the jobs below this node. Each gets the position of the last message on its way, or that of none */
+    private void descend(
+            ResultIndex index, long position, int level, long firstOffset, NavigableMap<Long, Long> below) {
+        long[] slots = slots(index, position, level, firstOffset);
+        long span = IndexNode.span(level - 1);
+        for (Long next = below.ceilingKey(firstOffset); next != null; ) {
+            int slot = (int) ((next - firstOffset) / span);
+            long from = firstOffset + slot * span;
+            long child = slots[slot];
+            if (child != IndexNode.NONE) {
+                NavigableMap<Long, Long> ofChild = below.subMap(next, true, below.floorKey(from + span - 1), true);
+                ofChild.replaceAll((offset, parent) -> child);
+                if (level > 1 && child != IndexNode.GONE) {
+                    descend(index, child, level - 1, from, ofChild);
+                }
+            }
+            next = below.higherKey(from + span - 1);
+        }
     }
 
     private final class Listing {
