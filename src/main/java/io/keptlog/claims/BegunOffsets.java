@@ -9,8 +9,7 @@ import io.keptlog.domain.claims.JobEnd;
 
 /**
  * Finds the jobs that have begun among those that a reset repeats, so that they do not expire when the group reads them
- * again. The history does not say whether a finished job had begun, so every job counts unless the group knows that it
- * has not: it is still waiting for its first start, the server has skipped it, or it lay before the group's start.
+ * again. A job whose end the group has forgotten counts as begun, because it may be done.
  */
 final class BegunOffsets {
     /** Beyond this number of ranges, the jobs between the oldest ranges count as begun too, and so may run late. */
@@ -56,7 +55,7 @@ final class BegunOffsets {
         for (Job job = window.next(JobCategory.ALL, from);
                 job != null && hasRoom();
                 job = window.next(JobCategory.ALL, job.offset + 1)) {
-            if (job.mark.isUntouched() || job.canExpire()) {
+            if (!job.mayHaveBegun()) {
                 if (job.offset != runTo) {
                     removeIf(mayExpire, runFrom, runTo);
                     runFrom = job.offset;
@@ -73,8 +72,10 @@ final class BegunOffsets {
         long exactFrom = state.history.snapshot().exactFrom();
         for (long to = state.window.endOffset(); to > from && hasRoom(); ) {
             JobHistory.Span span = state.history.endingWith(to - 1);
-            boolean wasPassed = span.outcome().end() == JobEnd.FINISHED && span.from() >= exactFrom;
-            removeIf(wasPassed || state.history.skips.causeOf(to - 1) != null, span.from(), to);
+            JobHistory.Outcome outcome = span.outcome();
+            boolean isForgotten = outcome.end() == JobEnd.FINISHED && span.from() < exactFrom;
+            boolean hasBegun = outcome.end() == JobEnd.DONE || outcome.wasMoved() || outcome.wasCutShort();
+            removeIf(!hasBegun && !isForgotten, span.from(), to);
             to = span.from();
         }
     }

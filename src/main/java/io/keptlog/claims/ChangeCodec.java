@@ -60,7 +60,8 @@ import java.util.TreeMap;
  * 24 round      1 + the number of jobs that come before the failing ones, offset
  * 25 history    the time at which it began, the offset from which it is exact, spans
  * 26 outcomes   spans: their number, and for each its distance from the previous one, its length, and twice the
- *               number of its {@link JobEnd}, plus 1 if the jobs were moved as dead letters. In 25, the spans are in
+ *               number of its {@link JobEnd}, plus 1 if the jobs were moved as dead letters, plus 64 if they were
+ *               cut short. In 25, the spans are in
  *               the order of their ends, and a negative distance is written modulo 2^64
  * 27 forgotten  offset
  * 28 results    their number, and for each its distance from the previous offset, its time as a difference from the
@@ -129,6 +130,7 @@ final class ChangeCodec {
     private static final int BEGUN = 70;
     private static final int FAILED_FOR_GOOD = 71;
     private static final int BEGUN_BEFORE_RESET = 72;
+    private static final int CUT_SHORT = 64;
     private static final int BUFFER_BYTES = 128;
     private static final List<Order> ORDERS = List.of(Order.KEY, Order.PARTITION, Order.NONE);
     private static final List<Status> STATUSES = List.of(Status.ENDED, Status.OPEN, Status.PREFETCHED);
@@ -376,8 +378,9 @@ final class ChangeCodec {
             out.writeUInt64NoTag(span.from() - end);
             end = span.to();
             out.writeUInt64NoTag(end - span.from());
+            JobHistory.Outcome outcome = span.outcome();
             out.writeUInt32NoTag(
-                    2 * span.outcome().end().stored() + (span.outcome().wasMoved() ? 1 : 0));
+                    2 * outcome.end().stored() + (outcome.wasMoved() ? 1 : 0) + (outcome.wasCutShort() ? CUT_SHORT : 0));
         }
     }
 
@@ -628,8 +631,9 @@ final class ChangeCodec {
             long from = end + in.readUInt64();
             end = from + in.readUInt64();
             int outcome = in.readUInt32();
+            JobEnd jobEnd = JobEnd.ofStored(outcome % CUT_SHORT / 2);
             spans.add(new JobHistory.Span(
-                    from, end, new JobHistory.Outcome(JobEnd.ofStored(outcome / 2), outcome % 2 == 1)));
+                    from, end, new JobHistory.Outcome(jobEnd, outcome % 2 == 1, outcome >= CUT_SHORT)));
         }
         return spans;
     }

@@ -155,7 +155,7 @@ final class GroupRewind {
             state.cancelled.tailSet(cut).clear();
         }
         endLeases();
-        if (machine.transitions.storesBegunJobs()) {
+        if (machine.changes.storesBegunJobs) {
             machine.changes.make(
                     new Change.BegunBeforeReset(partition.log().status().epoch(), BegunOffsets.of(state, cut)));
         }

@@ -57,10 +57,12 @@ final class HistoryWriter {
             for (Job job = window.next(JobCategory.ALL, offsets.from(range));
                     job != null && job.offset < to;
                     job = job.offset + 1 < to ? window.next(JobCategory.ALL, job.offset + 1) : null) {
-                ended.add(job.offset, job.offset + 1, job.deliveries, job.copy != null);
+                boolean wasMoved = job.copy != null;
+                boolean wasCutShort = changes.storesBegunJobs && end != JobEnd.DONE && !wasMoved && job.mayHaveBegun();
+                ended.add(job.offset, job.offset + 1, job.deliveries, wasMoved, wasCutShort);
             }
             if (to > window.endOffset()) {
-                ended.add(Math.max(offsets.from(range), window.endOffset()), to, 0, false);
+                ended.add(Math.max(offsets.from(range), window.endOffset()), to, 0, false, false);
             }
         }
         if (!ended.spans.isEmpty()) {
@@ -125,7 +127,7 @@ final class HistoryWriter {
             this.end = end;
         }
 
-        void add(long from, long to, int deliveries, boolean wasMoved) {
+        void add(long from, long to, int deliveries, boolean wasMoved, boolean wasCutShort) {
             Ending.Run last = runs.peekLast();
             boolean continues = last != null && last.toOffset() == from && last.deliveries() == deliveries;
             runs.addLast(new Ending.Run(continues ? runs.removeLast().fromOffset() : from, to, deliveries));
@@ -133,7 +135,7 @@ final class HistoryWriter {
                 runs.removeFirst();
             }
             if (end != JobEnd.DONE || wasMoved) {
-                addSpan(from, to, new JobHistory.Outcome(end, wasMoved));
+                addSpan(from, to, new JobHistory.Outcome(end, wasMoved, wasCutShort));
             } else if (from < rangedEnd) {
                 addSpan(from, Math.min(to, rangedEnd), JobHistory.Outcome.DONE);
             }

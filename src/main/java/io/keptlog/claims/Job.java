@@ -147,6 +147,11 @@ final class Job {
         return begun || deliveries > 0;
     }
 
+    /** Like {@link #hasBegun}, but for any job. One without an expiry counts as soon as it has had any delivery. */
+    boolean mayHaveBegun() {
+        return !mark.isUntouched() && !canExpire();
+    }
+
     /** Returns whether the job is skipped at {@link #expiresMillis}. */
     boolean canExpire() {
         return expiresMillis != 0 && !hasBegun();

@@ -37,11 +37,14 @@ final class JobHistory {
 
     private static final int RANGE_BYTES = 184;
 
-    /** @param wasMoved whether the job was copied to a dead letter topic before it ended */
-    record Outcome(JobEnd end, boolean wasMoved) {
-        static final Outcome DONE = new Outcome(JobEnd.DONE, false);
-        static final Outcome SKIPPED = new Outcome(JobEnd.SKIPPED, false);
-        static final Outcome UNKNOWN = new Outcome(JobEnd.FINISHED, false);
+    /**
+     * @param wasMoved whether the job was copied to a dead letter topic before it ended
+     * @param wasCutShort whether the job {@link Job#mayHaveBegun may have begun}, and is neither done nor was moved
+     */
+    record Outcome(JobEnd end, boolean wasMoved, boolean wasCutShort) {
+        static final Outcome DONE = new Outcome(JobEnd.DONE, false, false);
+        static final Outcome SKIPPED = new Outcome(JobEnd.SKIPPED, false, false);
+        static final Outcome UNKNOWN = new Outcome(JobEnd.FINISHED, false, false);
 
         /** Whether a user has given the job up. Skipping a letter in its dead letter queue discards the source's job. */
         boolean countsAsSkipped() {

@@ -30,22 +30,11 @@ final class JobTransitions {
     private final PendingChanges changes;
     private final JobEnds ends;
 
-    /** Whether {@link io.keptlog.storage.Format#BEGUN_JOBS} is in use. */
-    private boolean storesBegunJobs;
-
     JobTransitions(ClaimState state, PendingChanges changes, JobEnds ends) {
         this.ends = ends;
         this.state = state;
         this.window = state.window;
         this.changes = changes;
-    }
-
-    void storeBegunJobs(boolean inUse) {
-        storesBegunJobs = inUse;
-    }
-
-    boolean storesBegunJobs() {
-        return storesBegunJobs;
     }
 
     /**
@@ -55,7 +44,7 @@ final class JobTransitions {
     void markBegun(List<Job> jobs) {
         OffsetRanges marked = OffsetRanges.of(
                 jobs.stream().filter(job -> !job.begun && (job.expiresMillis != 0 || job.name != null)));
-        if (storesBegunJobs && !marked.isEmpty()) {
+        if (changes.storesBegunJobs && !marked.isEmpty()) {
             changes.make(new Change.Begun(marked));
         }
     }

@@ -19,6 +19,10 @@ final class PendingChanges {
     private boolean snapshotRequested;
     private boolean replaced;
     private long reliedOnEnd;
+
+    /** Whether {@link io.keptlog.storage.Format#BEGUN_JOBS} is in use, so that the changes of that format may be made. */
+    boolean storesBegunJobs;
+
     private Now now;
 
     PendingChanges(ClaimState state, Now now) {

@@ -127,7 +127,8 @@ final class StepExecutor {
                 T result;
                 try {
                     current.machine.state().window.lines.allowKeyBytes(chargedKeyBytes + memory.roomForKeys(owner));
-                    current.machine.transitions.storeBegunJobs(environment.catalog().uses(Format.BEGUN_JOBS));
+                    current.machine.changes.storesBegunJobs =
+                            environment.catalog().uses(Format.BEGUN_JOBS);
                     current.machine.advance(now, group.options(), memory.isShortFor(owner));
                     current.machine.ends.history.beginIfNew();
                     if (caller == Caller.CLAIMER || caller == Caller.WORKER) {

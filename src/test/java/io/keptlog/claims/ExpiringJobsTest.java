@@ -22,6 +22,8 @@ import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.JobOptions;
 import io.keptlog.system.harness.Await;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.IntFunction;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
@@ -123,6 +125,157 @@ class ExpiringJobsTest {
 
         assertThat(LongStream.of(0, 1, 3).mapToObj(offset -> status(offset).end()))
                 .containsOnlyNulls();
+    }
+
+    private Grant prefetch(int jobs) {
+        return node.call(new ClaimCall.Claim(ClaimsNode.USER, 1, Long.MAX_VALUE, ClaimsNode.LEASE, jobs - 1));
+    }
+
+    private void reset(boolean includeSkipped) {
+        node.call(new ClaimCall.Repeat(GroupOptions.FIRST, includeSkipped, false));
+    }
+
+    private List<Long> finishAll() {
+        var done = new ArrayList<Long>();
+        for (Grant next = node.claim(9); !next.isEmpty(); next = node.claim(9)) {
+            LongStream.of(next.offsets()).forEach(done::add);
+            node.ack(next);
+        }
+        return done;
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aJobThatWasReturnedOrSnoozedHasBegunForGood(boolean fromASnapshot) {
+        send(2);
+        Grant both = node.claim(2);
+        node.release(both, Outcome.RETURN, 0L);
+        node.call(new ClaimCall.Release(ClaimsNode.USER, both.token(), Outcome.RETURN, null, 2 * EXPIRES, null, null));
+        node.release(node.claim(1), Outcome.UNSTARTED);
+        if (fromASnapshot) {
+            node.passes(ClaimTable.ENDED_KEPT_MILLIS + 1);
+            node.restart(false);
+        } else {
+            node.kill();
+            node.passes(3 * EXPIRES);
+        }
+
+        assertThat(node.claim(9).deliveries()).containsExactly(1, 1);
+    }
+
+    @Test
+    void aLateAcknowledgementOfAPrefetchedJobIsKept() {
+        send(2);
+        Grant prefetched = prefetch(2);
+        node.passes(ClaimsNode.LEASE + 1);
+
+        node.ack(prefetched, 0L);
+
+        assertThat(status(0).end()).isEqualTo(JobEnd.DONE);
+        assertThat(finishAll()).containsExactly(1L);
+    }
+
+    @Test
+    void aJobWhoseReplyWasNotSentCanStillExpire() {
+        send(1);
+        Grant unsent = node.claim(1);
+        node.call(new ClaimCall.Withdraw(unsent.token(), unsent.offsets()));
+        node.passes(EXPIRES + 1);
+
+        assertExpired(0);
+    }
+
+    @Test
+    void aJobThatAnOperatorsRetryTakesFromItsWorkerHasBegun() {
+        send(2, i -> EXPIRING.withKey("k".getBytes(UTF_8)));
+        node.set(TestOptions.group("deadLetterTopic", TestOptions.DEAD_LETTERS));
+        node.deadLetterTopicFails = true;
+        node.release(node.claim(2), Outcome.REJECT, 0L);
+        node.decide(RETRY, ClaimsNode.named(0));
+        node.passes(EXPIRES + 1);
+
+        assertThat(finishAll()).containsExactly(0L, 1L);
+    }
+
+    @Test
+    void aMessageThatSqsHasMadeVisibleAgainHasBegunAlsoAfterAReset() {
+        node.set(QueueClient.options(false));
+        var queue = new QueueClient(node);
+        send(2);
+        queue.changeVisibility(queue.receive(1, 60_000), 0, 0);
+        node.passes(EXPIRES + 1);
+        reset(false);
+
+        assertThat(queue.receive(9, 60_000).offsets()).containsExactly(0);
+    }
+
+    @Test
+    void aResetRepeatsTheJobsThatHaveBegunAndLetsTheOthersExpire() {
+        send(8);
+        node.ack(node.claim(1));
+        node.release(node.claim(1), Outcome.REJECT);
+        node.release(node.claim(1), Outcome.REJECT);
+        Grant returned = node.claim(1);
+        assertThat(node.claim(1).offsets()).containsExactly(4);
+        Grant unstarted = node.claim(1);
+        node.release(returned, Outcome.RETURN);
+        node.release(unstarted, Outcome.UNSTARTED);
+        node.decide(SKIP, ClaimsNode.named(2, 6));
+
+        reset(false);
+        node.kill();
+        reset(false);
+        node.passes(EXPIRES + 1);
+        assertThat(finishAll()).containsExactly(0L, 1L, 3L, 4L);
+        assertExpired(5, 7);
+
+        node.restart(false);
+        reset(true);
+        assertThat(finishAll()).containsExactly(0L, 1L, 2L, 3L, 4L);
+        assertExpired(5, 6, 7);
+    }
+
+    @Test
+    void anOlderJobWhoseLeaseAResetEndsHasBegun() {
+        send(1);
+        node.passes(1_000);
+        long resetToMicros = node.wallMillis * 1_000;
+        send(1);
+        node.claim(2);
+
+        node.call(new ClaimCall.Repeat(resetToMicros, false, false));
+        node.kill();
+        node.passes(EXPIRES + 1);
+
+        assertThat(finishAll()).containsExactly(0L, 1L);
+    }
+
+    @Test
+    void aNewJobAtTheOffsetOfARepeatedOneCanExpire() {
+        node.produce("kept", "cut off");
+        node.ack(node.claim(2));
+        reset(false);
+        node.cutPower(1);
+        assertThat(node.progress().lag()).isOne();
+        node.passes(ClaimsNode.LEASE + 1);
+        assertThat(finishAll()).containsExactly(0L);
+
+        send(1);
+        node.passes(EXPIRES + 1);
+
+        assertThat(finishAll()).isEmpty();
+    }
+
+    @Test
+    void nothingNewIsStoredWhileABrokerOfThePreviousReleaseMayTakeOver() {
+        node.catalog.upgrading(true);
+        send(2);
+        node.ack(node.claim(1));
+        node.release(node.claim(1), Outcome.RETURN);
+        reset(false);
+        node.passes(EXPIRES + 1);
+
+        assertThat(finishAll()).isEmpty();
     }
 
     @Test

@@ -12,6 +12,7 @@ import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.RETURN;
 import static io.keptlog.storage.TestLogs.soon;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.keptlog.domain.Deadline;
@@ -224,7 +225,7 @@ class ParkedJobsTest {
         assertThat(drain()).isOne();
         node.log.sealActive(soon());
         node.log.deleteSegments(2, Gap.Reason.RETENTION);
-        node.ack(failed);
+        assertThatThrownBy(() -> node.ack(failed)).hasMessageContaining("were released");
         assertThat(node.progress().lag()).isZero();
         assertThat(node.call(new ClaimCall.OldestNeededCopy(ClaimsNode.COPIES))).isEqualTo(Long.MAX_VALUE);
 

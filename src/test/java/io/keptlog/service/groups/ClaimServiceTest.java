@@ -169,6 +169,46 @@ class ClaimServiceTest {
         assertThatAJobComesUncountedOncePartitionZeroIsBack();
     }
 
+    /** Returns when the call waits. */
+    private CompletableFuture<List<Claimed>> waitingCall(String callId) {
+        var asleep = new AtomicInteger();
+        var wanted = new ClaimRequest(GROUP, 1, 1, null, 1_000, LONG, 600_000L, null, null);
+        CompletableFuture<List<Claimed>> call = CompletableFuture.supplyAsync(
+                () -> work.fill(new WorkService.Slots(wanted, callId, false, false), wait -> {
+                    asleep.incrementAndGet();
+                    wait.run();
+                }),
+                Thread::startVirtualThread);
+        Await.until("the call waits", LONG, () -> asleep.get() > 0);
+        return call;
+    }
+
+    @Test
+    void aCallThatStillWaitsLeavesTheJobToItsRepeat() {
+        CompletableFuture<List<Claimed>> abandoned = waitingCall("once");
+        CompletableFuture<List<Claimed>> repeat = waitingCall("once");
+
+        produce(1, "a");
+
+        assertThat(CompletableFuture.allOf(abandoned, repeat)).succeedsWithin(LONG);
+        assertThat(abandoned.join()).isEmpty();
+        assertThat(repeat.join()).map(Claimed::partitionId).containsExactly(1);
+    }
+
+    @Test
+    void theJobsThatARepeatCannotReachGoBackAfterTheFailover() {
+        produce(0, "a");
+        assertThat(work.fill(slots(1, "once"), Runnable::run)).hasSize(1);
+        produce(1, "b");
+        brokenPartition = 0;
+
+        assertThat(work.fill(slots(1, "once"), Runnable::run))
+                .map(Claimed::partitionId)
+                .containsExactly(1);
+
+        assertThatAJobComesUncountedOncePartitionZeroIsBack();
+    }
+
     @Test
     void partitionsTakeTurns() {
         IntStream.range(0, 3).forEach(partition -> produce(partition, "a", "b"));

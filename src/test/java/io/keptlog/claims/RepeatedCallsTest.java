@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import static io.keptlog.claims.ClaimsNode.LEASE;
+import static io.keptlog.claims.ClaimsNode.USER;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.domain.Durability;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
+import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.GroupOptions;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** All attempts of one request get the same claim, and only the last attempt makes a new one. */
+class RepeatedCallsTest {
+    private static final long TOKEN = 4_711;
+
+    private final ClaimsNode node = new ClaimsNode(1, Durability.PERSISTED, GroupOptions.DEFAULT);
+
+    @AfterEach
+    void close() {
+        node.close();
+    }
+
+    private Grant fill(long attempt) {
+        return node.call(new ClaimCall.Fill(USER, 9, 0, Long.MAX_VALUE, LEASE, TOKEN, true, true, attempt));
+    }
+
+    private Grant reclaim(long attempt) {
+        return node.call(new ClaimCall.Reclaim(USER, TOKEN, attempt, false));
+    }
+
+    @Test
+    void aClaimComesAgainAfterACrashWithItsMarksAndAWholeLease() {
+        node.produce("a", "b");
+        node.call(new ClaimCall.Release(USER, node.claim(1).token(), Outcome.REJECT, null, null, "no", null, true));
+        node.restart(false);
+        Grant first = fill(1);
+        node.kill();
+        node.claim(1);
+        node.passes(LEASE - 1);
+
+        assertThat(reclaim(2)).usingRecursiveComparison().isEqualTo(first);
+
+        assertThat(first.filled().failedForGood()).containsExactly(0L);
+        node.passes(LEASE - 1);
+        assertThat(node.progress().claimed()).isEqualTo(2);
+    }
+
+    @Test
+    void onlyAKnownTokenIsTakenForARepeatOnceTheGroupHasBeenHereForLong() {
+        assertThat(node.call(new ClaimCall.Reclaim(USER, TOKEN + 1, 1, false)).repeat())
+                .isEqualTo(Grant.Repeat.POSSIBLE);
+        node.passes(100_000);
+
+        assertThat(reclaim(1).repeat()).isNull();
+        node.passes(89_000);
+        assertThat(reclaim(2).repeat()).isEqualTo(Grant.Repeat.POSSIBLE);
+
+        node.produce("a");
+        assertThat(fill(1).repeat()).isEqualTo(Grant.Repeat.OVER);
+        assertThat(fill(2).offsets()).containsExactly(0);
+    }
+
+    @Test
+    void anAttemptWhoseReplyFailsDoesNotTakeTheClaimFromItsRepeat() {
+        node.produce("a");
+        Grant unsent = fill(1);
+        fill(2);
+
+        assertThat(node.call(new ClaimCall.Withdraw(TOKEN, unsent.offsets()))).isZero();
+
+        assertThat(node.claim(1).offsets()).isEmpty();
+    }
+
+    @Test
+    void aRepeatClaimsAnewWhatWasWithdrawnFromTheFirstAttempt() {
+        node.produce("a");
+        node.call(new ClaimCall.Withdraw(TOKEN, fill(1).offsets()));
+
+        Grant second = fill(2);
+
+        assertThat(second.deliveries()).containsExactly(1);
+        assertThat(fill(3)).usingRecursiveComparison().isEqualTo(second);
+    }
+}
