@@ -36,6 +36,12 @@ def queue(keptlog_server):
 
 
 @pytest.fixture
+def short_grace(monkeypatch):
+    """Interrupts a handler in this process soon after it was told to stop."""
+    monkeypatch.setattr("keptlog._stops.GRACE_SECONDS", 0.1)
+
+
+@pytest.fixture
 def own_clients(keptlog_server, monkeypatch):
     """Lets queues use their own clients again. They still get the test's stream from its variable."""
     monkeypatch.setattr(keptlog.Queue, "_redirect", None)

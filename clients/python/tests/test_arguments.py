@@ -92,18 +92,33 @@ def test_unfit_arguments_fail_before_any_request(proxy, args, kwargs, problem):
     assert proxy.requests == []
 
 
+class Unreadable(dict):
+    def items(self):
+        raise OSError("The connection is closed.")
+
+
 @pytest.mark.parametrize(
     ("result", "reason"),
-    [(object(), "cannot be JSON"), ("x" * 2**16, "the limit is 65,536"), ({7: 1, "7": 2}, "one would be lost")],
-    ids=["object", "large", "loss"],
+    [
+        (object(), "cannot be JSON"),
+        ("x" * 2**16, "the limit is 65,536"),
+        ({7: 1, "7": 2}, "one would be lost"),
+        (json.loads("[" * 101 + "]" * 101), "levels"),
+        (Unreadable(a=1), "closed"),
+    ],
+    ids=["object", "large", "loss", "deep", "raising"],
 )
-def test_a_result_that_cannot_be_stored_is_a_dead_letter_at_once(keptlog_server, queue, result, reason):
-    job = queue.task(name="t")(lambda: result).send()
+def test_a_result_that_cannot_be_stored_leaves_the_job_done(keptlog_server, queue, caplog, result, reason):
+    dead = []
+    job = queue.task(name="t", on_dead=lambda: dead.append(1))(lambda: result).send()
     keptlog_server.drain(queue)
 
-    with pytest.raises(keptlog.JobFailed, match=reason):
+    with pytest.raises(keptlog.ResultGone, match=reason):
         job.result()
-    assert job.status().delivery_count == 1
+    status = job.status()
+    assert (status.state, status.delivery_count, status.result_gone, dead) == ("done", 1, True, [])
+    assert reason in status.result_error
+    assert any(record.levelname == "WARNING" for record in caplog.records)
 
 
 def test_a_result_that_does_not_fit_its_annotation_is_kept(keptlog_server, queue, caplog):

@@ -28,6 +28,11 @@ def test_a_handler_that_holds_the_interpreters_lock_keeps_its_job_and_holds_no_o
         assert {in_state(job, "done").delivery_count for job in after} == {1}
 
 
+def test_a_handler_that_can_be_interrupted_keeps_its_process(keptlog_server):
+    with worker():
+        assert hazards.quick.send().result(PATIENCE) == hazards.oversleep.send().result(PATIENCE)
+
+
 def test_a_handler_that_does_not_stop_gets_its_process_replaced_and_its_neighbour_finishes(keptlog_server, tmp_path):
     with worker():
         first = hazards.quick.send().result(PATIENCE)

@@ -99,6 +99,20 @@ def test_a_result_that_is_not_json_fails_at_once(tasks, drain, signalled):
     assert result.errors[0].exception_class is TypeError
 
 
+@pytest.mark.parametrize(
+    ("name", "status"), [("oversleep", "READY"), ("oversleep_async", "READY"), ("overrun", "SUCCESSFUL")]
+)
+def test_a_time_limit_stops_a_task_unless_it_returns_first(tasks, drain, signalled, monkeypatch, name, status):
+    monkeypatch.setitem(default_task_backend.options, "time_limit", 0.1)
+    monkeypatch.setattr("keptlog._stops.GRACE_SECONDS", PATIENCE if name == "overrun" else 0.1)
+    result = getattr(tasks, name).enqueue()
+    drain()
+
+    result.refresh()
+    assert (result.status, result.attempts, signalled[-1]) == (status, 1, ("finished", status))
+    assert (tasks.hooked[-1] == "cancelled") == (name == "oversleep_async")
+
+
 def stray():
     """No worker imports this module."""
 
@@ -184,6 +198,24 @@ def test_drain_leaves_a_tests_database_alone(tasks, drain, monkeypatch):
     result = tasks.add.enqueue(1, b=2)
     drain()
     assert tasks.add.get_result(result.id).return_value == 3
+
+
+def test_a_later_job_does_not_inherit_the_connection_of_an_interrupted_one(
+    own_clients, tasks, drain, short_grace, monkeypatch
+):
+    monkeypatch.setitem(default_task_backend.options, "time_limit", 0.1)
+    monkeypatch.setitem(connection.settings_dict, "CONN_MAX_AGE", None)
+    connection.close()
+    before, kept, _, after = (
+        tasks.query.enqueue(),
+        tasks.query.enqueue(),
+        tasks.oversleep.enqueue(),
+        tasks.query.enqueue(),
+    )
+    drain()
+    connection.close()
+
+    assert [tasks.query.get_result(one.id).return_value for one in (before, kept, after)] == [True, False, True]
 
 
 def test_manage_py_starts_a_worker_for_all_queues_and_imports(keptlog_server, tasks):

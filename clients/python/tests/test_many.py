@@ -243,13 +243,13 @@ def test_a_last_job_reads_its_batch_in_order(keptlog_server, queue):
     assert empty.last.result(0) == [0, 0, [], []]
 
 
-def test_a_last_job_runs_after_failures_and_its_results_reject_it(queue):
+def test_a_last_job_can_run_after_failures_and_its_results_reject_it(queue):
     @queue.task
     def page(n: int):
         if n == 1:
             raise keptlog.Reject("torn")
 
-    @queue.task
+    @queue.task(after_failures=True)
     def last(reads_results: bool):
         batch = keptlog.current_job().batch
         return batch.results() if reads_results else [batch.failed, [status.state for status in batch.statuses()]]
@@ -261,6 +261,35 @@ def test_a_last_job_runs_after_failures_and_its_results_reject_it(queue):
         assert careful.last.result(PATIENCE) == [2, ["done", "dead", "skipped"]]
         status = in_state(plain.last, "dead")
     assert (status.delivery_count, status.reason) == (1, f"The job {plain.jobs[1].id} is dead: torn")
+
+
+def test_a_last_job_whose_batch_has_failed_is_dead_without_running_until_a_retry_mends_it(keptlog_server, queue):
+    steps = []
+
+    @queue.task
+    def charge():
+        steps.append("charge")
+        if len(steps) == 1:
+            raise keptlog.Reject("declined")
+
+    ship = queue.task(name="ship", on_dead=lambda: steps.append(keptlog.current_job().reason))
+    sent = queue.send_many([charge.prepare()], last=ship(lambda: steps.append("ship")).prepare())
+    keptlog_server.drain(queue)
+    reason = "1 of the 1 jobs of its batch has failed."
+    assert (sent.last.status().state, sent.last.status().reason, steps) == ("dead", reason, ["charge", reason])
+
+    assert queue.retry(state="dead") == 2
+    keptlog_server.drain(queue)
+    assert (sent.last.status().state, steps[2:]) == ("done", ["charge", "ship"])
+
+
+def test_cancelling_a_last_job_cancels_the_open_jobs_of_its_batch(keptlog_server, queue):
+    page = queue.task(name="page")(lambda: None)
+    sent = queue.send_many([page.prepare(), *[page.with_options(delay="1h").prepare()] * 2], last=page.prepare())
+    keptlog_server.drain(queue)
+
+    assert queue.job(sent.last.id).cancel().state == "skipped"
+    assert [status.state for status in sent.statuses()] == ["done", "skipped", "skipped"]
 
 
 def test_a_batch_is_stored_once_and_whole_or_not_at_all(queue):

@@ -34,6 +34,7 @@ def test_any_json_is_a_result(keptlog_server, queue, value):
     keptlog_server.drain(queue)
 
     assert repr(job.result()) == repr(value)
+    assert not job.status().result_gone
 
 
 def test_a_job_that_is_not_done_is_never_pending(keptlog_server, api, queue):
@@ -81,6 +82,7 @@ def test_a_result_that_has_expired_is_gone(keptlog_server):
     keptlog_server.drain(queue)
     eventually(lambda: job.status().result is None)
 
+    assert (job.status().result_gone, job.status().result_error) == (True, None)
     with pytest.raises(keptlog.ResultGone):
         job.result()
 

@@ -116,6 +116,23 @@ def test_the_limit_and_the_hook_hold_when_the_handlers_process_dies(notes):
     assert notes() == ["ran a", f"dead a: {reason}"]
 
 
+def test_a_crash_in_the_hook_after_a_rejection_repeats_only_the_hook_and_only_once(notes):
+    with program("-m", "keptlog", "doomed:queue"):
+        assert in_state(doomed.decline.send(), "dead").reason == "declined"
+
+    assert notes() == ["declined", "hook", "hook"]
+
+
+def test_a_job_with_one_try_begins_once_also_if_its_neighbour_kills_the_process(notes):
+    job = doomed.mail.send()
+    with program("-m", "keptlog", "doomed:once"):
+        eventually(lambda: job.status().progress)
+        doomed.crash.send()
+        assert "signal 9" in in_state(job, "dead").reason
+
+    assert notes() == ["mailed"]
+
+
 def test_a_limit_of_one_holds_among_prefetched_jobs_when_the_whole_worker_dies(notes):
     for _ in range(20):
         doomed.quick.send()
@@ -156,6 +173,43 @@ def test_a_cancelled_job_gets_no_hook(keptlog_server):
     assert not dead
 
 
+@pytest.mark.parametrize("while_running", [False, True])
+def test_the_hook_runs_when_somebody_lowers_the_limit_below_a_jobs_tries(api, keptlog_server, while_running):
+    queue, seen = keptlog.Queue("jobs", backoff="1h"), []
+
+    def lower_the_limit():
+        api.call("PUT", "topics/jobs/consumer-groups/jobs", {"options": {"max_deliveries": "2"}})
+
+    @queue.task(on_dead=lambda: seen.append(keptlog.current_job().reason))
+    def fail():
+        seen.append(keptlog.current_job().delivery_count)
+        if while_running and len(seen) == 3:
+            lower_the_limit()
+        raise keptlog.Retry("busy")
+
+    job = fail.send()
+    for _ in range(3):
+        queue.retry(state="retrying")
+        keptlog_server.drain(queue)
+    lower_the_limit()
+    keptlog_server.drain(queue, retries=True)
+
+    assert (seen, job.status().state, job.status().reason) == ([1, 2, 3, "busy"], "dead", "busy")
+
+
+def test_a_task_with_a_hook_does_not_run_in_another_queue_that_has_no_delivery_for_it(keptlog_server, queue):
+    charge = queue.task(name="charge", on_dead=lambda: None)(lambda: None)
+    once = keptlog.Queue("once", max_deliveries=1)
+    with pytest.raises(keptlog.KeptlogError, match="'charge' of another queue needs a second delivery"):
+        keptlog_server.drain(once)
+
+    own, foreign = once.task(name="own")(lambda: None).send(), charge.with_options(queue=once).send()
+    keptlog_server.drain(once)
+
+    assert (own.status().state, foreign.status().ended) == ("done", False)
+    assert "needs a second delivery" in foreign.status().reason
+
+
 @pytest.mark.parametrize(("allowed", "limit", "on_dead"), [(3, 4, None), (3, 3, lambda: None), (1, None, lambda: None)])
 def test_a_limit_that_the_queue_does_not_allow_is_an_error_at_the_start(keptlog_server, allowed, limit, on_dead):
     queue = keptlog.Queue("jobs", max_deliveries=allowed)
@@ -166,7 +220,15 @@ def test_a_limit_that_the_queue_does_not_allow_is_an_error_at_the_start(keptlog_
 
 
 @pytest.mark.parametrize(
-    "options", [{"max_deliveries": 0}, {"retry_on": "KeyError"}, {"on_dead": lambda other: None}, {"retries": 1}]
+    "options",
+    [
+        {"max_deliveries": 0},
+        {"retry_on": "KeyError"},
+        {"on_dead": lambda other: None},
+        {"retries": 1},
+        {"interrupt": "no"},
+        {"after_failures": 1},
+    ],
 )
 def test_a_wrong_option_is_refused_at_once(options):
     with pytest.raises((TypeError, ValueError), match=next(iter(options))):

@@ -92,7 +92,7 @@ def test_the_hour_of_an_unknown_task_begins_when_the_job_is_due():
     old = {"time": (now - timedelta(minutes=61)).isoformat()}
 
     assert _outcomes.for_newer_code("t", old)["outcome"] == "retry"
-    assert _outcomes.for_newer_code("t", old | {"deliver_at": now.isoformat()})["outcome"] == "return"
+    assert _outcomes.for_newer_code("t", old | {"deliver_at": now.isoformat()})["outcome"] == "unstarted"
 
 
 def test_a_handler_that_computes_for_three_leases_keeps_its_job(keptlog_server):
@@ -163,8 +163,11 @@ def test_the_time_limit_fails_the_try_and_tells_the_handler(keptlog_server):
 
     @queue.task(time_limit=0.2)
     def deaf():
-        finish.wait(PATIENCE)
-        told.append(eventually(lambda: keptlog.current_job().cancelled))
+        try:
+            # No exception reaches a thread while it waits for a lock.
+            finish.wait(PATIENCE)
+        finally:
+            told.append(keptlog.current_job().cancelled)
 
     @queue.task(time_limit="200ms")
     async def awaiting():
@@ -270,14 +273,14 @@ def test_a_lost_reply_to_an_acknowledgement_does_not_repeat_the_job(proxy):
     assert runs == [1]
 
 
-def test_a_result_that_the_server_refuses_costs_only_its_own_job(proxy):
+def test_a_result_that_a_proxy_refuses_is_the_only_loss(proxy):
     queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
     echo = queue.task(name="echo")(lambda text: text)
     jobs = [echo.send("refused" if n == 20 else "kept") for n in range(30)]
     proxy.rule = lambda request: 413 if b'"result":"refused"' in request.body else None
 
     with working(queue, concurrency=1):
-        assert "The result was refused" in in_state(jobs.pop(20), "dead").reason
+        assert "The result was refused" in in_state(jobs.pop(20), "done").result_error
         assert {job.result(PATIENCE) for job in jobs} == {"kept"}
 
 

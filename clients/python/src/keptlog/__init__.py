@@ -6,6 +6,7 @@ from ._batch import Batch, PreparedJob, SentJobs
 from ._client import Client
 from ._durations import Duration
 from ._errors import (
+    Interrupted,
     JobFailed,
     JobNotFound,
     KeptlogError,
@@ -32,6 +33,7 @@ __all__ = [
     "Counts",
     "Duration",
     "Failure",
+    "Interrupted",
     "Job",
     "JobFailed",
     "JobNotFound",
@@ -58,5 +60,7 @@ __all__ = [
 ]
 
 # Tracebacks and failure reasons should name the classes as users import them.
-for _error in (JobFailed, JobNotFound, KeptlogError, Reject, RequestFailed, ResultGone, Retry, SendUnconfirmed, Snooze):
+for _signal in (Interrupted, Reject, Retry, Snooze):
+    _signal.__module__ = __name__
+for _error in (JobFailed, JobNotFound, KeptlogError, RequestFailed, ResultGone, SendUnconfirmed):
     _error.__module__ = __name__

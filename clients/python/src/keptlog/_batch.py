@@ -105,7 +105,8 @@ class Batch:
     def results(self) -> list[Any]:
         """Returns the results in the order of the send.
 
-        If a job has failed, this raises a JobFailed that makes the last job a dead letter unless you catch it.
+        If a job has failed, which only a task with `after_failures` sees, this raises a JobFailed that makes the last
+        job a dead letter unless you catch it.
         """
         return run(self._results())
 

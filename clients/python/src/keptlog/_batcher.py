@@ -10,9 +10,13 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from ._stops import shielded
+
 UNSHARED_REQUESTS_MAX = 64
 _BYTES_MAX = 512 << 10
 _GATHER_SECONDS = 0.002
+# A handler cannot be interrupted while it waits for a lock, so a caller wakes up this often.
+_WAIT_SLICE_SECONDS = 0.5
 
 
 class Call:
@@ -49,9 +53,9 @@ answer to all.
 class Batcher[S]:
     """A question goes out at once unless too many requests are open. Then it waits, and shares the next one.
 
-    A lone thread makes its request itself, so it pays for no switch between threads. All other requests run in
-    background threads, which end when no question waits. So a coroutine needs no thread of its own, and each caller can
-    leave at its own deadline.
+    A lone thread makes its request itself, so it pays for no switch between threads, unless the batcher `polls`, which
+    means that its requests wait on the server. All other requests run in background threads, which end when no question
+    waits. So a coroutine needs no thread of its own, and each caller can leave at its own deadline or be interrupted.
 
     A request costs ten times the processor time of a question in it. So a batcher that `gathers` spreads its callers
     evenly over its requests: beside an open one, the next waits for a moment until it has its share of questions.
@@ -64,9 +68,11 @@ class Batcher[S]:
         questions_max: int,
         *,
         gathers: bool = False,
+        polls: bool = False,
         size_of: Callable[[S], int] | None = None,
     ) -> None:
         self._gathers = gathers
+        self._polls = polls
         self._exchange = exchange
         self._requests_max = requests_max
         self._questions_max = questions_max
@@ -87,26 +93,13 @@ class Batcher[S]:
         answered.acquire()
         call = Call(len(subjects), timeout, answered.release)
         questions = [Question(subject, call) for subject in subjects]
-        batch: list[Question[S]] = []
         try:
-            with self._lock:
-                if is_first := self._add(questions):
-                    batch = self._open_request(needs_share=self._gathers)
-            self._dispatch(needs_share=self._gathers)
-            if batch:
-                self._send(batch)
-                call.is_over = time.monotonic() >= call.deadline
-                batch = []
-                self._close_request()
-            elif is_first and self._gathers and not answered.acquire(timeout=min(timeout, _GATHER_SECONDS)):
-                # The share has not come together in time, and the open request may hang.
-                self._dispatch()
-            if call.unanswered:
-                answered.acquire(timeout=min(max(0, call.deadline - time.monotonic()), threading.TIMEOUT_MAX))
+            with shielded():
+                self._submit(call, questions, answered, timeout)
+            while call.unanswered and (left := call.deadline - time.monotonic()) > 0:
+                answered.acquire(timeout=min(left, _WAIT_SLICE_SECONDS))
         finally:
             call.is_over = True
-            if batch:
-                self._close_request()
         return [question.answer for question in questions]
 
     async def ask_async(self, subjects: Sequence[S], timeout: float) -> list[Any]:
@@ -120,7 +113,7 @@ class Batcher[S]:
         call = Call(len(subjects), timeout, wake)
         questions = [Question(subject, call) for subject in subjects]
         try:
-            with self._lock:
+            with shielded(), self._lock:
                 is_first = self._add(questions)
             # The other coroutines that are ready to run get their questions into the same request.
             await asyncio.sleep(0)
@@ -139,6 +132,27 @@ class Batcher[S]:
         """Gives each question a request of its own for this long."""
         self._unshared_until = time.monotonic() + seconds
 
+    def _submit(self, call: Call, questions: list[Question[S]], answered: threading.Lock, timeout: float) -> None:
+        """Adds a thread's questions. If the thread is alone, it makes their request itself."""
+        batch: list[Question[S]] = []
+        try:
+            with self._lock:
+                if (is_first := self._add(questions)) and not self._polls:
+                    batch = self._open_request(needs_share=self._gathers)
+            self._dispatch(needs_share=self._gathers)
+            if batch:
+                self._send(batch)
+                call.is_over = time.monotonic() >= call.deadline
+            elif is_first and self._gathers and not answered.acquire(timeout=min(timeout, _GATHER_SECONDS)):
+                # The share has not come together in time, and the open request may hang.
+                self._dispatch()
+        except BaseException:
+            call.is_over = True
+            raise
+        finally:
+            if batch:
+                self._close_request()
+
     def _add(self, questions: list[Question[S]]) -> bool:
         """Returns whether no other question was waiting. The caller holds the lock."""
         is_first = not self._waiting
@@ -150,17 +164,18 @@ class Batcher[S]:
     def _dispatch(self, needs_share: bool = False) -> None:
         """Starts a thread for each request that may open now."""
         while self._waiting:
-            with self._lock:
-                batch = self._open_request(needs_share)
-            if not batch:
-                return
-            try:
-                threading.Thread(target=self._serve, args=(batch,), name="keptlog-requests", daemon=True).start()
-            except RuntimeError as error:
-                # The process is at its limit of threads, or the interpreter is shutting down.
-                self._settle(batch, error)
+            with shielded():
                 with self._lock:
-                    self._requests -= 1
+                    batch = self._open_request(needs_share)
+                if not batch:
+                    return
+                try:
+                    threading.Thread(target=self._serve, args=(batch,), name="keptlog-requests", daemon=True).start()
+                except RuntimeError as error:
+                    # The process is at its limit of threads, or the interpreter is shutting down.
+                    self._settle(batch, error)
+                    with self._lock:
+                        self._requests -= 1
 
     def _serve(self, batch: list[Question[S]]) -> None:
         while batch:

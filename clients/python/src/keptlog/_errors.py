@@ -67,7 +67,11 @@ class JobNotFound(KeptlogError):
 
 
 class ResultGone(KeptlogError):
-    """The job is done, but its result has expired or was dropped."""
+    """The job is done, but its result could not be stored, has expired or was dropped."""
+
+
+class Interrupted(BaseException):
+    """The worker raises this in a plain handler that does not stop by itself. `except Exception` does not catch it."""
 
 
 class Reject(Exception):

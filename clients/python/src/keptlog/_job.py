@@ -50,7 +50,10 @@ class Job[R]:
         return run(self._status())
 
     def cancel(self) -> JobStatus:
-        """Ends a waiting job as `skipped`, and tells a running one to stop. A job that has ended stays as it is."""
+        """Ends a waiting job as `skipped`, and tells a running one to stop. A job that has ended stays as it is.
+
+        Cancelling the last job of a batch also cancels the batch's open jobs.
+        """
         return run(self._cancel())
 
     def result(self, timeout: Duration | None = None) -> R:
@@ -115,6 +118,8 @@ def result_of[R](job: Any, id: str, decode: Decode[R]) -> R:
         raise ResultGone(f"The job {id} has finished, but the server no longer knows its outcome.")
     if job["state"] != "done":
         raise JobFailed(id, job["state"], _skip_text(job) or job.get("reason"), job.get("skip_reason"))
+    if "result_error" in job:
+        raise ResultGone(f"The job {id} is done, but its result could not be stored. {job['result_error']}")
     if job.get("result_gone"):
         raise ResultGone(f"The job {id} is done, but its result has expired or was dropped.")
     return decode(job.get("task"), job.get("result"))

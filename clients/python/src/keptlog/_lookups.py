@@ -55,8 +55,8 @@ class Lookups:
         self._remote = remote
         self._statuses = self._batcher("lookup", {}, _LOOKUPS_MAX)
         self._outcomes = self._batcher("lookup", _OUTCOME_ONLY, _LOOKUPS_MAX)
-        self._cancels = self._batcher("cancel", {}, _CANCELLATIONS_MAX)
-        self._waits = Batcher(self._wait, len(_WAIT_SECONDS), _LOOKUPS_MAX)
+        self._cancels = self._batcher("cancel", {"batch": True}, _CANCELLATIONS_MAX)
+        self._waits = Batcher(self._wait, len(_WAIT_SECONDS), _LOOKUPS_MAX, polls=True)
         self._open_waits: set[object] = set()
 
     def statuses(self, places: Sequence[Place]) -> Steps[list[Any]]:

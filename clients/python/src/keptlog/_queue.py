@@ -270,7 +270,8 @@ def work(
     A `concurrency` such as {"urgent": 2, "bulk": 20} gives each queue threads of its own.
 
     It returns after `stop` is set. Without `stop`, a worker in the main thread returns after SIGTERM or Ctrl-C. Running
-    jobs get `shutdown_timeout` to finish, and the rest go back to their queue without counting.
+    jobs get `shutdown_timeout` to finish, and the rest go back to their queue without counting, unless
+    they are in their last try.
     """
     with worker_started(queues):
         work_in_threads([queue._for_worker() for queue in queues], concurrency, stop, shutdown_timeout)

@@ -3,12 +3,14 @@
 
 import base64
 import contextvars
+import threading
 import uuid
 from collections.abc import Callable, Container, Mapping
 from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
 from ._codec import to_json
+from ._stops import Stop, shielded
 from ._transport import log
 
 if TYPE_CHECKING:
@@ -33,11 +35,14 @@ class RunningJob:
         last_delivery: bool,
         report: Callable[[RunningJob, bytes], None],
         queues: Container[object],
+        stop: Stop,
+        stopping: threading.Event,
     ) -> None:
         self._worker_queues = queues
         self._event = event
         self._report = report
-        self._cancelled = False
+        self._stop = stop
+        self._stopping = stopping
         self.delivery_count: int = event["delivery_count"]
         """The number of this try, from 1."""
         self.last_delivery = last_delivery
@@ -80,18 +85,26 @@ class RunningJob:
 
     @property
     def cancelled(self) -> bool:
-        """Whether the handler should stop, because whatever it returns from now on is ignored.
+        """Whether the handler should stop. Once it has seen True here, whatever it returns is ignored.
 
         The job was cancelled, has passed its time limit or has lost its lease, or its worker cannot wait any longer.
         """
-        return self._cancelled
+        return self._stop.look()
+
+    @property
+    def stopping(self) -> bool:
+        """Whether the worker's shutdown has begun. The handler may still finish, or save its place and snooze."""
+        return self._stopping.is_set()
 
     def progress(self, value: object) -> None:
         """Reports up to 1 KiB of JSON. This makes no request: the next extension of the lease has the newest value."""
         try:
-            self._report(self, to_json(value, "The progress", _PROGRESS_MAX_BYTES))
+            encoded = to_json(value, "The progress", _PROGRESS_MAX_BYTES)
         except (TypeError, ValueError) as error:
             log.warning("The progress of the job %s is dropped. %s", self.id, error)
+            return
+        with shielded():
+            self._report(self, encoded)
 
 
 def _text(value: Any) -> str:

@@ -67,6 +67,10 @@ class JobStatus:
     """Why the server itself has skipped the job. It is None for a job that somebody has cancelled or skipped."""
     batch: BatchProgress | None = None
     """For the last job of a batch, how far the other jobs are."""
+    result_gone: bool = False
+    """Whether `result` is None only because the result could not be stored, has expired or was lost."""
+    result_error: str | None = None
+    """Why the result of a job that is done could not be stored."""
 
 
 def status_of(job: Any, id: str | None = None) -> JobStatus:
@@ -98,7 +102,13 @@ def status_of(job: Any, id: str | None = None) -> JobStatus:
         skip_reason=job.get("skip_reason"),
         # The server leaves out the counts in lists, and once it has forgotten some ends.
         batch=BatchProgress(batch["total"], batch["done"], batch["failed"], batch["open"]) if "open" in batch else None,
+        result_gone=is_result_gone(job),
+        result_error=job.get("result_error"),
     )
+
+
+def is_result_gone(job: Any) -> bool:
+    return job["state"] == "finished" or bool(job.get("result_gone")) or "result_error" in job
 
 
 def _arguments_of(job: Any) -> Any:

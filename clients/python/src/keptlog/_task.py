@@ -15,7 +15,7 @@ from ._job import Job
 from ._options import SendOptions, check_names, job_name
 from ._signature import Signature, check_parameters
 from ._steps import Steps, run, run_async
-from ._task_options import TaskOptions, limits_of, on_dead_of, retry_on_of
+from ._task_options import TaskOptions, limits_of, on_dead_of, retry_on_of, switch_of
 lazy from ._queue import Queue
 
 
@@ -34,6 +34,9 @@ class Task[**P, R, C]:
         self._limits = limits_of(options)
         self._retry_on = retry_on_of(options)
         self._on_dead = on_dead_of(options, name, function)
+        self._after_failures = switch_of(options, "after_failures")
+        self._guards_itself = False
+        """Whether the function is an adapter of ours, which lets only the user's code in it be interrupted."""
         self._hooks = queue._hooks
         self.time_limit = self._limits.time_limit
         self._options: SendOptions = {}

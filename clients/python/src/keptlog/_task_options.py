@@ -4,7 +4,7 @@
 import functools
 import math
 from collections.abc import Callable
-from typing import Any, NamedTuple, TypedDict
+from typing import Any, Literal, NamedTuple, TypedDict
 
 from ._durations import Duration, seconds
 from ._signature import bare_signature
@@ -25,6 +25,10 @@ class TaskOptions(TypedDict, total=False):
     """Any other exception makes a dead letter at once."""
     on_dead: Callable[..., object] | None
     """Runs with the job's arguments when it has failed for good, also by a crash or a time limit."""
+    interrupt: bool
+    """Whether a cancellation raises Interrupted in a plain handler, as a time limit does."""
+    after_failures: bool
+    """Whether the task also runs as the last job of a batch in which jobs have failed."""
 
 
 class TaskLimits(NamedTuple):
@@ -34,6 +38,7 @@ class TaskLimits(NamedTuple):
     max_deliveries: int | None = None
     backoff: float | None = None
     has_on_dead: bool = False
+    interrupt: bool = False
 
     @property
     def counts_tries(self) -> bool:
@@ -44,9 +49,11 @@ class TaskLimits(NamedTuple):
         """Returns the number of the last delivery in which the handler runs. `on_dead` may need one more."""
         return min(self.max_deliveries or math.inf, max(1, queue_limit - self.has_on_dead))
 
-    def is_spent(self, delivery: int, queue_limit: float) -> bool:
-        """Says whether a job comes once more only because its last try has ended in a crash or at the time limit."""
-        return self.counts_tries and delivery > self.last_try(queue_limit)
+    def is_spent(self, event: Any, queue_limit: float) -> bool:
+        """Says whether a job has failed for good, and comes once more only for its `on_dead` and to be rejected."""
+        return "failed_for_good" in event or (
+            self.counts_tries and event["delivery_count"] > self.last_try(queue_limit)
+        )
 
 
 def limits_of(options: TaskOptions) -> TaskLimits:
@@ -57,7 +64,13 @@ def limits_of(options: TaskOptions) -> TaskLimits:
     if limit is not None and (isinstance(limit, bool) or not isinstance(limit, int) or limit < 1):
         raise ValueError(f"A task's max_deliveries must be a whole number of at least 1, but it is {limit!r}.")
     pause = None if backoff is None else seconds(backoff)
-    return TaskLimits(time_limit, limit, pause, options.get("on_dead") is not None)
+    return TaskLimits(time_limit, limit, pause, options.get("on_dead") is not None, switch_of(options, "interrupt"))
+
+
+def switch_of(options: TaskOptions, name: Literal["interrupt", "after_failures"]) -> bool:
+    if not isinstance(value := options.get(name, False), bool):
+        raise TypeError(f"A task's {name} must be True or False, but it is {value!r}.")
+    return value
 
 
 def retry_on_of(options: TaskOptions) -> tuple[type[BaseException], ...]:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A task with one try, which kills its process."""
+"""Tasks that kill their process, and their neighbours."""
 
 import os
 import signal
@@ -9,6 +9,7 @@ from pathlib import Path
 import keptlog
 
 queue = keptlog.Queue("doomed", lease="1s", backoff="10ms")
+once = keptlog.Queue("once", lease="1s", max_deliveries=1)
 
 
 def note(line: str) -> None:
@@ -32,6 +33,24 @@ def neighbour() -> None:
     """Runs until its process dies, and succeeds in its second try."""
     if keptlog.current_job().delivery_count == 1:
         time.sleep(60)
+
+
+@once.task
+def crash() -> None:
+    os.kill(os.getpid(), signal.SIGKILL)
+
+
+@once.task
+def mail() -> None:
+    note("mailed")
+    keptlog.current_job().progress("half")
+    time.sleep(60)
+
+
+@queue.task(on_dead=lambda: note("hook") or crash())
+def decline() -> None:
+    note("declined")
+    raise keptlog.Reject("declined")
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 import multiprocessing
+import os
 
 from gevent import monkey
 
@@ -18,3 +19,15 @@ queue = keptlog.Queue("green")
 def nap() -> str:
     time.sleep(0.01)
     return time.sleep.__module__
+
+
+@queue.task(time_limit=0.1, backoff=0)
+def oversleep() -> int:
+    if keptlog.current_job().delivery_count == 1:
+        time.sleep(600)
+    return os.getpid()
+
+
+@queue.task
+def pid() -> int:
+    return os.getpid()

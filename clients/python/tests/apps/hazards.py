@@ -7,6 +7,7 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 import time
 from pathlib import Path
 
@@ -37,7 +38,15 @@ def wait_for(file: str) -> int:
 @queue.task(time_limit=0.3)
 def hang() -> None:
     if keptlog.current_job().delivery_count == 1:
+        # No exception reaches a thread while it waits for a lock.
+        threading.Event().wait(600)
+
+
+@queue.task(time_limit=0.3)
+def oversleep() -> int:
+    if keptlog.current_job().delivery_count == 1:
         time.sleep(600)
+    return os.getpid()
 
 
 @queue.task(time_limit=0.3)
@@ -68,7 +77,8 @@ def kill() -> None:
 def run_a_program_that_hangs(port: int) -> None:
     """The program keeps a connection to the test open for as long as it lives."""
     script = f"import socket; socket.create_connection(('127.0.0.1', {port})).recv(1)"
-    subprocess.run([sys.executable, "-c", script], check=True)
+    subprocess.Popen([sys.executable, "-c", script])
+    threading.Event().wait(600)
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@ import os
 import socket
 import ssl
 import subprocess
+import threading
 import time
 from pathlib import Path
 
@@ -26,6 +27,18 @@ logging.config.dictConfig(
         "loggers": {"shop": {"handlers": ["console"], "level": "INFO"}},
     }
 )
+
+
+class Tracker(logging.Handler):
+    """Gets the errors, as Sentry does."""
+
+    def emit(self, record):
+        with (HOME / "tracked").open("a") as tracked:
+            print(record.getMessage(), file=tracked)
+
+
+if "TEST_TRACKER" in os.environ:
+    logging.getLogger("keptlog").addHandler(Tracker(logging.ERROR))
 client = {
     "files": keptlog.Client(
         username=os.environ.get("TEST_USER"),
@@ -57,7 +70,7 @@ def use_pool() -> str | None:
 @queue.task(time_limit=0.2)
 def hang() -> None:
     if keptlog.current_job().delivery_count == 1:
-        time.sleep(600)
+        threading.Event().wait(600)
 
 
 @queue.task
@@ -65,6 +78,11 @@ def wait_for_go() -> int:
     while not (HOME / "go").exists():
         time.sleep(0.02)
     return os.getpid()
+
+
+@queue.task(max_deliveries=1)
+def crash() -> None:
+    os._exit(3)
 
 
 @queue.task

@@ -7,9 +7,10 @@ crashes cannot keep the consumer from extending, reporting and returning jobs.
 
     consumer          _consumer (a job's whole path), _state (what it remembers), _requests (calls and their retries),
                       _isolation (jobs that must run alone), _setup (options and schedules)
-    handler threads   _handlers (hooks, the handler and `on_dead`)
+    handler threads   _handlers (the threads and their event loop), _delivery (hooks, the handler and `on_dead`)
     both              _queues (what they know of a queue), _outcomes (how a try ends), _channel (their messages)
-    entries           _threads (`work` and `drain`), _supervisor and _child (the command), _arguments, _shutdown
+    entries           _threads (`work` and `drain`), _supervisor, _child and _reload (the command), _arguments,
+                      _shutdown
 
 No module here imports `Queue` or `Task`.
 """

@@ -28,12 +28,12 @@ from typing import Any, Protocol
 from urllib.parse import quote
 
 from .._errors import RequestFailed
+from .._stops import GRACE_SECONDS
 from .._transport import log, product
 from . import _outcomes
 from ._arguments import Concurrency
-from ._channel import IDLE, OUTCOME, RUN, STOP, Channel, Jobs, Message
-from ._isolation import Isolation, Risk, cannot_afford_crash, risk_of
-from ._outcomes import Release
+from ._channel import BEGUN, GIVING_UP, IDLE, OUTCOME, PROGRESS, RUN, STOP, STOPPING, Channel, Jobs, Message
+from ._isolation import Isolation, Risk, risk_of
 from ._queues import WorkerQueue, describe
 from ._requests import Report, Requests
 from ._shutdown import Shutdown
@@ -58,7 +58,8 @@ _PREFETCH_HOLD_SECONDS = 0.1
 _GATHER_SECONDS = 0.001
 _RETRY_SECONDS = 0.25
 _ISOLATION_DELAY_MAX_SECONDS = 30
-_STUCK_SECONDS = 2
+# A handler that was told to stop is interrupted after its grace, and then gets as long again to clean up.
+_STUCK_SECONDS = 2 * GRACE_SECONDS
 _STOP_SECONDS = 1
 _LAST_REPORTS_SECONDS = 5
 
@@ -126,6 +127,7 @@ class Consumer:
             self._in_background(self._write)
             self._serve(lambda: self._shutdown.requested.is_set() or self._failure is not None or self._is_finished())
             self._stopping.set()
+            self._outbox.put((self._control, (STOPPING, None)))
             began = time.monotonic()
             self._serve(lambda: time.monotonic() - began >= self._shutdown.seconds or self._is_finished())
         finally:
@@ -260,6 +262,10 @@ class Consumer:
                 for event in events:
                     if event["offset"] == batch["offset"]:
                         event["batch"] = batch | {"partition_id": one["partition_id"]}
+            if failed := one.get("failed_for_good"):
+                for event in events:
+                    if event["offset"] in failed:
+                        event["failed_for_good"] = True
             is_prefetched = one.get("prefetched", False)
             claim = queue.claims[one["claim_id"]] = Claim(
                 queue,
@@ -273,7 +279,8 @@ class Consumer:
             )
             claim.extend_at = time.monotonic() + claim.extend_seconds
             # A crash counts for no prefetched job, and a prefetched job never runs alone.
-            if needs_counting := queue.declared.has_single_try(events) or self._has_suspect(events):
+            needs_counting = queue.declared.has_single_try(events, claim.queue_limit) or self._has_suspect(events)
+            if needs_counting:
                 queue.no_prefetch_until = time.monotonic() + _NO_PREFETCH_SECONDS
             if not is_prefetched:
                 parts = [[event] for event in events]
@@ -281,7 +288,7 @@ class Consumer:
                 parts = _divide(events, reply["order"], max(1, slots // (len(granted) - index)))
             else:
                 parts = []
-                claim.release(events, _outcomes.returned())
+                claim.release(events, _outcomes.unstarted())
             for part in parts:
                 self._offer(claim, part, Risk.NONE if is_prefetched else self._risk_of(claim, part[0]))
             slots -= len(parts)
@@ -291,10 +298,10 @@ class Consumer:
 
     def _risk_of(self, claim: Claim, event: Any) -> Risk:
         limits = claim.queue.declared.limits_of(event)
-        if limits.is_spent(event["delivery_count"], claim.queue_limit) and not limits.has_on_dead:
+        if limits.is_spent(event, claim.queue_limit) and not limits.has_on_dead:
             # No code of the user runs for this job.
             return Risk.NONE
-        return risk_of(event, limits.last_try(claim.queue_limit), claim.lease_expired or self._has_suspect([event]))
+        return risk_of(event, claim.last_try(event), claim.lease_expired or self._has_suspect([event]))
 
     def _offer(self, claim: Claim, events: list[Any], risk: Risk) -> None:
         if self._is_stopping() or self._postponed or not self._isolation.admits(Risk.NONE) or not self._idle:
@@ -312,7 +319,7 @@ class Consumer:
 
     def _resume_postponed(self) -> None:
         if job := self._postponed:
-            if self._is_stopping() or time.monotonic() >= job.until or job.claim.extend_at == math.inf:
+            if self._is_stopping() or time.monotonic() >= job.until or job.claim.is_lost:
                 self._postponed = None
                 self._leave_to_others(job.claim, [job.event], job.delay)
             elif self._isolation.admits(job.risk):
@@ -322,7 +329,7 @@ class Consumer:
     def _leave_to_others(self, claim: Claim, events: list[Any], delay: float) -> None:
         reason = "The job waits for an idle worker, because one of its earlier workers has died."
         is_put_off = delay and not self._is_stopping()
-        claim.release(events, _outcomes.put_off(reason, delay) if is_put_off else _outcomes.returned())
+        claim.release(events, _outcomes.put_off(reason, delay) if is_put_off else _outcomes.unstarted())
 
     def _start(self, claim: Claim, events: list[Any], risk: Risk) -> None:
         thread, now = self._idle.pop(), time.monotonic()
@@ -345,7 +352,7 @@ class Consumer:
         for queue in self._queues:
             if not queue.is_extending and any(now >= claim.extend_at for claim in queue.claims.values()):
                 queue.is_extending = True
-                claims = {claim for claim in queue.claims.values() if claim.extend_at < math.inf}
+                claims = {claim for claim in queue.claims.values() if not claim.is_lost}
                 runs = [run for run in self._runs.values() if run.events and run.claim in claims]
                 progress = [(run.claim.id, run.events[0]["offset"], run.progress) for run in runs if run.progress]
                 self._in_background(self._extend, queue, claims, progress)
@@ -357,10 +364,10 @@ class Consumer:
         if run.deadline is None:
             run.deadline, queue.jobs_per_thread = run.job_started + limit, 1
             run.return_all_but(1)
-        if now >= run.deadline and run.forced is None:
-            run.deadline, run.forced = now, _outcomes.failed(f"The job has passed its time limit of {limit:g} s.")
-            log.error("%s %s", run.forced["reason"], describe(event))
-            self._stop_handler(run)
+        if now >= run.deadline and run.timed_out is None:
+            run.deadline, run.timed_out = now, _outcomes.failed(f"The job has passed its time limit of {limit:g} s.")
+            log.error("%s %s", run.timed_out["reason"], describe(event))
+            self._stop_handler(run, interrupts=True)
         if self._process is not None and now >= run.deadline + _STUCK_SECONDS and not run.is_stuck:
             run.is_stuck = self._process.is_retiring = True
             self._stopping.set()
@@ -369,7 +376,9 @@ class Consumer:
             )
         if self._process is None and now >= run.deadline + max(_STUCK_SECONDS, self._shutdown.seconds):
             log.error("A handler does not stop, so its job is given up, and its thread is lost: %s", describe(event))
-            run.claim.release([run.events.popleft()], run.forced or _outcomes.returned())
+            run.is_stuck = True
+            run.settle_first(run.cut_off())
+            run.return_all_but(0)
 
     def _extend(self, queue: QueueState, claims: set[Claim], progress: list[tuple[str, int, bytes]]) -> None:
         began, shortest = time.monotonic(), min(claims, key=lambda claim: claim.lease_seconds)
@@ -388,14 +397,16 @@ class Consumer:
             for claim in claims:
                 claim.extend_at = math.inf if claim.id in lost else next_at
             for run in [run for run in self._runs.values() if run.events]:
+                event = run.events[0]
                 if run.claim.id in lost:
-                    log.warning("The job's lease is lost: %s. %s", describe(run.events[0]), lost[run.claim.id])
-                    run.forced = _outcomes.returned()
-                if run.claim.id in lost or (run.claim.id, run.events[0]["offset"]) in cancelled:
-                    self._stop_handler(run)
+                    log.warning("The job's lease is lost: %s. %s", describe(event), lost[run.claim.id])
+                run.is_cancelled |= (run.claim.id, event["offset"]) in cancelled
+                if run.claim.id in lost or run.is_cancelled:
+                    self._stop_handler(run, queue.declared.limits_of(event).interrupt)
 
-    def _stop_handler(self, run: Run) -> None:
-        self._outbox.put((self._control, (STOP, (run.thread, run.claim.id, run.events[0]["offset"]))))
+    def _stop_handler(self, run: Run, interrupts: bool) -> None:
+        place = (run.claim.id, run.events[0]["offset"])
+        self._outbox.put((self._control, (STOP, (run.thread, place, interrupts))))
 
     # --- Ending ---
 
@@ -409,14 +420,18 @@ class Consumer:
             return False
         run, now = self._runs[thread], time.monotonic()
         for kind, value in messages:
-            if kind == IDLE:
-                self._finish(run, value)
-            elif kind != OUTCOME:
-                run.progress = value
-            elif run.events:
-                run.claim.settle(run.events.popleft(), run.forced or value)
-                run.progress, run.job_started = None, now
+            if kind == OUTCOME and run.events:
+                run.settle_first(run.cut_off() if value is None else value)
+                run.job_started = now
                 run.ended_count += 1
+            elif kind == IDLE:
+                self._finish(run, value)
+            elif kind == PROGRESS:
+                run.progress = value
+            elif kind == BEGUN:
+                run.has_begun = True
+            elif kind == GIVING_UP:
+                run.verdict = value
         return len(run.events) > 2
 
     def _finish(self, run: Run, elapsed: float) -> None:
@@ -438,7 +453,7 @@ class Consumer:
     def _end(self) -> None:
         self._stopping.set()
         self._outbox.put((self._control, (STOP, None)))
-        self._serve(lambda: not self._runs or self._has_died(), _STOP_SECONDS)
+        self._serve(lambda: self._has_only_stuck_handlers() or self._has_died(), _STUCK_SECONDS)
         crash = None
         if self._has_died():
             crash = (self._process and self._process.exit_text(_STOP_SECONDS)) or "The handler's thread has ended."
@@ -453,9 +468,14 @@ class Consumer:
         self._serve(lambda: not self._selector.get_map(), _STOP_SECONDS)
         with self._changing():
             runs = list(self._runs.values())
+            if crash and not any(run.events for run in runs):
+                log.error("%s It was running no job.", crash)
             for run in runs:
-                if run.events and (release := run.forced or (crash and self._blame(run, crash, len(runs) == 1))):
-                    run.claim.settle(run.events.popleft(), release)
+                if run.events:
+                    if crash:
+                        log.error("%s It was running this job: %s", crash, describe(run.events[0]))
+                        self._suspects.append(run.events[0]["id"])
+                    run.settle_first(run.cut_off(crash, ran_alone=len(runs) == 1))
                 self._finish(run, math.inf)
             for queue in self._queues:
                 if queue.requests.unanswered and self._failure is None:
@@ -468,18 +488,6 @@ class Consumer:
         for channel in (self._control, *self._channels):
             channel.close()
 
-    def _blame(self, run: Run, crash: str, ran_alone: bool) -> Release:
-        event = run.events[0]
-        log.error("%s It was running this job: %s", crash, describe(event))
-        self._suspects.append(event["id"])
-        limits, queue_limit = run.claim.queue.declared.limits_of(event), run.claim.queue_limit
-        # A task's own limit promises that its handler begins at most so often, whoever has caused the crash.
-        has_own_limit = limits.max_deliveries and not limits.is_spent(event["delivery_count"], queue_limit)
-        if ran_alone or has_own_limit or not cannot_afford_crash(event, limits.last_try(queue_limit)):
-            return _outcomes.failed(crash)
-        # Another job may be the cause. This one will run alone, and only then does a crash count against it.
-        return _outcomes.returned()
-
     # --- The consumer's own life ---
 
     def _is_stopping(self) -> bool:
@@ -488,6 +496,9 @@ class Consumer:
     def _has_died(self) -> bool:
         has_lost_thread = len(self._selector.get_map() or ()) < len(self._channels)
         return has_lost_thread or (self._process is not None and self._process.exit_text() is not None)
+
+    def _has_only_stuck_handlers(self) -> bool:
+        return all(run.is_stuck for run in self._runs.values())
 
     def _has_reported_all(self) -> bool:
         return not any(queue.claims or queue.calls or queue.is_waiting for queue in self._queues)
@@ -498,7 +509,7 @@ class Consumer:
             return True
         if self._process is not None and self._process.is_retiring:
             # If the stuck handler holds the interpreter's lock or their event loop, the other jobs will never finish.
-            return self._process.is_blocked(self._shutdown.seconds) or all(run.is_stuck for run in self._runs.values())
+            return self._process.is_blocked(self._shutdown.seconds) or self._has_only_stuck_handlers()
         is_drained = self._until_empty and all(queue.is_empty for queue in self._queues)
         return (is_drained or self._stopping.is_set()) and not self._runs and self._has_reported_all()
 

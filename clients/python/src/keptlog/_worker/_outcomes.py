@@ -13,7 +13,7 @@ from .._errors import Reject, Retry, Snooze
 from .._task_options import TaskLimits
 
 type Release = dict[str, Any]
-"""The members with which a job that is not done goes back to the server."""
+"""The members of an outcome that has no result. Most give the job back to the server."""
 type Outcome = bytes | Release
 """A job that is done has the JSON of its result, which is empty if it has none."""
 
@@ -31,13 +31,22 @@ class Misfit(Exception):
 
 
 def returned() -> Release:
-    """The job comes again at once, and its delivery does not count."""
+    """The handler has begun. The job comes again at once, and its delivery does not count."""
     return {"outcome": "return"}
 
 
+def unstarted() -> Release:
+    """Like `returned`, but no handler has begun, so the job can still expire."""
+    return {"outcome": "unstarted"}
+
+
 def put_off(reason: str, delay: float | str) -> Release:
-    """The job comes again after the delay, and its delivery does not count."""
-    return {"outcome": "return", "reason": _beginning(reason, _REASON_MAX_BYTES), "delay": to_wire(delay)}
+    """No handler has begun. The job comes again after the delay, and its delivery does not count."""
+    return unstarted() | {"reason": _beginning(reason, _REASON_MAX_BYTES), "delay": to_wire(delay)}
+
+
+def done_without_result(cause: str) -> Release:
+    return {"outcome": "done", "result_error": _beginning(cause, _REASON_MAX_BYTES)}
 
 
 def failed(reason: str) -> Release:
@@ -47,6 +56,10 @@ def failed(reason: str) -> Release:
 
 def rejected(reason: str) -> Release:
     return failed(reason) | {"outcome": "reject"}
+
+
+def batch_failed(failed: int, total: int) -> Release:
+    return rejected(f"{failed} of the {total} jobs of its batch {'has' if failed == 1 else 'have'} failed.")
 
 
 def for_newer_code(reason: str, event: Any) -> Release:
@@ -67,7 +80,7 @@ def of_exception(
 ) -> Release:
     cause = _decisive(error)
     if isinstance(cause, Snooze):
-        return put_off("The task has snoozed.", cause.delay)
+        return put_off("The task has snoozed.", cause.delay) | returned()
     is_final = isinstance(cause, Reject) or not _is_one_of(cause, (*retry_on, Retry, Snooze))
     release = (rejected if is_final else failed)(_reason(cause))
     if isinstance(cause, Retry) and cause.delay is not None:
@@ -85,14 +98,17 @@ def under_limits(
 ) -> Release:
     """Applies the task's own limit and back-off. They also hold for a time limit or a crash, which no handler sees."""
     count = event["delivery_count"]
-    if limits.is_spent(count, queue_limit):
+    if limits.is_spent(event, queue_limit):
         # This delivery was only for on_dead, so the job keeps the reason of its last try.
         release = release | {"reason": spent(last_reason)["reason"]}
         return without_pause(release) | {"outcome": "reject"} if release["outcome"] == "retry" else release
     if release["outcome"] != "retry":
         return release
+    if limits.has_on_dead:
+        # The hook has not run. Even an earlier try is the last if somebody has just lowered the queue's limit.
+        release = release | {"on_dead": True}
     if limits.counts_tries and count >= limits.last_try(queue_limit):
-        return without_pause(release) | ({"delay": "0s"} if limits.has_on_dead else {"outcome": "reject"})
+        return without_pause(release) | {"outcome": "reject"}
     if "delay" in release or "min_delay" in release:
         return release
     if limits.backoff is not None:

@@ -46,10 +46,19 @@ class WorkerQueue:
         task = self.task(task_of(event) or "")
         return task._limits if task else _UNKNOWN_TASK
 
-    def has_single_try(self, events: Sequence[Any]) -> bool:
-        """Says whether the task of one of these jobs has a `max_deliveries` of 1."""
+    def hook_conflict(self, name: str, queue_limit: float) -> str | None:
+        """Says why a task of another queue cannot run here, if this queue leaves no delivery for its `on_dead`."""
+        if queue_limit == 1 and (task := self.other_tasks.get(name)) and task._limits.has_on_dead:
+            return (
+                f"The task {name!r} of another queue needs a second delivery for its on_dead, "
+                f"but the queue {self.remote.name} has max_deliveries=1."
+            )
+        return None
+
+    def has_single_try(self, events: Sequence[Any], queue_limit: float) -> bool:
+        """Says whether one of these jobs has only one try, which the server cannot know."""
         tasks = map(self.task, {task_of(event) or "" for event in events})
-        return any(task and task._limits.max_deliveries == 1 for task in tasks)
+        return any(task and task._limits.counts_tries and task._limits.last_try(queue_limit) == 1 for task in tasks)
 
 
 def task_of(event: Any) -> str | None:

@@ -3,6 +3,7 @@
 
 import itertools
 import json
+import logging
 import operator
 import os
 import threading
@@ -55,6 +56,7 @@ class Requests:
         """Reports outcomes and claims jobs in one attempt, and returns the reply."""
         call_id = os.urandom(12).hex()
         query = f"?slots={slots}&prefetch={prefetch}&payload=base64&call_id={call_id}" if slots else ""
+        query += "&on_dead=true" if slots else ""
         query += f"&wait={to_wire(wait)}" if wait else ""
         members = [b'"outcomes":[%s]' % _encode(reports)] if reports else []
         try:
@@ -72,11 +74,8 @@ class Requests:
                     self.unanswered.append(call_id)
                     del self.unanswered[_UNANSWERED_AT_EACH_END:-_UNANSWERED_AT_EACH_END]
             raise
-        for refusal in reply["refused"]:
-            if refusal["code"] == "invalid_result":
-                log.error("The job has failed for good: offset=%s reason=%r", refusal["offset"], refusal["reason"])
-            else:
-                log.warning("A job may run again: offset=%s. %s", refusal.get("offset"), refusal["reason"])
+        if reply["refused"]:
+            _log_refusals(reply["refused"], reports)
         if self._is_away:
             log.info("The server answers again.")
         self._backoff, self._starting_until, self._is_away, self._refused_since = Backoff(), 0, False, None
@@ -115,7 +114,9 @@ class Requests:
                     self.repeat(reports[:half])
                     reports = reports[half:]
                 elif error.status == 413 and outcome and isinstance(outcome, bytes):
-                    reports = [(claim_id, offset, _outcomes.rejected(f"The result was refused. {error}"))]
+                    cause = f"The result was refused. {error}"
+                    log.warning("A job is done, but its result cannot be stored: offset=%s reason=%r", offset, cause)
+                    reports = [(claim_id, offset, _outcomes.done_without_result(cause))]
                 elif _is_final(error) or time.monotonic() > deadline:
                     log.error("The outcomes of %d jobs were not stored, so they may run again. %s", len(reports), error)
                     return
@@ -176,12 +177,28 @@ def _is_final(error: RequestFailed) -> bool:
     return error.status in (400, 404, 409, 413)
 
 
+def _log_refusals(refusals: Sequence[Any], reports: Sequence[Report]) -> None:
+    given_back = {
+        (claim_id, offset)
+        for claim_id, offset, outcome in reports
+        if isinstance(outcome, dict) and outcome["outcome"] in ("return", "unstarted")
+    }
+    for refusal in refusals:
+        offset = refusal.get("offset")
+        # A job that was to go back anyway is no cause for a warning.
+        level = logging.DEBUG if (refusal["claim_id"], offset) in given_back else logging.WARNING
+        log.log(level, "An outcome was refused, so its job may run again: offset=%s. %s", offset, refusal["reason"])
+
+
 def _encode(reports: Sequence[Report]) -> bytes:
     entries: list[bytes] = []
     for (claim_id, outcome), alike in itertools.groupby(reports, operator.itemgetter(0, 2)):
         if outcome and isinstance(outcome, bytes):
             id = claim_id.encode()
             entries += [_DONE % (id, offset, outcome) for _, offset, _ in alike]
+        elif isinstance(outcome, dict) and "result_error" in outcome:
+            # Like a result, it belongs to one job.
+            entries += [json.dumps({"claim_id": claim_id, "offset": one[1]} | outcome).encode() for one in alike]
         else:
             place = {"claim_id": claim_id, "offsets": [offset for _, offset, _ in alike]}
             entries.append(json.dumps(place | (outcome if isinstance(outcome, dict) else {"outcome": "done"})).encode())

@@ -82,3 +82,7 @@ def check_task_limits(queue: WorkerQueue) -> None:
                 f"The task {task_name!r} needs {needed} deliveries{purpose}, but the queue {name} has "
                 f"max_deliveries={allowed}. Raise the queue's limit, or lower the task's."
             )
+    # A queue with tasks of its own may never get the jobs of others, so its worker starts, and puts such a job off.
+    for task_name in () if queue.tasks else queue.other_tasks:
+        if conflict := queue.hook_conflict(task_name, allowed):
+            raise KeptlogError(f"{conflict} Raise that limit.")

@@ -3,12 +3,15 @@
 
 import collections
 import dataclasses
+import math
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from ._isolation import Risk
-from ._outcomes import Outcome, Release, returned, under_limits
-from ._queues import WorkerQueue
+from .._transport import log
+from . import _outcomes
+from ._isolation import Risk, cannot_afford_crash
+from ._outcomes import Outcome, Release
+from ._queues import WorkerQueue, describe
 from ._requests import Report, Requests
 
 # A request can have 2 MB, and a proxy often allows 1 MiB.
@@ -91,11 +94,19 @@ class Claim:
     def extend_seconds(self) -> float:
         return min(self.lease_seconds / 3, _EXTEND_SECONDS)
 
+    @property
+    def is_lost(self) -> bool:
+        return self.extend_at == math.inf
+
+    def last_try(self, event: Any) -> float:
+        """Returns the number of the delivery from which on a crash makes the job a dead letter."""
+        return 0 if "failed_for_good" in event else self.queue.declared.limits_of(event).last_try(self.queue_limit)
+
     def settle(self, event: Any, outcome: Outcome) -> None:
         if not isinstance(outcome, bytes):
             limits, options = self.queue.declared.limits_of(event), self.queue.requests.options
             last_reason = self.last_reasons.get(str(event["offset"]))
-            outcome = under_limits(outcome, event, limits, self.queue_limit, options, last_reason)
+            outcome = _outcomes.under_limits(outcome, event, limits, self.queue_limit, options, last_reason)
         self.reports.append((self.id, event["offset"], outcome))
 
     def release(self, events: Sequence[Any], release: Release) -> None:
@@ -121,14 +132,53 @@ class Run:
     progress: bytes | None = None
     deadline: float | None = None
     """The job's time limit. It is set when the thread may start no more jobs, so that it is certain which one runs."""
-    forced: Release | None = None
-    """Replaces the outcome of a handler that has passed its time limit or lost its lease."""
+    timed_out: Release | None = None
+    """The failure of a job that has passed its time limit."""
     is_stuck: bool = False
+    # The following fields describe the first of the events.
+    is_cancelled: bool = False
+    has_begun: bool = False
+    """This is known only in a job's last delivery."""
+    verdict: Release | None = None
+    """How the job has failed for good, while its `on_dead` runs."""
+
+    def settle_first(self, outcome: Outcome) -> None:
+        self.claim.settle(self.events.popleft(), outcome)
+        self.progress = self.verdict = None
+        self.is_cancelled = self.has_begun = False
+
+    def cut_off(self, crash: str | None = None, ran_alone: bool = False) -> Release:
+        """Returns the outcome of the first job, whose code has stopped as it was told, or has lost its process."""
+        claim, event = self.claim, self.events[0]
+        limits, last_try = claim.queue.declared.limits_of(event), claim.last_try(event)
+        is_last = event["delivery_count"] >= last_try
+        if self.is_cancelled or claim.is_lost:
+            return _outcomes.returned()
+        if is_last and not self.has_begun:
+            return _outcomes.unstarted()
+        if limits.is_spent(event, claim.queue_limit):
+            # A hook that has passed the time limit or crashed in a delivery of its own would do so for ever.
+            is_to_blame = self.timed_out or (crash and ran_alone)
+            return _outcomes.spent(None) | ({"on_dead": True} if limits.has_on_dead and not is_to_blame else {})
+        if self.verdict is not None:
+            return self.verdict | {"on_dead": True}
+        if self.timed_out is not None:
+            return self.timed_out
+        if crash is not None:
+            # A limit promises that the handler begins at most so often, whoever has caused the crash. But a job that
+            # has crashed often and has tries left first runs alone, and only then does a crash count against it.
+            counts = is_last or limits.max_deliveries or ran_alone or not cannot_afford_crash(event, last_try)
+            return _outcomes.failed(crash) if counts else _outcomes.returned()
+        if is_last:
+            reason = "The worker has shut down during the job's last try."
+            log.error("%s %s", reason, describe(event))
+            return _outcomes.failed(reason)
+        return _outcomes.returned()
 
     def return_all_but(self, count: int) -> None:
         events = list(self.events)
         self.events = collections.deque(events[:count])
-        self.claim.release(events[count:], returned())
+        self.claim.release(events[count:], _outcomes.unstarted())
         self.claim.queue.prefetched -= self.prefetched
         self.prefetched = 0
 

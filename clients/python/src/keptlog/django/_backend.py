@@ -3,6 +3,7 @@
 
 import functools
 import importlib
+import inspect
 import os
 import pkgutil
 import re
@@ -13,7 +14,7 @@ from datetime import datetime
 from types import ModuleType
 from typing import Any
 
-from asgiref.sync import sync_to_async
+from asgiref.sync import async_to_sync, sync_to_async
 from django.apps import apps
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
@@ -28,12 +29,13 @@ from django.utils.module_loading import autodiscover_modules, import_string
 
 from .._client import Client
 from .._codec import to_json
-from .._errors import JobNotFound, Reject, ResultGone
+from .._errors import JobNotFound, Reject
 from .._job import Job
 from .._queue import Queue
 from .._running import current_job
 from .._signature import RESULT_MAX_BYTES, bare_signature
 from .._status import JobStatus
+from .._stops import Stop
 from .._task_options import TIME_LIMIT
 from .._worker._outcomes import Misfit, of_exception, tracebacks
 from ._connections import like_a_request
@@ -86,16 +88,13 @@ class KeptlogBackend(BaseTaskBackend):
 
     def get_result(self, result_id: str) -> TaskResult[..., Any]:
         for name, queue in self._senders.items():
-            job = queue.job(result_id)
             try:
-                status = job.status()
-                if status.state == "done" and status.result is None:
-                    # Only this call tells a result that is gone from a task that has returned None.
-                    job.result()
+                status = queue.job(result_id).status()
             except JobNotFound:
                 continue
-            except ResultGone as error:
-                raise TaskResultDoesNotExist(str(error)) from error
+            if status.state == "done" and status.result_gone:
+                cause = status.result_error or "It has expired or was dropped."
+                raise TaskResultDoesNotExist(f"The job {result_id} is done, but its result is gone. {cause}")
             task = self._declared_tasks().get(status.task or "")
             if task is None or not isinstance(status.arguments, dict):
                 raise TaskResultDoesNotExist(f"The job {result_id} is not a call of a task that this project declares.")
@@ -109,9 +108,10 @@ class KeptlogBackend(BaseTaskBackend):
             queue._wrap = like_a_request
             for path in self.options.get("around", ()):
                 queue.around(import_string(path))
+            time_limit = self.options.get("time_limit", TIME_LIMIT)
             for path, task in self._declared_tasks().items():
                 handler = self._handler(task.using(queue_name=name, backend=self.alias))
-                queue._add_task(handler, {"name": path, "time_limit": self.options.get("time_limit", TIME_LIMIT)})
+                queue._add_task(handler, {"name": path, "time_limit": time_limit})._guards_itself = True
         return [queues[name] for name in dict.fromkeys(names or self._queue_names)]
 
     def _new_queues(self) -> dict[str, Queue]:
@@ -170,21 +170,25 @@ class KeptlogBackend(BaseTaskBackend):
             worker_ids=_worker_ids(job.delivery_count, f"{socket.gethostname()}:{os.getpid()}"),
         )
         task_started.send(type(self), task_result=result)
+        failed_try = TaskResultStatus.FAILED if job.last_delivery else TaskResultStatus.READY
         try:
             context = [TaskContext(task_result=result)] if task.takes_context else []
-            value = _checked(task.call(*context, *result.args, **result.kwargs))
+            value = _checked(_guarded(task, job._stop)(*context, *result.args, **result.kwargs))
         except BaseException as error:
             release = of_exception(error, tracebacks(error)[0])
-            is_dead = release["outcome"] == "reject" or (job.last_delivery and release["outcome"] == "retry")
             if release["outcome"] != "return":
                 kind = TypeError if isinstance(error, _Unstorable) else type(error)
                 path = f"{kind.__module__}.{kind.__qualname__}"
                 result.errors.append(TaskError(exception_class_path=path, traceback=release["detail"]))
-            self._finish(result, TaskResultStatus.FAILED if is_dead else TaskResultStatus.READY)
+            # The worker ignores what a task raises after it was told to stop.
+            if job._stop.is_requested or release["outcome"] == "retry":
+                self._finish(result, failed_try)
+            else:
+                is_dead = release["outcome"] == "reject"
+                self._finish(result, TaskResultStatus.FAILED if is_dead else TaskResultStatus.READY)
             raise
         object.__setattr__(result, "_return_value", value)
-        # The outcome of a handler that was told to stop is ignored.
-        self._finish(result, TaskResultStatus.READY if job.cancelled else TaskResultStatus.SUCCESSFUL)
+        self._finish(result, failed_try if job._stop.is_noticed else TaskResultStatus.SUCCESSFUL)
         return value
 
     def _finish(self, result: TaskResult[..., Any], status: TaskResultStatus) -> None:
@@ -263,6 +267,13 @@ def _enqueued_at(job: Job[Any]) -> datetime | None:
     """Returns the server's time for a new job. A receipt lacks it only while a cluster is being upgraded."""
     time = job._receipt and job._receipt.time
     return _local(datetime.fromisoformat(time)) if time else timezone.now()
+
+
+def _guarded(task: Task[..., Any], stop: Stop) -> Callable[..., Any]:
+    """An async task runs in another thread and would outlive an exception in this one, so it is cancelled instead."""
+    if inspect.iscoroutinefunction(task.func):
+        return async_to_sync(stop.guard(task.acall, cancels_at_once=False))
+    return stop.guard(task.call)
 
 
 def _checked(value: Any) -> Any:

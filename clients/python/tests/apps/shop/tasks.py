@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
+import asyncio
 import functools
+import time
 from typing import TYPE_CHECKING
 
 from asgiref.sync import sync_to_async
 from django.db import connection
 from django.tasks import task
 
-from shop.queues import orders
+import keptlog
+from shop.queues import hooked, orders
 
 if TYPE_CHECKING:
     from numbers import Number
@@ -48,6 +51,26 @@ async def async_query() -> bool:
 @task
 def unstorable():
     return object()
+
+
+@task
+def oversleep():
+    time.sleep(600)
+
+
+@task
+async def oversleep_async():
+    try:
+        await asyncio.sleep(600)
+    finally:
+        hooked.append("cancelled")
+
+
+@task
+def overrun():
+    while not keptlog.current_job()._stop.is_requested:
+        time.sleep(0.01)
+    return "charged"
 
 
 def with_currency(function):
