@@ -42,9 +42,23 @@ def test_the_module_is_imported_once_and_keeps_its_port_its_logging_and_its_pool
 
 def test_gevent_and_a_start_method_work(log):
     with program("-m", "keptlog", "green:queue", stderr=log):
-        assert keptlog.Queue("green").send("nap").result(PATIENCE).startswith("gevent")
+        green = keptlog.Queue("green")
+        assert green.send("nap").result(PATIENCE).startswith("gevent")
+        assert green.send("pid").result(PATIENCE) == green.send("oversleep").result(PATIENCE)
 
     assert "Warning" not in Path(log.name).read_text()
+
+
+def test_the_crash_of_the_only_process_reaches_the_programs_logging(log, tmp_path, monkeypatch):
+    monkeypatch.setenv("TEST_TRACKER", "on")
+    (tracked := tmp_path / "tracked").touch()
+    job = queue.send("crash")
+    with program(*COMMAND, stderr=log):
+        (line,) = eventually(lambda: tracked.read_text().splitlines())
+        assert "exit code 3" in line
+        assert job.id in line
+        os.kill(queue.send("greet").result(PATIENCE), signal.SIGKILL)
+        eventually(lambda: "signal 9. It was running no job." in tracked.read_text())
 
 
 def test_a_program_that_cannot_start_ends_the_command(log, tmp_path):
@@ -109,6 +123,20 @@ def test_with_reload_the_command_follows_the_code_also_through_a_mistake(api, lo
         assert api.options("ordinary")["max_deliveries"] == "3"
         worker.terminate()
         assert worker.wait(PATIENCE) == 0
+
+
+def test_a_reload_gives_back_a_job_whose_handler_waits_for_a_thread(log, tmp_path):
+    def save(body):
+        head = "import time, keptlog\nfrom concurrent.futures import ThreadPoolExecutor\n"
+        head += "queue = keptlog.Queue('ordinary')\njob = keptlog.current_job\n"
+        (tmp_path / "changing.py").write_text(f"{head}queue.task(name='t')(lambda: {body})\n")
+
+    save("ThreadPoolExecutor().submit(time.sleep, 600).result()")
+    with program("-m", "keptlog", "changing:queue", "--reload", cwd=tmp_path, stderr=log):
+        job = queue.send("t")
+        in_state(job, "running")
+        save("job().delivery_count")
+        assert job.result(PATIENCE) == 1
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="Only Linux has subreapers.")

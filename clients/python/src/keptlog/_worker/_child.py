@@ -24,6 +24,7 @@ from ._shutdown import handling_signals
 SOCKETS_VARIABLE = "_KEPTLOG_WORKER_SOCKETS"
 EXIT_SECONDS = 5
 LOG_FORMAT = "%(asctime)s %(levelname)s [%(process)d] %(name)s: %(message)s"
+_IS_PRINTED = "keptlog_is_printed"
 
 
 def is_child() -> bool:
@@ -53,7 +54,8 @@ def work_as_child(queues: Sequence[WorkerQueue], clients: Sequence[Client], opti
     def serve(message: Message) -> None:
         kind, value = message
         if kind == LOG:
-            log.log(*value)
+            level, text, is_printed = value
+            log.log(level, text, extra={_IS_PRINTED: is_printed})
         elif kind == ASK:
             threading.Thread(target=answer, args=value, name="keptlog-answer", daemon=True).start()
 
@@ -119,7 +121,7 @@ def _set_up_logging(level: str) -> None:
             if any(other is not handler and not isinstance(other, logging.NullHandler) for other in logger.handlers):
                 return False
             logger = logger.parent
-        return True
+        return not getattr(record, _IS_PRINTED, False)
 
     handler = logging.StreamHandler()
     handler.addFilter(is_unhandled)

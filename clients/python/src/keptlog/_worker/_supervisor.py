@@ -33,6 +33,7 @@ from ._channel import ALIVE, ANSWER, ASK, LOG, READY, Channel
 from ._child import EXIT_SECONDS, LOG_FORMAT, SOCKETS_VARIABLE
 from ._consumer import Consumer
 from ._queues import WorkerQueue
+from ._reload import RELOAD_SHUTDOWN_SECONDS, run_with_reloads
 from ._setup import set_up_all
 from ._shutdown import Shutdown, handling_signals
 
@@ -44,8 +45,7 @@ _RETIRING_MAX = 3
 # A child writes several times a second, unless a handler holds the interpreter's lock.
 _BLOCKED_SECONDS = 1
 _SECRET_SECONDS = 0.25
-# When it is stopped itself, watchfiles kills a worker that has not ended after 5 s.
-_RELOAD_SHUTDOWN_SECONDS = 2
+_UNHEARD_RECORDS_MAX = 1_000
 
 
 def python_command(code: str) -> list[str]:
@@ -59,41 +59,29 @@ def become_supervisor(command: Sequence[str], options: argparse.Namespace) -> No
     if sys.platform == "win32":
         # There, exec would start a new process, and the caller would take the worker for ended.
         supervise(command, options)
-    names = ("concurrency", "processes", "shutdown_timeout", "log_level", "reload")
-    values = {name: getattr(options, name) for name in names}
-    call = f"supervise({list(command)!a}, argparse.Namespace(**{values!a}))"
     sys.stdout.flush()
     sys.stderr.flush()
-    os.execv(sys.executable, python_command(f"import argparse; from keptlog._worker import supervise; {call}"))
+    os.execv(sys.executable, _supervisor_command(command, options))
+
+
+def _supervisor_command(command: Sequence[str], options: argparse.Namespace, **changes: object) -> list[str]:
+    names = ("concurrency", "processes", "shutdown_timeout", "log_level", "reload")
+    values = {name: getattr(options, name) for name in names} | changes
+    call = f"supervise({list(command)!a}, argparse.Namespace(**{values!a}))"
+    return python_command(f"import argparse; from keptlog._worker import supervise; {call}")
 
 
 def supervise(command: Sequence[str], options: argparse.Namespace) -> NoReturn:
     """Works until SIGTERM or Ctrl-C, with the options of `add_arguments`. The command must call `work_as_child`."""
     try:
         if options.reload:
-            _supervise_with_reloads(command, options)
+            timeout = min(options.shutdown_timeout, RELOAD_SHUTDOWN_SECONDS)
+            run_with_reloads(_supervisor_command(command, options, reload=False, shutdown_timeout=timeout))
         else:
             _Supervisor(command, options).run()
     except KeptlogError as error:
         sys.exit(f"The worker cannot go on. {error}")
     sys.exit(0)
-
-
-def _supervise_with_reloads(command: Sequence[str], options: argparse.Namespace) -> None:
-    """Restarts the whole worker after each change, so that it also sets the new options and schedules."""
-    try:
-        import watchfiles
-    except ImportError:
-        raise KeptlogError("--reload needs the package watchfiles. Install it with: pip install watchfiles") from None
-    changed = {"reload": False, "shutdown_timeout": min(options.shutdown_timeout, _RELOAD_SHUTDOWN_SECONDS)}
-    watchfiles.run_process(
-        os.getcwd(),
-        target=supervise,
-        args=(command, argparse.Namespace(**vars(options) | changed)),
-        watch_filter=watchfiles.PythonFilter(),
-        callback=lambda changes: print(f"Reloading, because {min(changes)[1]} has changed.", file=sys.stderr),
-        ignore_permission_denied=True,
-    )
 
 
 class _Supervisor:
@@ -117,7 +105,8 @@ class _Supervisor:
     def run(self) -> None:
         # Each claim makes thousands of objects without a cycle, and by default every 700 of them start a collection.
         gc.set_threshold(20_000)
-        log.addHandler(_ChildLog(lambda: list(self._children)))
+        child_log = _ChildLog(lambda: list(self._children))
+        log.addHandler(child_log)
         log.setLevel(self._options.log_level)
         log.propagate = False
         with handling_signals(self._shutdown.on_signal):
@@ -126,6 +115,7 @@ class _Supervisor:
                     self._start_children()
                     time.sleep(_POLL_SECONDS)
                     self._reap()
+                    child_log.flush()
             finally:
                 self._shutdown.requested.set()
                 if self._is_set_up:
@@ -345,17 +335,35 @@ def _secret(ask: Callable[[], Future[Any]]) -> Callable[[], str]:
 
 
 class _ChildLog(logging.Handler):
-    """Passes the supervisor's records to the logging of a child, and prints them if no child can take them."""
+    """Passes the supervisor's records to the logging of a child, and prints them if no child can take them.
+
+    That is so after the only child has crashed. The next child then gets the errors, for a tracker such as Sentry.
+    """
 
     def __init__(self, children: Callable[[], Sequence[_Child]]) -> None:
         super().__init__()
         self._children = children
+        self._unheard: collections.deque[logging.LogRecord] = collections.deque(maxlen=_UNHEARD_RECORDS_MAX)
         self._printer = logging.StreamHandler()
         self._printer.setFormatter(logging.Formatter(LOG_FORMAT))
 
     def emit(self, record: logging.LogRecord) -> None:
-        for child in self._children():
-            is_listening = child.silent_seconds() < _BLOCKED_SECONDS and not child.exit_text()
-            if is_listening and child.control.write((LOG, (record.levelno, record.getMessage()))):
-                return
-        self._printer.emit(record)
+        if not self._pass_on(record, is_printed=False):
+            self._printer.emit(record)
+            if record.levelno >= logging.ERROR:
+                self._unheard.append(record)
+
+    def flush(self) -> None:
+        self.acquire()
+        try:
+            while self._unheard and self._pass_on(self._unheard[0], is_printed=True):
+                self._unheard.popleft()
+        finally:
+            self.release()
+
+    def _pass_on(self, record: logging.LogRecord, is_printed: bool) -> bool:
+        message = (LOG, (record.levelno, record.getMessage(), is_printed))
+        return any(
+            child.silent_seconds() < _BLOCKED_SECONDS and not child.exit_text() and child.control.write(message)
+            for child in self._children()
+        )
