@@ -29,6 +29,7 @@ import org.springframework.context.annotation.Import;
 @Import({
     ArchiveConfiguration.class,
     ClaimsConfiguration.class,
+    DeclarationsConfiguration.class,
     DefinitionsConfiguration.class,
     EventsConfiguration.class,
     ExpiryConfiguration.class,

@@ -15,6 +15,19 @@ import java.util.stream.Stream;
 final class ClaimsThroughTwoBrokers {
     private ClaimsThroughTwoBrokers() {}
 
+    /** The second broker protects a schedule that a live worker has declared through the first. */
+    private static void checkDeclarations(Client first, Client second) {
+        first.post("/streams/work/queues", "{'name': 'mails'}").expect(200);
+        String topic = Client.topic("work", "mails");
+        first.post(
+                        topic + "/consumer-groups/mails/declare",
+                        "{'mode': 'start', 'tasks': {}, 'schedules': {'new-year': {'cron': '@yearly', 'payload': '{}'}}}")
+                .has("/options/max_deliveries", "10");
+        second.post(topic + "/schedules/new-year/pause", "{'dropped_by': 'code'}")
+                .has("/paused", false);
+        second.delete("/streams/work/queues/mails").expect(204);
+    }
+
     static void check(Client first, Client second) {
         first.createStream("work");
         first.createTopic("work", "jobs", 2, "persisted");
@@ -22,6 +35,7 @@ final class ClaimsThroughTwoBrokers {
         String topic = Client.topic("work", "jobs");
         WorkGroup one = WorkGroup.create(first, topic, "'dead_letter_topic': 'dead'");
         WorkGroup other = one.as(second);
+        checkDeclarations(first, second);
         first.produce(topic, 0, "a", "b", "c");
         first.produce(topic, 1, "d");
 

@@ -122,6 +122,7 @@ enum Operation {
     WORK_BEHIND_A_BUSY_KEY(4, 1, GroupLimits::workBehindABusyKey),
     FAIL_BESIDE_A_BUSY_KEY(5, 1, GroupLimits::failBesideABusyKey),
     AWAIT_ATTENTION(3, 1, Attention::await),
+    DEPLOY(6, 1, Deployment::act, "declareGroup"),
     OTHER_CLIENT(4, 2, Disturbances::otherClient),
     SET_CLOCK_AHEAD(5, 1, Disturbances::setClockAhead),
     SET_CLOCK_BACK(4, 1, Disturbances::setClockBack),

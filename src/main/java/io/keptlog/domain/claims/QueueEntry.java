@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 public record QueueEntry(
         String name, long modifiedAtMicros, SortedMap<String, String> attributes, SortedMap<String, String> tags) {
     public static final int NAME_MAX = 80;
+    public static final int TAGS_MAX = 50;
 
     /** The attribute with the name of the dead letter queue, if an option has set it instead of a {@code RedrivePolicy}. */
     public static final String DEAD_LETTER_QUEUE = "keptlog-dead-letter-queue";
@@ -28,6 +29,9 @@ public record QueueEntry(
 
     /** See {@link #earlierOwnerIn}. It has the ids of a topic and of the owner there, with a colon between them. */
     private static final String EARLIER_OWNER = "keptlog-earlier-owner";
+
+    /** The attribute that marks a queue from SQS's CreateQueue. Releases before 0.10.0 did not set it. */
+    private static final String FROM_SQS = "keptlog-from-sqs";
 
     private static final String REDRIVE_POLICY = "RedrivePolicy";
     private static final String FIFO = ".fifo";
@@ -44,6 +48,14 @@ public record QueueEntry(
 
     public static boolean isValidName(String name) {
         return name.length() <= NAME_MAX && NAME.matcher(name).matches();
+    }
+
+    public boolean isFromSqs() {
+        return attributes.containsKey(FROM_SQS);
+    }
+
+    public QueueEntry markedAsFromSqs() {
+        return withAttribute(FROM_SQS, "true");
     }
 
     public boolean namesDeadLetterQueue() {

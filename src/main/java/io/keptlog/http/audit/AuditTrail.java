@@ -6,6 +6,7 @@ import io.keptlog.access.AuditLog;
 import io.keptlog.http.catalog.StreamController.StreamRequest;
 import io.keptlog.http.catalog.TopicController.CreateTopic;
 import io.keptlog.http.catalog.TopicController.UpdateTopic;
+import io.keptlog.http.declarations.DeclarationController;
 import io.keptlog.http.edge.RequestId;
 import io.keptlog.http.groups.GroupController.CreateGroup;
 import io.keptlog.http.groups.JobController;
@@ -39,7 +40,7 @@ import org.springframework.web.servlet.mvc.method.annotation.RequestBodyAdviceAd
 
 /**
  * Writes the audit log's entry for every request that tries to change something, successful or not, except produce requests, consumer
- * offsets and read links. Of a request body, only the name of the resource is kept.
+ * offsets, read links and the repeats of a declaration that change nothing. Of a request body, only the name of the resource is kept.
  */
 @RestControllerAdvice
 class AuditTrail extends RequestBodyAdviceAdapter implements HandlerInterceptor {
@@ -121,6 +122,9 @@ class AuditTrail extends RequestBodyAdviceAdapter implements HandlerInterceptor 
             HttpServletRequest request, HttpServletResponse response, Object handler, @Nullable Exception unhandled) {
         int status = response.getStatus();
         if (!isAudited(request, handler) || !(handler instanceof HandlerMethod method)) {
+            return;
+        }
+        if (request.getAttribute(DeclarationController.ROUTINE) != null) {
             return;
         }
         // PasswordCheck logs wrong passwords itself, and the throttle limits how many.

@@ -22,6 +22,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.util.Collections;
 import java.util.concurrent.Semaphore;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
 
@@ -38,6 +39,8 @@ final class AdmissionFilter extends HttpFilter {
     private static final long DEFINITIONS_BODY_BYTES = 3L * DefinitionsFile.MAX_BYTES;
 
     private static final long JOB_VALUES_BODY_BYTES = 2 << 20;
+    private static final Pattern DECLARATION =
+            Pattern.compile(ApiPaths.GROUP.replaceAll("\\{\\w+}", "[^/]+") + ApiPaths.DECLARE);
 
     private final HttpSettings settings;
     private final RequestBudget budget;
@@ -190,9 +193,13 @@ final class AdmissionFilter extends HttpFilter {
             return new Admitted(new BoundedRequest(request, new LineLength(() -> share.growTo(heldByLongest))), share);
         }
         boolean definitions = caller != null && request.getRequestURI().equals(ApiPaths.DEFINITIONS);
-        Bounds bounds = definitions
+        boolean declaration = caller != null && !produce && isDeclaration(request.getRequestURI());
+        Bounds bounds = definitions || declaration
                 ? largerBounds(
-                        DEFINITIONS_BODY_BYTES, "A request with definitions can have at most %d bytes. Split the file.")
+                        DEFINITIONS_BODY_BYTES,
+                        definitions
+                                ? "A request with definitions can have at most %d bytes. Split the file."
+                                : "A declaration can have at most %d bytes. Give its schedules smaller payloads.")
                 : caller != null && kind == Body.JOB_VALUES
                         ? largerBounds(
                                 JOB_VALUES_BODY_BYTES,
@@ -203,7 +210,7 @@ final class AdmissionFilter extends HttpFilter {
         }
         // A body of unknown length can be as large as the maximum.
         long held = RequestBudget.heldBy(declared < 0 ? bounds.maxBytes() : declared);
-        if (definitions || (kind == Body.JOB_VALUES && declared > settings.plainBodyBytes())) {
+        if (definitions || ((declaration || kind == Body.JOB_VALUES) && declared > settings.plainBodyBytes())) {
             // Its text is also held as a string, in a buffer of the parser and in the tree.
             held = Math.min(3 * held, budget.largestShare());
         }
@@ -219,6 +226,11 @@ final class AdmissionFilter extends HttpFilter {
             RequestBudget.allowEarlyRelease(request, share);
         }
         return new Admitted(bounded, share);
+    }
+
+    /** Claims pass here too, so the cheap test comes first. */
+    private static boolean isDeclaration(String path) {
+        return path.endsWith(ApiPaths.DECLARE) && DECLARATION.matcher(path).matches();
     }
 
     /** @param rule the reason for a refusal, with a place for the limit */

@@ -8,6 +8,8 @@ public final class ApiPaths {
     public static final String SIGN_IN = "/sign-in";
     public static final String TOPIC = "/streams/{stream_id}/topics/{topic_id}";
     public static final String GROUP = TOPIC + "/consumer-groups/{group_id}";
+    /** Below {@link #GROUP}. */
+    public static final String DECLARE = "/declare";
     /** The end of the only path by which Iggy's clients poll since 0.10. */
     public static final String DEFERRED_POLL = "/messages/deferred";
 

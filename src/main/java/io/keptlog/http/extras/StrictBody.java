@@ -58,7 +58,12 @@ public final class StrictBody {
     /** The same for a body of a few long texts, which may be larger than others. It limits the values instead. */
     public static <T> T readLarge(HttpServletRequest request, JsonMapper mapper, Class<T> type, List<String> members)
             throws IOException {
-        return bind(object(request, FEW_VALUES, members, List::of), request, mapper, type);
+        return bind(largeObject(request, members), request, mapper, type);
+    }
+
+    /** The same, for a route that checks the members further before it binds them. */
+    public static JsonNode largeObject(HttpServletRequest request, List<String> members) throws IOException {
+        return object(request, FEW_VALUES, members, List::of);
     }
 
     /** Converts an object that {@link #object} has returned. */

@@ -185,6 +185,18 @@ public enum GroupOption {
                 : set(options, type.parser.apply(new Input(key(), text.strip(), ofQueue, now)));
     }
 
+    /**
+     * Spells a value as the server shows it, such as {@code 1m} for {@code 60s}. A name stays as it is.
+     *
+     * @throws KeptlogException UNSUPPORTED_OPTION_KEY, INVALID_OPTION_VALUE
+     */
+    public static String shown(String key, String text, boolean ofQueue, Instant now) {
+        GroupOption option = of(key);
+        return option.type.parser == null
+                ? text
+                : option.value(option.parseInto(GroupOptions.DEFAULT, text, ofQueue, now), "");
+    }
+
     GroupOptions set(GroupOptions options, @Nullable Object value) {
         return options.with(component, value);
     }

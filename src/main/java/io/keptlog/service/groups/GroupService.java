@@ -231,7 +231,8 @@ public final class GroupService {
         };
     }
 
-    private interface Change {
+    /** Computes a group's new entry, without side effects. */
+    public interface Change {
         GroupEntry apply(CatalogState state, TopicEntry topic, GroupEntry group);
     }
 
@@ -327,6 +328,14 @@ public final class GroupService {
                             before,
                             after,
                             new StartPoint(start, after.options().startMicros()));
+        });
+    }
+
+    /** Stores the entry that a change computes with {@link #withOptions}. It must not move the group's start. */
+    public void change(GroupName name, Change change) {
+        change(name, (state, topic, before, lookup) -> {
+            GroupEntry after = change.apply(state, topic, before);
+            return !before.protectsJobs() && after.protectsJobs() ? lookup.protecting(topic, after, null) : after;
         });
     }
 

@@ -131,6 +131,10 @@ public final class ScheduleRules {
         }
     }
 
+    long nowMillis() {
+        return clock.millis();
+    }
+
     /** Returns the entry that results when a user pauses or resumes a schedule. */
     ScheduleEntry setPaused(CatalogState state, TopicEntry topic, ScheduleEntry old, boolean paused, int userId) {
         return afterUserDecided(entry(state, topic, old.name(), old.settings().withPaused(paused), userId));
@@ -345,7 +349,7 @@ public final class ScheduleRules {
     }
 
     /** Returns a random id whose slot no other schedule of the topic has; see {@link ScheduleStamp#SLOTS}. */
-    private static long newId(TopicEntry topic) {
+    static long newId(TopicEntry topic) {
         var taken = new BitSet();
         topic.schedules().values().forEach(one -> taken.set(one.slot()));
         return ScheduleStamp.newId(taken.nextClearBit(0), ThreadLocalRandom.current());

@@ -27,6 +27,7 @@ import io.keptlog.service.Senders;
 import io.keptlog.service.groups.JobLookup;
 import io.keptlog.service.schedules.JobStore.LastJob;
 import io.keptlog.service.send.ProduceService;
+import io.keptlog.service.workers.LiveDeclarations;
 import io.keptlog.storage.Catalog;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -39,6 +40,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiFunction;
@@ -67,6 +69,7 @@ public final class ScheduleService {
     private final Scheduler scheduler;
     private final ProduceService produce;
     private final JobLookup lookup;
+    private final LiveDeclarations live;
     private final InstantSource clock;
 
     public ScheduleService(
@@ -76,6 +79,7 @@ public final class ScheduleService {
             Scheduler scheduler,
             ProduceService produce,
             JobLookup lookup,
+            LiveDeclarations live,
             InstantSource clock) {
         this.catalog = catalog;
         this.rules = rules;
@@ -83,6 +87,7 @@ public final class ScheduleService {
         this.scheduler = scheduler;
         this.produce = produce;
         this.lookup = lookup;
+        this.live = live;
         this.clock = clock;
     }
 
@@ -180,9 +185,19 @@ public final class ScheduleService {
         View view = save(stream, topic, name, (state, parent) -> {
             ScheduleEntry old = parent.schedules().get(name);
             check.accept(old == null ? null : old.settings());
-            return rules.set(state, parent, name, written, declarer, userId);
+            ScheduleEntry wanted = rules.set(state, parent, name, written, declarer, userId);
+            return declarer == Declarer.CODE && old != null && old.dropped() && isReplaced(parent, wanted)
+                    ? old
+                    : wanted;
         });
         return new Saved(view, ScheduleWarnings.of(before, view.entry().settings()));
+    }
+
+    /** Returns whether live workers declare this schedule under another name, and that one runs. */
+    private boolean isReplaced(TopicEntry topic, ScheduleEntry schedule) {
+        ScheduleEntry twin =
+                CodeSchedules.twinOf(schedule.settings(), CodeSchedules.leftovers(topic, Set.of(schedule.name())));
+        return twin != null && live.declaresSchedule(topic, twin.name());
     }
 
     /** Changes only whether the schedule is paused, even if another user changes its settings at the same time. */
@@ -194,13 +209,12 @@ public final class ScheduleService {
                 (state, parent) -> rules.setPaused(state, parent, require(parent, name), paused, userId));
     }
 
-    /** Pauses a schedule of this declarer until it is declared again. Any other schedule stays as it is. */
+    /** Pauses a schedule of this declarer until it is declared again, unless a live worker declares it. */
     public View drop(Identifier stream, Identifier topic, String name, Declarer declarer, int userId) {
-        return save(
-                stream,
-                topic,
-                name,
-                (state, parent) -> rules.drop(state, parent, require(parent, name), declarer, userId));
+        return save(stream, topic, name, (state, parent) -> {
+            ScheduleEntry old = require(parent, name);
+            return live.declaresSchedule(parent, name) ? old : rules.drop(state, parent, old, declarer, userId);
+        });
     }
 
     /**

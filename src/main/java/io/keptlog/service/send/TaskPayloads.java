@@ -5,24 +5,35 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.claims.QueueEntry;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
  * The workers of the task libraries make a dead letter of every job whose payload is no JSON object. So the libraries tag the queues that
- * they create, and such a job is refused when it is sent. Without the tag, a task takes any payload.
+ * they create or work on, and such a job is refused when it is sent. Without the tag, a task takes any payload.
  */
 public final class TaskPayloads {
     private static final String TAG = "keptlog-task-payload";
     private static final String OBJECT = "json-object";
 
+    public static final Map<String, String> TAGS = Map.of(TAG, OBJECT);
+
     private TaskPayloads() {}
+
+    public static boolean isTagged(@Nullable QueueEntry queue) {
+        return queue != null && OBJECT.equals(queue.tags().get(TAG));
+    }
+
+    /** A user who gives the tag another value keeps workers from setting it. */
+    public static boolean lacksTag(QueueEntry queue) {
+        return !queue.tags().containsKey(TAG);
+    }
 
     static boolean mustBeObjects(TopicEntry topic) {
         for (TopicEntry.GroupEntry group : topic.groups().values()) {
-            QueueEntry queue = group.options().queue();
-            if (queue != null && OBJECT.equals(queue.tags().get(TAG))) {
+            if (isTagged(group.options().queue())) {
                 return true;
             }
         }

@@ -83,7 +83,7 @@ public final class QueueLifecycle {
      * @throws KeptlogException CONSUMER_GROUP_NAME_ALREADY_EXISTS: the queue exists. TOPIC_NAME_ALREADY_EXISTS: only a topic has its name
      */
     public Queue create(int streamId, String name, Map<String, String> options, Map<String, String> tags, int userId) {
-        return create(streamId, name, options, userId, QueueAttribute.RETENTION_DEFAULT_SECONDS, tagged(tags));
+        return createWithTopic(streamId, name, options, userId, QueueAttribute.RETENTION_DEFAULT_SECONDS, tagged(tags));
     }
 
     private static UnaryOperator<QueueEntry> tagged(Map<String, String> tags) {
@@ -91,7 +91,19 @@ public final class QueueLifecycle {
         return entry -> QueueAdmin.withTags(entry, tags, Set.of());
     }
 
+    /** Creates a queue for SQS's CreateQueue. */
     Queue create(
+            int streamId,
+            String name,
+            Map<String, String> options,
+            int userId,
+            long retentionSeconds,
+            UnaryOperator<QueueEntry> details) {
+        return createWithTopic(
+                streamId, name, options, userId, retentionSeconds, entry -> details.apply(entry).markedAsFromSqs());
+    }
+
+    private Queue createWithTopic(
             int streamId,
             String name,
             Map<String, String> options,

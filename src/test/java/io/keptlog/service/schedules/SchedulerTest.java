@@ -75,7 +75,7 @@ class SchedulerTest {
         var withoutGroups = new JobLookup(server.catalogStore, server.openLogs, null, null);
         var rules = new ScheduleRules(server.clock);
         return new ScheduleService(
-                server.catalogStore, rules, store, scheduler, server.produce, withoutGroups, server.clock);
+                server.catalogStore, rules, store, scheduler, server.produce, withoutGroups, null, server.clock);
     }
 
     private void set(String every, @Nullable String key, boolean paused) {

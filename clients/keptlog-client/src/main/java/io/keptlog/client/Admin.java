@@ -31,7 +31,6 @@ import tools.jackson.databind.JsonNode;
  * <p>Options have the server's names and units, such as {@code Map.of("message_expiry", "30 days")}.
  */
 public final class Admin {
-    private static final String DEAD_LETTER_QUEUE = "dead_letter_queue";
 
     private final ClientContext context;
     private final Supplier<Retry.Policy> retries;
@@ -150,28 +149,38 @@ public final class Admin {
                 groups,
                 group,
                 Map.of("options", options, "protects_jobs", true)));
-        requireOptions(stream, topic, info, options);
+        if (!info.options().entrySet().containsAll(options.entrySet())) {
+            // The values may only be spelled differently, which the server knows.
+            OptionValues.requireNone(
+                    "The group " + stream + "/" + topic + "/" + info.name(),
+                    declare(stream, topic, group, Map.of("options", options, "dry_run", true))
+                            .path("changes")
+                            .valueStream()
+                            .map(change -> OptionValues.difference(
+                                    change.path("name").asString(),
+                                    change.path("from").asString(),
+                                    change.path("to").asString())));
+        }
         return info;
     }
 
-    private void requireOptions(String stream, String topic, GroupInfo group, Map<String, String> options) {
-        Map<String, String> named = new HashMap<>(options);
-        Map<String, String> actual = new HashMap<>(group.options());
-        // A start such as "now" means another time in each call.
-        named.remove("start");
-        // The call may give the topic's id, but the server reports its name.
-        named.computeIfPresent(
-                "dead_letter_topic",
-                (option, id) -> id.matches("[0-9]+")
-                        ? topic(stream, id).map(TopicInfo::name).orElse(id)
-                        : id);
-        // Only the queue's reply has this option.
-        String queue = actual.getOrDefault("queue", "");
-        if (named.containsKey(DEAD_LETTER_QUEUE) && !queue.isEmpty()) {
-            JsonNode reply = get(ClientContext.streamPath(stream) + "/queues/" + queue);
-            actual.put(DEAD_LETTER_QUEUE, reply.path(DEAD_LETTER_QUEUE).stringValue(""));
-        }
-        OptionValues.requireSame("The group " + stream + "/" + topic + "/" + group.name(), named, actual);
+    /**
+     * Gives a group that exists these options where they differ, except for {@code start}. A user without {@code manage_topic} changes
+     * nothing, and gets a warning instead.
+     *
+     * @return a sentence for each change and each warning, for the application's log
+     * @throws KeptlogException with the status 403, if the group lacks one of these limits and the user may not set it
+     */
+    public List<String> declareGroup(String stream, String topic, String group, Map<String, String> options) {
+        JsonNode reply = declare(stream, topic, group, Map.of("options", options));
+        return Stream.concat(reply.path("changes").findValues("text").stream(), reply.path("warnings").valueStream())
+                .map(JsonNode::asString)
+                .toList();
+    }
+
+    private JsonNode declare(String stream, String topic, String group, Map<String, ?> body) {
+        Request request = request("POST", ClientContext.groupPath(stream, topic, group) + "/declare", body);
+        return call(isRetry -> context.send(request).json());
     }
 
     /** Changes the given options. */

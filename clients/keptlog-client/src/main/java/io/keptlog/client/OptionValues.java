@@ -13,16 +13,16 @@ import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
- * Compares the options that a call names with those that the server reports. The server spells a value in its own way, such as
+ * Compares the options that a call names for a topic with those that the server reports. The server spells a value in its own way, such as
  * {@code 1m} for {@code 60s}, or a number of bytes for {@code 10 GiB}, so this class compares what the texts mean.
  */
 final class OptionValues {
     private static final String NUMBER = "([0-9]+(?:\\.[0-9]+)?|\\.[0-9]+)";
     private static final Pattern SIZE = Pattern.compile(NUMBER + " ?(?:([kmgtp])(i)?)?b?");
     private static final Pattern SPAN = Pattern.compile(NUMBER + " ?([a-z]+) ?");
-    private static final Pattern RATE = Pattern.compile(NUMBER + " *(?:/| per ) *(.+)");
 
     private static final long MILLI = 1_000;
     private static final long SECOND = 1_000_000;
@@ -65,12 +65,20 @@ final class OptionValues {
      * @throws KeptlogException with the code {@code options_differ}
      */
     static void requireSame(String subject, Map<String, String> named, Map<String, String> actual) {
-        String differences = new TreeMap<>(named)
-                .entrySet().stream()
-                        .filter(one -> !isMet(one.getKey(), one.getValue(), actual.getOrDefault(one.getKey(), "")))
-                        .map(one -> one.getKey() + " is '" + actual.getOrDefault(one.getKey(), "") + "', not '"
-                                + one.getValue() + "'")
-                        .collect(Collectors.joining("; "));
+        requireNone(
+                subject,
+                new TreeMap<>(named)
+                        .entrySet().stream()
+                                .filter(one -> !isMet(one.getKey(), one.getValue(), actual.getOrDefault(one.getKey(), "")))
+                                .map(one -> difference(one.getKey(), actual.getOrDefault(one.getKey(), ""), one.getValue())));
+    }
+
+    static String difference(String option, String actual, String named) {
+        return option + " is '" + actual + "', not '" + named + "'";
+    }
+
+    static void requireNone(String subject, Stream<String> each) {
+        String differences = each.collect(Collectors.joining("; "));
         if (!differences.isEmpty()) {
             throw new KeptlogException(
                     "options_differ",
@@ -97,13 +105,10 @@ final class OptionValues {
         String text = written.strip().toLowerCase(Locale.ROOT);
         Optional<String> meaning =
                 switch (option) {
-                    case "queue", "dead_letter_topic", "dead_letter_queue" -> Optional.of(written);
                     case "message_expiry" -> limit(text, limited -> duration(limited, 1));
                     case "idempotency_window" -> duration(text, SECOND);
-                    case "lease", "backoff", "backoff_max", "delay", "result_expiry" -> duration(text, MILLI);
                     case "max_topic_size" -> limit(text, OptionValues::size);
                     case "segment_size", "size_of_messages_required_to_save" -> size(text);
-                    case "rate_limit", "rate_limit_per_key" -> limit(text, OptionValues::rate);
                     default -> flag(text).or(() -> number(text).map(OptionValues::whole));
                 };
         return meaning.orElse(text);
@@ -132,20 +137,6 @@ final class OptionValues {
         BigDecimal unit =
                 BigDecimal.valueOf(size.group(3) == null ? 1_000 : 1_024).pow(power);
         return Optional.of(whole(new BigDecimal(size.group(1)).multiply(unit)));
-    }
-
-    /** The server turns a fraction into the next whole number in a longer span, so 0.5/s is 1/2s. */
-    private static Optional<String> rate(String text) {
-        Matcher rate = RATE.matcher(text);
-        if (!rate.matches() || new BigDecimal(rate.group(1)).signum() == 0) {
-            return Optional.empty();
-        }
-        BigDecimal count = new BigDecimal(rate.group(1));
-        BigDecimal deliveries = count.setScale(0, RoundingMode.CEILING);
-        return micros(rate.group(2))
-                .or(() -> micros("1" + rate.group(2)))
-                .map(span -> span.divide(BigDecimal.valueOf(MILLI), 0, RoundingMode.FLOOR))
-                .map(millis -> deliveries + "/" + millis.multiply(deliveries).divide(count, 0, RoundingMode.CEILING));
     }
 
     /** @param stepMicros the server rounds this option up to a multiple of it */

@@ -4,10 +4,8 @@ package io.keptlog.spring;
 import io.keptlog.client.Admin;
 import io.keptlog.client.KeptlogException;
 import io.keptlog.client.TopicInfo;
-import java.net.HttpURLConnection;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import org.apache.commons.logging.Log;
@@ -19,10 +17,6 @@ final class TopicDeclarer {
     private static final String COPIES = "replication_factor";
     /** A restart must not move a group's start, or undo what an operator has decided. */
     private static final Set<String> ONLY_FOR_NEW_GROUPS = Set.of("start", "paused");
-
-    private static final List<String> LIMITS =
-            List.of("max_deliveries", "max_in_flight", "max_in_flight_per_key", "rate_limit", "rate_limit_per_key");
-    private static final Set<String> NO_LIMIT = Set.of("", "0", "none", "off", "unlimited");
 
     private final Admin admin;
     private final Map<GroupName, String> starts;
@@ -80,39 +74,14 @@ final class TopicDeclarer {
     private void declareGroup(KeptlogTopic topic, String group, Map<String, String> options) {
         Map<String, String> forNewGroup = new HashMap<>(options);
         forNewGroup.computeIfAbsent("start", option -> starts.get(new GroupName(topic.stream, topic.name, group)));
-        Map<String, String> actual = admin.group(topic.stream, topic.name, group)
-                .orElseGet(() -> admin.createGroup(topic.stream, topic.name, group, forNewGroup))
-                .options();
-        Map<String, String> changes = new HashMap<>(options);
-        changes.keySet().removeAll(ONLY_FOR_NEW_GROUPS);
-        changes.entrySet().removeIf(option -> option.getValue().equals(actual.get(option.getKey())));
-        if (changes.isEmpty()) {
+        if (admin.group(topic.stream, topic.name, group).isEmpty()) {
+            admin.createGroup(topic.stream, topic.name, group, forNewGroup);
             return;
         }
-        try {
-            admin.updateGroup(topic.stream, topic.name, group, changes);
-        } catch (KeptlogException e) {
-            if (e.status() != HttpURLConnection.HTTP_FORBIDDEN) {
-                throw e;
-            }
-            List<String> lacking = LIMITS.stream()
-                    .filter(limit -> sets(changes, limit) && !sets(actual, limit))
-                    .toList();
-            if (!lacking.isEmpty()) {
-                throw new IllegalStateException(
-                        "The group " + topic + "/" + group + " lacks the limit " + String.join(", ", lacking)
-                                + ", which the code declares and this user may not set."
-                                + " Declare it in a definitions file, or give the user manage_topic.",
-                        e);
-            }
-            // The values may only be spelled differently, such as 60s and 1m, which is no reason to demand
-            // manage_topic.
-            LOG.warn("This user may not change a group's options: group=" + topic + "/" + group + " declared=" + changes
-                    + " actual=" + actual);
+        Map<String, String> declared = new HashMap<>(options);
+        declared.keySet().removeAll(ONLY_FOR_NEW_GROUPS);
+        if (!declared.isEmpty()) {
+            admin.declareGroup(topic.stream, topic.name, group, declared).forEach(LOG::warn);
         }
-    }
-
-    private static boolean sets(Map<String, String> options, String limit) {
-        return !NO_LIMIT.contains(options.getOrDefault(limit, "").strip().toLowerCase(Locale.ROOT));
     }
 }

@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.schedules;
+
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.Declarer;
+import io.keptlog.domain.catalog.ScheduleEntry;
+import io.keptlog.domain.catalog.ScheduleEntry.Settings;
+import io.keptlog.domain.catalog.ScheduleEntry.TimeAndCount;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.service.schedules.ScheduleRules.Written;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides what one declaration of a worker does to the schedules of its topic. It stores nothing.
+ *
+ * <p>A start sets each declared schedule. A repeat only resumes dropped ones, so that old and new workers do not undo each
+ * other's settings, or those of a user. A <em>leftover</em> is a running schedule of code that the declaration lacks. It is
+ * dropped once the live workers have abandoned it, or at once if a new schedule is the same under another name.
+ */
+public final class CodeSchedules {
+    private final ScheduleRules rules;
+    private final CatalogState state;
+    private final int userId;
+    private final long nowMillis;
+    private final List<Step> steps = new ArrayList<>();
+    private final List<String> warnings = new ArrayList<>();
+    private final Map<String, ScheduleEntry> leftovers = new TreeMap<>();
+    /** The topic as it is after the steps so far. */
+    private TopicEntry topic;
+
+    /**
+     * One entry to store. The steps must be stored in their order.
+     *
+     * @param before the entry that it replaces, or null for a new schedule
+     */
+    public record Step(Action action, @Nullable ScheduleEntry before, ScheduleEntry after) {
+        /** Returns whether the step is still right for this version of the topic. */
+        public boolean fits(TopicEntry topic) {
+            return Objects.equals(before, topic.schedules().get(after.name()))
+                    && topic.schedules().values().stream()
+                            .noneMatch(other -> other.slot() == after.slot() && !other.name().equals(after.name()));
+        }
+    }
+
+    public enum Action {
+        CREATED,
+        CHANGED,
+        /** Only its declarer changes. */
+        ADOPTED,
+        RESUMED,
+        /** It is paused, because no live worker declares it. */
+        DROPPED,
+        /** It is paused, because it goes on under another name. */
+        REPLACED
+    }
+
+    /** @param leftovers the names of those that go on running */
+    public record Plan(List<Step> steps, List<String> warnings, Set<String> leftovers) {}
+
+    private CodeSchedules(ScheduleRules rules, CatalogState state, TopicEntry topic, int userId, long nowMillis) {
+        this.rules = rules;
+        this.state = state;
+        this.topic = topic;
+        this.userId = userId;
+        this.nowMillis = nowMillis;
+    }
+
+    /** Returns the running schedules of code that are not among these names. */
+    public static List<ScheduleEntry> leftovers(TopicEntry topic, Set<String> declared) {
+        return topic.schedules().values().stream()
+                .filter(one -> one.runsFor(Declarer.CODE) && !declared.contains(one.name()))
+                .toList();
+    }
+
+    /**
+     * @param abandoned the leftovers that no live worker declares
+     * @throws io.keptlog.domain.KeptlogException as {@link ScheduleRules#set} does
+     */
+    public static Plan plan(
+            ScheduleRules rules,
+            CatalogState state,
+            TopicEntry topic,
+            Map<String, Written> declared,
+            boolean isRepeat,
+            Set<String> abandoned,
+            int userId) {
+        var plan = new CodeSchedules(rules, state, topic, userId, rules.nowMillis());
+        leftovers(topic, declared.keySet()).forEach(one -> plan.leftovers.put(one.name(), one));
+        new TreeMap<>(declared).forEach((name, written) -> {
+            ScheduleEntry old = topic.schedules().get(name);
+            if (!isRepeat || (old != null && old.dropped())) {
+                plan.declare(name, written, abandoned, declared.keySet());
+            }
+        });
+        for (String name : abandoned) {
+            ScheduleEntry old = plan.leftovers.remove(name);
+            if (old != null) {
+                plan.add(Action.DROPPED, rules.drop(state, plan.topic, old, Declarer.CODE, userId));
+            }
+        }
+        return new Plan(plan.steps, plan.warnings, plan.leftovers.keySet());
+    }
+
+    private void declare(String name, Written written, Set<String> abandoned, Set<String> declared) {
+        ScheduleEntry old = topic.schedules().get(name);
+        if (old != null && old.declarer() == Declarer.RUNTIME) {
+            warnings.add("The schedule '" + name + "' that the code declares is not set, because an application has"
+                    + " set one of that name at run time. Rename it in the code.");
+            return;
+        }
+        ScheduleEntry wanted = rules.set(state, topic, name, written, Declarer.CODE, userId);
+        ScheduleEntry twin = old == null || old.dropped() ? twinOf(wanted.settings(), leftovers.values()) : null;
+        if (twin != null && old != null && !abandoned.contains(twin.name())) {
+            // This is an old worker that has started again. If it is a rollback, the twin is abandoned soon.
+            warnings.add("The schedule '" + name + "' stays paused as long as workers declare '" + twin.name()
+                    + "', which has replaced it.");
+        } else if (twin != null) {
+            replace(twin, name, written, old == null ? Action.CREATED : Action.RESUMED);
+        } else if (old == null) {
+            add(Action.CREATED, wanted);
+        } else if (old.dropped()) {
+            add(Action.RESUMED, withLatestMissedTime(wanted, old, declared));
+        } else if (wanted.equals(old.withDeclarer(Declarer.CODE, false))) {
+            add(Action.ADOPTED, wanted);
+        } else {
+            add(Action.CHANGED, continuing(old, wanted));
+        }
+    }
+
+    /**
+     * Finds the schedule that these settings continue under another name. It has the same task, and also the same times
+     * or the same payload. One that has both is preferred.
+     */
+    static @Nullable ScheduleEntry twinOf(Settings settings, Collection<ScheduleEntry> others) {
+        return others.stream()
+                .filter(other -> likeness(settings, other.settings()) > 0)
+                .max(Comparator.comparingInt(other -> likeness(settings, other.settings())))
+                .orElse(null);
+    }
+
+    private static int likeness(Settings one, Settings other) {
+        return Objects.equals(one.task(), other.task())
+                ? (haveSameTimes(one, other) ? 1 : 0) + (one.payload().equals(other.payload()) ? 1 : 0)
+                : 0;
+    }
+
+    private static boolean haveSameTimes(Settings one, Settings other) {
+        return Objects.equals(one.cron(), other.cron())
+                && one.everyMillis() == other.everyMillis()
+                && one.zone().equals(other.zone());
+    }
+
+    /**
+     * The new name takes over the id under which the partition remembers the last job, so each time still makes exactly
+     * one job. The old name stays as a paused schedule without a past.
+     */
+    private void replace(ScheduleEntry twin, String name, Written written, Action action) {
+        leftovers.remove(twin.name());
+        var renamed = new ScheduleEntry(
+                name, twin.settings(), twin.userId(), twin.since(), twin.lost(), twin.newestId(), twin.places());
+        TopicEntry afterRenaming = topic.withoutSchedule(twin.name()).with(renamed);
+        ScheduleEntry successor = rules.set(state, afterRenaming, name, written, Declarer.CODE, userId);
+        add(
+                Action.REPLACED,
+                new ScheduleEntry(
+                        twin.name(),
+                        twin.settings().withPaused(true),
+                        twin.userId(),
+                        new TimeAndCount(nowMillis, 0),
+                        null,
+                        ScheduleRules.newId(topic),
+                        List.of(),
+                        Declarer.CODE,
+                        true));
+        add(action, continuing(renamed, successor));
+    }
+
+    /** If the times stay the same, one that is still waiting for its job gets it, as it may be just after a restart. */
+    private static ScheduleEntry continuing(ScheduleEntry old, ScheduleEntry changed) {
+        return haveSameTimes(old.settings(), changed.settings())
+                ? withPast(changed, old.since(), old.lost())
+                : changed;
+    }
+
+    /** Leaves out the times at which a twin, which was dropped later, has made the job. */
+    private ScheduleEntry withLatestMissedTime(ScheduleEntry resumed, ScheduleEntry dropped, Set<String> declared) {
+        long from = topic.schedules().values().stream()
+                .filter(other -> other.dropped() && !declared.contains(other.name()))
+                .filter(other -> likeness(resumed.settings(), other.settings()) > 0)
+                .mapToLong(other -> other.since().millis())
+                .reduce(dropped.since().millis(), Math::max);
+        Timetable timetable = Timetable.of(resumed.settings());
+        long missed = from < nowMillis ? timetable.count(from, nowMillis) : 0;
+        long since = missed == 0 ? nowMillis : timetable.nth(from, nowMillis, missed) - 1;
+        return withPast(resumed, new TimeAndCount(since, resumed.since().times()), resumed.lost());
+    }
+
+    private static ScheduleEntry withPast(ScheduleEntry entry, TimeAndCount since, @Nullable TimeAndCount lost) {
+        return new ScheduleEntry(
+                entry.name(),
+                entry.settings(),
+                entry.userId(),
+                since,
+                lost,
+                entry.newestId(),
+                entry.places(),
+                entry.declarer(),
+                entry.dropped());
+    }
+
+    private void add(Action action, ScheduleEntry after) {
+        ScheduleEntry before = topic.schedules().get(after.name());
+        if (!after.equals(before)) {
+            steps.add(new Step(action, before, after));
+            topic = topic.with(after);
+        }
+    }
+}
