@@ -301,6 +301,22 @@ paths:
         "200":
           description: The job.
           content: {application/json: {schema: {$ref: "#/components/schemas/Job"}}}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/named:
+    get:
+      operationId: getNamedJob
+      tags: [Claims]
+      summary: Show the job of a name
+      description: >-
+        Needs read_topic, poll_messages or manage_jobs. Shows the name's running job, or else the one that runs next, or else its last one. If none is known, the reply is a 404.
+      parameters:
+        - {name: name, in: query, required: true, example: doc-7, description: The name that was sent as unique or replace., schema: {type: string}}
+        - {name: task, in: query, description: "The whole name of the task. Without it, the call means the jobs that have none.", schema: {type: string}}
+        - {name: key, in: query, description: "The key of the jobs. Without it, the call means the jobs that have none.", schema: {type: string}}
+        - {name: payload, in: query, description: base64 gives the exact bytes of the payload., schema: {type: string, enum: [base64]}}
+      responses:
+        "200":
+          description: The job.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Job"}}}
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/lookup:
     post:
       operationId: lookUpJobs
@@ -414,7 +430,7 @@ paths:
       tags: [Claims]
       summary: Cancel the waiting jobs of a name
       description: >-
-        Needs poll_messages or manage_jobs. The jobs that were sent with this task, and with this name as unique or replace, end as skipped. Running jobs and dead letters stay as they are.
+        Needs poll_messages or manage_jobs. The jobs that were sent with this task, and with this name as unique or replace, end as skipped, whatever their keys are. Running jobs and dead letters stay as they are.
         It is safe to repeat.
       requestBody:
         required: true
@@ -557,7 +573,7 @@ paths:
         - {name: deliver_at, in: query, description: "No group gets the events before this RFC 3339 time, at most 366 days ahead.", schema: {type: string}}
         - {name: deliver_after, in: query, description: "The same as a duration from now, such as 15m.", schema: {type: string}}
         - {name: expires, in: query, description: "A job that has not begun this long after it was due is skipped. A duration such as 10m, up to 366 days.", schema: {type: string}}
-        - {name: unique, in: query, description: "A name of 1 to 255 bytes. The job is skipped if one of the same task and name still waits. Without a key, the name is also the key.", schema: {type: string}}
+        - {name: unique, in: query, description: "A name of 1 to 255 bytes. The job is skipped if one of the same task, key and name still waits for its first run. Jobs of one name never run at once. Without a key, the name chooses the partition.", schema: {type: string}}
         - {name: replace, in: query, description: "The same, but the older job is skipped.", schema: {type: string}}
         - {name: last, in: query, description: "The last event waits until all others have ended, of which there can be 10,000. Needs Idempotency-Key and a single partition.", schema: {type: boolean}}
         - {name: ids, in: query, description: "The receipt lists each event's id, partition and offset. Needs Idempotency-Key, and at most 100,000 events.", schema: {type: boolean}}

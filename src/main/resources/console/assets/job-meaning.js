@@ -28,7 +28,7 @@ function gaveWay({offset, gave_way_to: survivor, job_options: options}) {
     return {title: 'Gave way', one: 'The job gave way to another job of the same name, so it did not run.'};
   }
   return survivor === undefined || BigInt(survivor) > BigInt(offset)
-    ? {title: 'Replaced', one: 'A newer job of the same name has replaced this one, so it did not run.'}
+    ? {title: 'Replaced', one: 'A newer job of the same name has replaced this one, so it does not run.'}
     : {title: 'Gave way', one: 'An older job of the same name was already waiting, so this one did not run.'};
 }
 

@@ -28,8 +28,8 @@ export const OPEN_STATES = {
     title: 'Held',
     count: 'held',
     tone: 'warn',
-    text: 'These jobs wait behind a dead or retrying job of their key, or for the other jobs of their batch.',
-    one: 'The job waits behind a dead or retrying job of its key.',
+    text: 'These jobs wait behind a dead or retrying job of their key, behind a retrying job of their name, or for the other jobs of their batch.',
+    one: 'The job waits behind a dead or retrying job of its key, or behind a retrying job of its name.',
   },
   dead: {
     title: 'Dead',

@@ -17,7 +17,7 @@ const LABELS = {
   payload: 'Payload',
   key: 'Key',
   expires: 'Expires',
-  unique: 'Skip a job while an earlier one still waits',
+  unique: 'Run one job at a time, and let only one more wait',
   headers: 'Headers',
   content_type: 'Content type',
 };

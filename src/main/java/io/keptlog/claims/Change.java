@@ -244,6 +244,18 @@ sealed interface Change {
     record SkipsForgotten(long offset) implements Change {}
 
     /**
+     * Replaces the {@link LaterSends} of these jobs. Like the next two, this change exists only from
+     * {@link io.keptlog.storage.Format#BEGUN_JOBS} on.
+     */
+    record SentLater(SortedMap<Long, LaterSends.Send> byJob) implements Change {}
+
+    /** The names of all jobs that an earlier release has read become {@link JobName#isExclusive exclusive}. */
+    record NamesExclusive() implements Derived {}
+
+    /** A recovery has truncated the log here, beyond the window's end. The sends from there on have not given way. */
+    record NamesCut(long offset) implements Change {}
+
+    /**
      * These jobs have {@link Job#begun begun}. Like the next two, the change exists only from
      * {@link io.keptlog.storage.Format#BEGUN_JOBS} on.
      */

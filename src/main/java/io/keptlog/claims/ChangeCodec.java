@@ -82,6 +82,10 @@ import java.util.TreeMap;
  * 51 survivors  their number, and for each the offset of a job as a difference from the previous one, and the offset
  *               of its survivor as a difference from its own (both zigzag)
  * 52 forgotten  the offset before which skips are forgotten
+ * 53 sent later their number, and for each its distance from the previous job, the distance to its last send, whether
+ *               that replaces it, and 1 + the time before which it does not expire, or 0 for never
+ * 54 exclusive  nothing
+ * 55 names cut  offset
  * 70 begun      offsets
  * 71 failed     the offsets of jobs that have failed for good
  * 72 repeated   the epoch of the log, and the offsets of the jobs that had begun before a reset
@@ -127,6 +131,9 @@ final class ChangeCodec {
     private static final int SKIPS = 50;
     private static final int SURVIVORS = 51;
     private static final int SKIPS_FORGOTTEN = 52;
+    private static final int SENT_LATER = 53;
+    private static final int NAMES_EXCLUSIVE = 54;
+    private static final int NAMES_CUT = 55;
     private static final int BEGUN = 70;
     private static final int FAILED_FOR_GOOD = 71;
     private static final int BEGUN_BEFORE_RESET = 72;
@@ -273,6 +280,15 @@ final class ChangeCodec {
                 out.writeByteArrayNoTag(c.bits().toByteArray());
             }
             case Change.Survivors c -> write(out, c);
+            case Change.SentLater c -> {
+                out.writeUInt32NoTag(SENT_LATER);
+                LaterSends.write(out, c.byJob());
+            }
+            case Change.NamesExclusive c -> out.writeUInt32NoTag(NAMES_EXCLUSIVE);
+            case Change.NamesCut c -> {
+                out.writeUInt32NoTag(NAMES_CUT);
+                out.writeUInt64NoTag(c.offset());
+            }
             case Change.SkipsForgotten c -> {
                 out.writeUInt32NoTag(SKIPS_FORGOTTEN);
                 out.writeUInt64NoTag(c.offset());
@@ -607,6 +623,9 @@ final class ChangeCodec {
                 new Change.Skips(
                         SkipHistory.CAUSES.get(in.readUInt32()), in.readUInt64(), BitSet.valueOf(in.readByteArray()));
             case SURVIVORS -> survivors(in);
+            case SENT_LATER -> new Change.SentLater(LaterSends.read(in));
+            case NAMES_EXCLUSIVE -> new Change.NamesExclusive();
+            case NAMES_CUT -> new Change.NamesCut(in.readUInt64());
             case SKIPS_FORGOTTEN -> new Change.SkipsForgotten(in.readUInt64());
             case FIRST_JOB -> new Change.FirstJob(in.readUInt64());
             case TOTALS -> new Change.Totals(in.readUInt64(), in.readUInt64());

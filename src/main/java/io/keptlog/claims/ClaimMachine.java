@@ -85,7 +85,7 @@ final class ClaimMachine {
         this.transitions = new JobTransitions(state, changes, ends);
         this.decisions = new JobDecisions(state, changes, transitions, ends, this::options);
         this.queue = new QueueRules(state, changes, transitions, ends, random);
-        this.names = new NameRules(state, ends);
+        this.names = new NameRules(state, changes, ends);
         this.expiry = new JobExpiry(window, changes, ends);
         this.guard = new CrashGuard(state, changes, bootId, now);
         this.options = options;
@@ -476,7 +476,7 @@ final class ClaimMachine {
             throw expired(
                     "Message " + offset + " was claimed again after this claim had lost it. Nothing was acknowledged.");
         }
-        if (job.before != Job.NONE && !isAcknowledgedToo.test(job.before)) {
+        if (job.before != Job.NONE && !isAcknowledgedToo.test(job.before) && !window.isChainedByName(job)) {
             throw new KeptlogException(
                     ErrorCode.ACK_OUT_OF_ORDER,
                     "Message " + offset + " cannot be acknowledged before message " + job.before

@@ -144,6 +144,7 @@ final class ClaimState {
             countCut(end, options);
             window.cutAt(end);
             history.cutAt(end);
+            window.names.later.cutAt(end);
             results.cutAt(end);
             cancelled.tailSet(end).clear();
             mayHaveJobsFrom(end);
@@ -288,6 +289,8 @@ final class ClaimState {
             case Change.Finished c -> {
                 for (int range = 0; range < c.offsets().ranges(); range++) {
                     window.finish(c.offsets().from(range), c.offsets().to(range), JobCategory.ALL);
+                    window.names.later.finished(
+                            c.offsets().from(range), c.offsets().to(range));
                     if (!cancelled.isEmpty()) {
                         cancelled
                                 .subSet(c.offsets().from(range), c.offsets().to(range))
@@ -335,6 +338,9 @@ final class ClaimState {
             case Change.Forgotten c -> history.forgetBefore(c.offset());
             case Change.Skips c -> history.skips.add(c);
             case Change.Survivors c -> history.skips.add(c);
+            case Change.SentLater c -> window.names.apply(c);
+            case Change.NamesExclusive c -> window.names.makeExclusive();
+            case Change.NamesCut c -> forgetNamesFrom(c.offset());
             case Change.SkipsForgotten c -> history.skips.forgetBefore(c.offset());
             case Change.Results c -> results.add(c);
             case Change.ResultsLogged c -> results.logged(c);
@@ -376,6 +382,18 @@ final class ClaimState {
         history.repeatFrom(window.endOffset(), change.offsets());
         window.skipAhead(change.offsets());
         skippedEpoch = change.epoch();
+    }
+
+    /** Forgets which sends from this offset on have given way, and what they have done to older jobs. */
+    void forgetNamesFrom(long offset) {
+        history.skips.cutAt(offset);
+        window.names.later.cutAt(offset);
+    }
+
+    /** Returns the end of the offsets beyond the window that stay skipped after a reset, or 0 if there are none. */
+    long skippedAheadEnd() {
+        long gaveWayEnd = history.skips.end();
+        return Math.max(window.ahead.ranges().end(), gaveWayEnd > window.endOffset() ? gaveWayEnd : 0);
     }
 
     Change.StaySkipped skippedAhead() {
@@ -464,7 +482,7 @@ final class ClaimState {
         var changes = new ArrayList<Change>(
                 List.of(guard, counts, totals, new Change.Unread(window.endOffset(), delayMillis)));
         // This must be in the first record, which already makes a replay rewind the group.
-        if (window.ahead.count() > 0) {
+        if (skippedAheadEnd() > 0) {
             changes.add(skippedAhead());
         }
         if (!begunBeforeReset.offsets().isEmpty()) {
@@ -491,6 +509,7 @@ final class ClaimState {
         if (!cancelled.isEmpty()) {
             changes.add(new Change.Cancelled(OffsetRanges.of(Longs.toArray(cancelled))));
         }
+        changes.addAll(window.names.later.snapshot());
         changes.addAll(history.skips.snapshot());
         // The history must come last. After a rewind or a purge, it holds only if the whole snapshot is stored.
         if (history.hasBegun()) {

@@ -15,6 +15,8 @@ import io.keptlog.storage.carry.CarryLog;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.stream.LongStream;
 
 /**
@@ -25,8 +27,10 @@ import java.util.stream.LongStream;
  *   <li>Later jobs begin again, whether they are finished or not, and do not expire if they have begun before.
  *       Those in the carry log do so only if they are
  *       unfinished, or are not due yet and have never run.
- *   <li>Skipped and cancelled jobs stay finished, unless the call includes them. So do the jobs that are known to
- *       have given way to them. Other jobs that gave way or expired come back, and the group decides again.
+ *   <li>Skipped and cancelled jobs stay finished, unless the call includes them. So do the jobs that gave way.
+ *       Jobs that expired come back, and the group decides again.
+ *   <li>An older job that is done begins again if a later send is known to have given way to it, because it has run for
+ *       that send.
  * </ul>
  *
  * The result is stored as one snapshot. Use this class only inside a step, which holds the group's lock.
@@ -55,6 +59,15 @@ final class GroupRewind {
     /** The offsets of the messages in the carry log that begin again, in ascending order. */
     private final long[] carried;
 
+    /** Whether the jobs that gave way stay skipped. An earlier format can store that only for a few of them. */
+    private final boolean keepsGaveWay;
+
+    /** The last send that has given way to each older job, as far as the history knows. */
+    private final SortedMap<Long, Long> lastSends;
+
+    /** The offsets of the older jobs that begin again for a later send, in ascending order. */
+    private final long[] revived;
+
     /** Reads what the rewind needs, and changes nothing. */
     GroupRewind(GroupPartition partition, ClaimMachine machine, ClaimCall.Repeat call, GroupActions actions) {
         this.partition = partition;
@@ -67,6 +80,8 @@ final class GroupRewind {
         this.firstInPlace = partition.log().status().firstOffset();
         this.target = Math.max(firstInPlace, GroupStart.offset(call.toMicros(), partition.log()));
         this.skipped = window.ahead.ranges().toRangeSet();
+        this.keepsGaveWay = !call.includeSkipped() && machine.changes.storesBegunJobs;
+        this.lastSends = keepsGaveWay ? state.history.skips.lastSends() : new TreeMap<>();
         if (call.includeSkipped()) {
             skipped.remove(Range.atLeast(target));
         } else {
@@ -75,6 +90,17 @@ final class GroupRewind {
         CarryLog carry =
                 target == firstInPlace ? actions.carryLog(partition.log().spec()) : null;
         this.carried = carry == null ? new long[0] : restarted(carry);
+        this.revived = lastSends.subMap(firstInPlace, target).entrySet().stream()
+                .filter(job -> job.getValue() >= target && isDone(job.getKey()))
+                .mapToLong(Map.Entry::getKey)
+                .toArray();
+    }
+
+    private boolean isDone(long offset) {
+        return offset < window.endOffset()
+                && window.isFinished(offset)
+                && !state.history.mayHaveForgottenSkip(offset)
+                && state.history.endingWith(offset).outcome().end() == JobEnd.DONE;
     }
 
     private void consultHistory() {
@@ -82,7 +108,7 @@ final class GroupRewind {
         long beforeStart = group.options().keepScheduled() ? 0 : GroupStart.passed(group, partition.log());
         long firstJob = Math.max(state.firstJobOffset(), beforeStart);
         Change.History history = state.history.snapshot();
-        long unknownEnd = Math.min(history.exactFrom(), window.endOffset());
+        long unknownEnd = Math.min(Math.max(history.exactFrom(), state.history.skips.exactFrom()), window.endOffset());
         forgotten.add(Range.closedOpen(Math.min(firstJob, unknownEnd), unknownEnd));
         for (JobHistory.Span span : history.spans()) {
             Range<Long> range = Range.closedOpen(span.from(), span.to());
@@ -92,7 +118,9 @@ final class GroupRewind {
             }
         }
         state.cancelled.forEach(offset -> skipped.add(Range.closedOpen(offset, offset + 1)));
-        state.history.skips.addThoseThatGaveWayTo(skipped);
+        if (!keepsGaveWay) {
+            state.history.skips.addThoseThatGaveWayTo(skipped);
+        }
     }
 
     private long[] restarted(CarryLog carry) {
@@ -122,6 +150,7 @@ final class GroupRewind {
     Repeatable repeatable() {
         long end = window.endOffset();
         long repeated = Math.max(0, end - target) - countInPlace(skipped);
+        repeated += revived.length - (keepsGaveWay ? state.history.skips.countGaveWay(target, end) : 0);
         long unknown = countInPlace(forgotten);
         for (Job job = window.next(JobCategory.ALL, target);
                 job != null;
@@ -134,7 +163,7 @@ final class GroupRewind {
             repeated += job == null || !job.mark.isUntouched() ? 1 : 0;
             unknown += job == null && forgotten.contains(offset) ? 1 : 0;
         }
-        boolean revivesAhead = call.includeSkipped() && window.ahead.ranges().end() > target;
+        boolean revivesAhead = call.includeSkipped() && state.skippedAheadEnd() > target;
         Job oldest = window.next(JobCategory.ALL, 0);
         long oldestOffset = oldest == null ? Math.max(end, state.start().offset()) : oldest.offset;
         return new Repeatable(repeated > 0 || revivesAhead, target > firstInPlace && oldestOffset < target, unknown);
@@ -159,6 +188,10 @@ final class GroupRewind {
             machine.changes.make(
                     new Change.BegunBeforeReset(partition.log().status().epoch(), BegunOffsets.of(state, cut)));
         }
+        if (!keepsGaveWay) {
+            state.forgetNamesFrom(machine.changes.storesBegunJobs ? target : readFrom);
+        }
+        machine.names.endReplaced();
         long[] jobs = LongStream.concat(
                         Arrays.stream(carried),
                         window.all(JobCategory.ALL, cut)
@@ -176,6 +209,7 @@ final class GroupRewind {
         passUpTo(readFrom);
         state.batches.restore(batches);
         state.results.cutAt(readFrom);
+        restoreSurvivors(readFrom);
         state.mayHaveJobsFrom(jobs.length > 0 ? jobs[0] : target);
         machine.intake.rewound();
         machine.changes.make(filterOfUnread());
@@ -183,6 +217,22 @@ final class GroupRewind {
                 partition.log().status().epoch(), OffsetRanges.of(skipped.subRangeSet(Range.atLeast(readFrom)))));
         machine.ends.startOver();
         machine.changes.replaceRecords();
+    }
+
+    /** Lets each survivor that is a job again carry the time of its last send, which stays skipped. */
+    private void restoreSurvivors(long readFrom) {
+        for (long offset : revived) {
+            window.revive(offset);
+            state.results.forget(offset);
+        }
+        LaterSends later = window.names.later;
+        lastSends.forEach((offset, send) -> {
+            boolean isJob = offset < readFrom ? window.get(offset) != null : !skipped.contains(offset);
+            if (isJob && later.of(offset) == null) {
+                boolean hasBegun = Arrays.binarySearch(revived, offset) >= 0;
+                later.put(offset, new LaterSends.Send(send, false, hasBegun ? LaterSends.NEVER : 0));
+            }
+        });
     }
 
     /**

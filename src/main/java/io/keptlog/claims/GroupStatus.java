@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param large whether the group has so many jobs that it stays loaded when it is idle. Its claim log keeps their
  *     records in memory anyway, and the memory budget must count them
  * @param canEvict whether evicting jobs would free memory
+ * @param canShrinkHistory whether forgetting how jobs have ended would free memory
  * @param fullOfMoved whether the group is at its limit of jobs, and most of them are dead letters in the dead letter
  *     topic, which it remembers so that an operator can retry them
  * @param takesTurns whether several keys are waiting to be served round robin. Their order is not stored, so a group
@@ -35,6 +36,7 @@ record GroupStatus(
         boolean mustPause,
         boolean large,
         boolean canEvict,
+        boolean canShrinkHistory,
         boolean fullOfMoved,
         boolean takesTurns,
         boolean hasLimitedRunningJobs,
@@ -42,7 +44,7 @@ record GroupStatus(
         @Nullable Now deliveriesAgedAt,
         long pendingResultBytes) {
     static final GroupStatus NOT_LOADED = new GroupStatus(
-            Long.MAX_VALUE, 0, false, false, false, false, false, false, false, false, false, false, null, 0);
+            Long.MAX_VALUE, 0, false, false, false, false, false, false, false, false, false, false, false, null, 0);
 
     private static final int LARGE_RECORDS_BYTES = 128 << 10;
 
@@ -60,6 +62,7 @@ record GroupStatus(
                 machine.mustPause(),
                 manyJobs && loaded.recordBytes() > LARGE_RECORDS_BYTES,
                 mostlyMoved || (manyJobs && machine.intake.rereadable() > 2 * JobIntake.JOBS_MIN),
+                machine.ends.history.canShrink(),
                 mostlyMoved && machine.intake.limit() == JobIntake.Limit.JOBS,
                 window.lines.takesTurns(),
                 window.lines.limits.hasRunningJobs(),

@@ -133,7 +133,7 @@ final class HistoryCalls {
     private JobStatus statusWithoutBatch(ClaimMachine machine, ClaimCall.FindJob call) {
         ClaimState state = machine.state();
         Job job = state.window.get(call.offset());
-        if (state.window.isFinished(call.offset())) {
+        if (state.window.isFinished(call.offset()) || machine.names.hasGivenWay(call.offset())) {
             JobHistory.Outcome outcome = isSkippable(call) && state.history.mayHaveForgottenSkip(call.offset())
                     ? JobHistory.Outcome.UNKNOWN
                     : state.history.endingWith(call.offset()).outcome();
@@ -200,7 +200,7 @@ final class HistoryCalls {
             // A job can expire or give way while no worker makes the group read it.
             operators.readTowards(machine, last);
             return Arrays.stream(call.offsets())
-                    .filter(offset -> isEndedOrDead(machine.state(), offset))
+                    .filter(offset -> isEndedOrDead(machine.state(), offset) || machine.names.hasGivenWay(offset))
                     .toArray();
         };
         return executor.endWatch.await(
@@ -228,8 +228,7 @@ final class HistoryCalls {
         var found = LongStream.builder();
         int room = call.max();
         int looked = 0;
-        long aheadEnd =
-                call.end() == JobEnd.SKIPPED ? state.window.ahead.ranges().end() : 0;
+        long aheadEnd = call.end() == JobEnd.SKIPPED ? state.skippedAheadEnd() : 0;
         long at = Math.min(call.toOffset(), Math.max(state.window.endOffset(), aheadEnd));
         long from = Math.max(call.fromOffset(), call.end() == JobEnd.FINISHED ? state.firstJobOffset() : 0);
         while (at > from && room > 0 && looked < LOOKED_AT_MAX) {

@@ -20,6 +20,9 @@ final class HistoryWriter {
     /** So many of the newest offsets may belong to a batch whose last job the group has not read, so their ends stay known. */
     private static final int KEPT_OFFSETS = JobOptions.BATCH_MAX_JOBS;
 
+    /** A history of this size is not worth shrinking. */
+    private static final int SMALL_BYTES = 8 << 10;
+
     private final Window window;
     private final JobHistory history;
     private final PendingChanges changes;
@@ -27,6 +30,9 @@ final class HistoryWriter {
     private final List<OffsetRanges> skipped = new ArrayList<>();
     private int rangesMax = JobHistory.RANGES_MAX;
     private int skipBlocksMax = SkipHistory.BLOCKS_MAX;
+
+    /** The size that the history had when it last could not shrink any further. */
+    private long shrunkBytes;
 
     HistoryWriter(ClaimState state, PendingChanges changes) {
         this.window = state.window;
@@ -44,6 +50,38 @@ final class HistoryWriter {
     void setMemoryShort(boolean shortOfMemory) {
         rangesMax = shortOfMemory ? JobHistory.RANGES_MAX_SHORT : JobHistory.RANGES_MAX;
         skipBlocksMax = shortOfMemory ? SkipHistory.BLOCKS_MAX_SHORT : SkipHistory.BLOCKS_MAX;
+        history.skips.setMemoryShort(shortOfMemory);
+    }
+
+    boolean canShrink() {
+        return history.heapBytes() > shrunkBytes + SMALL_BYTES;
+    }
+
+    /**
+     * Forgets a part of what is known only about ended jobs, down to the limits of the present step. The survivors go
+     * first, because a reset needs the rest.
+     */
+    void shrink() {
+        if (!history.skips.shrinkSurvivors()) {
+            trimRanges();
+            trimSkips();
+            shrunkBytes = history.heapBytes();
+        }
+    }
+
+    private void trimRanges() {
+        Change.History trimmed = history.trimmedTo(rangesMax, window.endOffset() - KEPT_OFFSETS);
+        if (trimmed != null) {
+            changes.make(trimmed);
+        }
+    }
+
+    /** The jobs beyond the window's end must stay known, because a reset has left them skipped. */
+    private void trimSkips() {
+        Change.SkipsForgotten trimmed = history.skips.trimmedTo(skipBlocksMax, window.endOffset());
+        if (trimmed != null) {
+            changes.make(trimmed);
+        }
     }
 
     /** Records the end of the unfinished messages among these offsets. Call it before they leave the window. */
@@ -70,10 +108,7 @@ final class HistoryWriter {
             if (ended.droppedEnd > 0) {
                 changes.make(new Change.Forgotten(ended.droppedEnd));
             }
-            Change.History trimmed = history.trimmedTo(rangesMax, window.endOffset() - KEPT_OFFSETS);
-            if (trimmed != null) {
-                changes.make(trimmed);
-            }
+            trimRanges();
         }
         if (!ended.runs.isEmpty() && end != JobEnd.FINISHED) {
             endings.add(new Ending(changes.now().wallMillis(), end, List.copyOf(ended.runs), worker));
@@ -90,10 +125,7 @@ final class HistoryWriter {
             return;
         }
         SkipHistory.changesFor(unfinished, cause).forEach(changes::make);
-        Change.SkipsForgotten trimmed = history.skips.trimmedTo(skipBlocksMax);
-        if (trimmed != null) {
-            changes.make(trimmed);
-        }
+        trimSkips();
         skipped.add(unfinished);
     }
 

@@ -38,7 +38,8 @@ import java.util.Map;
  *            and any owner; then the copy's offset as a difference
  * returned   the time at which the job returned from its dead letter topic
  * name       present with bit 14 of the flags: four times the number of leading bytes that the id of the
- *            {@link JobName} shares with the previous one, plus 1 if it replaces and 2 if it can expire; then the rest
+ *            {@link JobName} shares with the previous one, plus 1 if it replaces, 2 if it can expire and 8,192
+ *            if it is exclusive; then the rest
  * expires    present with bit 15 of the flags: the time from which the job must not begin, as a difference
  * batch      of a last job: the number of the other jobs, the number of runs of their ends, and each run; see {@link Batch}
  * </pre>

@@ -21,7 +21,7 @@ final class JobEnds {
     enum Cause {
         DONE(JobEnd.DONE),
         SKIPPED(JobEnd.SKIPPED),
-        /** The job has given way to a namesake. Use {@link #gaveWay}, which also keeps the survivors. */
+        /** The job has given way to a namesake. A new decision uses {@link #gaveWay}, which keeps the survivors. */
         GAVE_WAY(JobEnd.SKIPPED),
         /** The job has not begun before its expiry. */
         EXPIRED(JobEnd.SKIPPED),

@@ -266,6 +266,7 @@ final class JobFetcher {
                 found.beforeStart.build().toArray(),
                 found.forOtherGroups.build().toArray());
         machine.expiry.skip(found.expired.build().toArray());
+        machine.ends.end(OffsetRanges.of(found.gaveWay.build().toArray()), JobEnds.Cause.GAVE_WAY);
         machine.intake.add(found.jobs);
         if (lost > 0 && !searchesCarryLog(machine, first)) {
             machine.ends.countUnlisted(lost, JobEnds.Cause.LOST);
@@ -314,6 +315,7 @@ final class JobFetcher {
         private final LongStream.Builder beforeStart = LongStream.builder();
         private final LongStream.Builder forOtherGroups = LongStream.builder();
         private final LongStream.Builder expired = LongStream.builder();
+        private final LongStream.Builder gaveWay = LongStream.builder();
         private long next;
 
         Found(ClaimMachine machine, long fromOffset) {
@@ -378,11 +380,16 @@ final class JobFetcher {
             if (options.expires() && !machine.state().begunBeforeReset().offsets().contains(job.offset)) {
                 job.expiresMillis = machine.intake.expiresMillis(job, message, options);
             }
-            if (machine.expiry.isExpired(job)) {
+            JobOptions.Name name = options.name();
+            if (name != null) {
+                machine.names.name(job, JobName.of(message, name));
+            }
+            if (name != null && machine.names.hasGivenWay(job.offset)) {
+                gaveWay.add(job.offset);
+            } else if (machine.expiry.isExpired(job)) {
                 expired.add(job.offset);
             } else {
                 job.batch = options.isLast() ? Batch.ofSize(options.batchJobs()) : null;
-                job.name = options.name() == null ? null : JobName.of(message);
                 jobs.add(job);
             }
         }

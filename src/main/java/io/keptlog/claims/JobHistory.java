@@ -6,6 +6,7 @@ import com.google.common.collect.Range;
 import com.google.common.collect.RangeMap;
 import com.google.common.collect.TreeRangeMap;
 import io.keptlog.domain.claims.JobEnd;
+import io.keptlog.domain.claims.Skip;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -207,16 +208,20 @@ final class JobHistory {
 
     /** Call this when a recovery has truncated the log, because new messages will reuse the offsets from there on. */
     void cutAt(long logEnd) {
-        set(logEnd, Long.MAX_VALUE, null);
+        cutRangesAt(logEnd);
         skips.cutAt(logEnd);
+    }
+
+    private void cutRangesAt(long end) {
+        set(end, Long.MAX_VALUE, null);
         if (hasBegun()) {
-            exactFrom = Math.min(exactFrom, logEnd);
+            exactFrom = Math.min(exactFrom, end);
         }
     }
 
     /**
      * Forgets the ends from this offset on, because a reset repeats those jobs. Only the given offsets stay finished. They
-     * keep their outcome, or count as skipped if it is forgotten.
+     * keep their outcome, or count as skipped if it is forgotten. The jobs that gave way stay in {@link #skips}.
      */
     void repeatFrom(long offset, OffsetRanges skipped) {
         var kept = new ArrayList<Span>();
@@ -227,7 +232,8 @@ final class JobHistory {
                     .filter(span -> span.outcome.countsAsSkipped())
                     .forEach(kept::add);
         }
-        cutAt(offset);
+        cutRangesAt(offset);
+        skips.cutAt(offset, Skip.Cause.EXPIRED);
         add(kept);
     }
 

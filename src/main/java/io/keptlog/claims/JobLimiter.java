@@ -42,6 +42,19 @@ final class JobLimiter {
         return status.fullOfMoved() || (status.canEvict() && memory.mustEvict(owner));
     }
 
+    boolean mustShrinkHistory() {
+        return executor.status().canShrinkHistory() && memory.isShortFor(owner);
+    }
+
+    /** Frees memory by forgetting a part of what is known only about ended jobs. */
+    void shrinkHistory(Deadline deadline) {
+        executor.run(Caller.READ_ONLY, deadline, machine -> {
+            if (machine.intake.isMemoryShort()) {
+                machine.ends.history.shrink();
+            }
+        });
+    }
+
     /**
      * Frees memory. If most jobs are moved dead letters, it forgets the oldest of those. Otherwise it evicts the newest
      * jobs that can be read from the log again.

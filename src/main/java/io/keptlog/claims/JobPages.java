@@ -106,6 +106,18 @@ final class JobPages {
         return job;
     }
 
+    /** Adds a job at an offset that has none, in any place. */
+    void insert(long offset) {
+        Page page = pageOf(offset);
+        if (page == null || (open(page).size() >= Page.JOBS_MAX && !page.spans(offset))) {
+            page = new Page(offset);
+            pages.put(offset, page);
+        }
+        List<Job> jobs = open(page);
+        jobs.add(Page.indexOf(jobs, offset), new Job(offset));
+        change(page);
+    }
+
     /** Removes the job at this offset, which must exist. */
     void remove(long offset) {
         Page page = Objects.requireNonNull(pageOf(offset));

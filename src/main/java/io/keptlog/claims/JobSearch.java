@@ -106,6 +106,10 @@ final class JobSearch {
                         && !shownReason(job).text().toLowerCase(Locale.ROOT).contains(reason))) {
             return false;
         }
+        Long sentBefore = choice.sentBeforeOffset();
+        if (sentBefore != null && state.window.names.later.lastSend(job.offset) >= sentBefore) {
+            return false;
+        }
         JobState found = JobStates.of(job, state.window);
         if (choice.state() != null) {
             return found == choice.state();

@@ -2,41 +2,55 @@
 package io.keptlog.claims;
 
 import com.google.protobuf.ByteString;
-import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the waiting jobs of a {@link Window} by their names. A job waits unless it is running or is a dead letter. Most
- * names have one such job, which takes one slot of a {@link KeyIndex}. Nothing here is stored, because the jobs have
- * their names. Not thread-safe.
+ * Finds the jobs of a {@link Window} by their names, except for dead letters. Most names have one such job, which takes
+ * one slot of a {@link KeyIndex}. Only {@link #later} is stored, because the jobs have their names. Not thread-safe.
  */
 final class NameIndex {
-    private static final int SET_ENTRY_BYTES = 64;
+    private static final int SET_ENTRY_BYTES = 72;
     private static final int NAME_OBJECT_BYTES = 64;
+    private static final Comparator<Entry> BY_KEY =
+            Comparator.comparingLong(Entry::key).thenComparingLong(Entry::offset);
+
+    record Entry(long key, long offset) {
+        static Entry of(Job job) {
+            return new Entry(job.key, job.offset);
+        }
+    }
+
+    /** What the index must know about a job from before its change. */
+    record Before(JobName name, long key, boolean wasRunning) {}
+
+    final LaterSends later = new LaterSends();
+
+    /**
+     * The jobs that {@link NameRules} must look at, because they or a namesake are new or have stopped running. After
+     * the group is loaded, it looks at them again, which does no harm.
+     */
+    final NavigableSet<Long> undecided = new TreeSet<>();
 
     private final Window window;
     private final JobPages pages;
 
-    /** The oldest waiting job of each name. It is null until the first name is added. */
-    private @Nullable KeyIndex oldest;
+    /** The job of each id that has only one. It is null until the first name is added. */
+    private @Nullable KeyIndex single;
 
-    /** All waiting jobs of the names that have more than one. */
-    private final Map<ByteString, NavigableSet<Long>> several = new HashMap<>();
-
-    /**
-     * The jobs that had a namesake when they were read, and that {@link NameRules} has not looked at. After the group
-     * is loaded, it looks at them again, which does no harm.
-     */
-    final NavigableSet<Long> undecided = new TreeSet<>();
+    /** All jobs of the other ids, whatever their keys are. */
+    private final Map<ByteString, NavigableSet<Entry>> several = new HashMap<>();
 
     private long jobs;
     private long longestIdBytes;
+    private boolean hasSharedNames;
 
     NameIndex(Window window, JobPages pages) {
         this.window = window;
@@ -44,39 +58,77 @@ final class NameIndex {
     }
 
     /** Returns the name under which the job belongs in the index in its present state, or null. */
-    static @Nullable JobName nameOf(Job job) {
-        boolean waits = job.name != null
-                && job.read
-                && !job.phase.isRunning()
-                && job.phase != Phase.DEAD
-                && job.phase != Phase.MOVED;
-        return waits ? job.name : null;
+    private static @Nullable JobName nameOf(Job job) {
+        return job.name != null && job.read && job.isAlive() ? job.name : null;
+    }
+
+    /** Returns the argument for {@link #update}, which is null for a job that is not in the index. */
+    static @Nullable Before before(Job job) {
+        JobName name = nameOf(job);
+        return name == null ? null : new Before(name, job.key, job.phase.isRunning());
     }
 
     boolean isEmpty() {
         return jobs == 0;
     }
 
-    /** Returns the offsets of the waiting jobs of this name. The set is valid until the window changes. */
-    NavigableSet<Long> offsetsOf(ByteString id) {
-        NavigableSet<Long> all = several.get(id);
-        long only = all == null ? find(id) : Job.NONE;
-        return all != null ? all : only == Job.NONE ? Collections.emptyNavigableSet() : new TreeSet<>(List.of(only));
+    /** Returns whether the window may have jobs whose names are not {@link JobName#isExclusive exclusive}. */
+    boolean hasSharedNames() {
+        return hasSharedNames;
+    }
+
+    /** Returns the jobs of this id with all keys. The set is valid until the window changes. */
+    NavigableSet<Entry> all(ByteString id) {
+        NavigableSet<Entry> all = several.get(id);
+        if (all == null) {
+            all = new TreeSet<>(BY_KEY);
+            long only = find(id);
+            if (only != Job.NONE) {
+                all.add(Entry.of(require(only)));
+            }
+        }
+        return all;
+    }
+
+    /** Returns the jobs of this id and key, by their offsets. The set is valid until the window changes. */
+    NavigableSet<Entry> namesakes(ByteString id, long key) {
+        return withKey(all(id), key);
+    }
+
+    private static NavigableSet<Entry> withKey(NavigableSet<Entry> all, long key) {
+        return all.subSet(new Entry(key, 0), true, new Entry(key, Long.MAX_VALUE), true);
+    }
+
+    /** Returns the job's namesakes and the job itself, or null if it has no namesake. */
+    private @Nullable NavigableSet<Entry> withNamesakes(Job job) {
+        JobName name = nameOf(job);
+        NavigableSet<Entry> all = name == null ? null : several.get(name.id());
+        NavigableSet<Entry> alike = all == null ? null : withKey(all, job.key);
+        return alike == null || alike.first().equals(alike.last()) ? null : alike;
+    }
+
+    boolean hasNamesake(Job job) {
+        return withNamesakes(job) != null;
     }
 
     /** Returns whether this job or a later namesake is undecided, so that the job may still give way. */
     boolean isInDoubt(Job job) {
-        NavigableSet<Long> all = job.name == null || undecided.isEmpty() ? null : several.get(job.name.id());
-        return all != null && undecided.contains(all.last());
+        NavigableSet<Entry> alike = undecided.isEmpty() ? null : withNamesakes(job);
+        return undecided.contains(alike == null ? job.offset : alike.last().offset);
     }
 
     private long find(ByteString id) {
-        return oldest == null ? Job.NONE : oldest.find(hash(id), window.endOffset(), offset -> id.equals(idAt(offset)));
+        return single == null
+                ? Job.NONE
+                : single.find(
+                        hash(id),
+                        window.endOffset(),
+                        offset -> id.equals(
+                                Objects.requireNonNull(require(offset).name).id()));
     }
 
-    private ByteString idAt(long offset) {
-        return Objects.requireNonNull(Objects.requireNonNull(pages.get(offset)).name)
-                .id();
+    private Job require(long offset) {
+        return Objects.requireNonNull(pages.get(offset));
     }
 
     private static long hash(ByteString id) {
@@ -86,60 +138,104 @@ final class NameIndex {
     /**
      * Follows a change of a job.
      *
-     * @param before what {@link #nameOf} has returned before the change, or null for a job that is new to the window
+     * @param before what {@link #before} has returned before the change, or null for a job that is new to the window
      */
-    void update(Job job, @Nullable JobName before) {
+    void update(Job job, @Nullable Before before) {
+        if (before == null && job.name == null) {
+            return;
+        }
+        hasSharedNames |= job.name != null && !job.name.isExclusive();
         JobName now = nameOf(job);
-        if (before == null && now != null) {
-            add(now.id(), job);
-        } else if (before != null && now == null) {
-            remove(before.id(), job.offset);
+        boolean stays = before != null && now != null && before.key == job.key;
+        if (before != null && !stays) {
+            remove(before.name.id(), new Entry(before.key, job.offset));
+        }
+        if (now != null && !stays) {
+            add(now.id(), Entry.of(job));
+        }
+        if (now != null && (before == null || !stays || (before.wasRunning && !job.phase.isRunning()))) {
+            reconsider(job);
         }
     }
 
-    private void add(ByteString id, Job job) {
-        jobs++;
-        longestIdBytes = Math.max(longestIdBytes, id.size());
-        oldest = Objects.requireNonNullElseGet(oldest, KeyIndex::new);
-        NavigableSet<Long> all = several.get(id);
-        long first = all == null ? find(id) : all.first();
-        if (first == Job.NONE) {
-            oldest.add(hash(id), job.offset);
-            return;
-        }
-        several.computeIfAbsent(id, second -> new TreeSet<>(List.of(first))).add(job.offset);
-        if (job.offset < first) {
-            oldest.replace(hash(id), first, job.offset);
-        } else if (job.mark.isUntouched()) {
+    /** Marks the job and its later namesakes as undecided, if one of them may have to give way. */
+    private void reconsider(Job job) {
+        NavigableSet<Entry> alike = withNamesakes(job);
+        if (alike != null) {
+            alike.tailSet(Entry.of(job)).forEach(entry -> undecided.add(entry.offset));
+        } else if (later.replacing(job.offset) != null) {
             undecided.add(job.offset);
         }
     }
 
-    private void remove(ByteString id, long offset) {
-        jobs--;
-        undecided.remove(offset);
-        KeyIndex index = Objects.requireNonNull(oldest);
-        NavigableSet<Long> all = several.get(id);
-        if (all == null) {
-            index.remove(hash(id), offset);
+    private void add(ByteString id, Entry entry) {
+        jobs++;
+        longestIdBytes = Math.max(longestIdBytes, id.size());
+        single = Objects.requireNonNullElseGet(single, KeyIndex::new);
+        NavigableSet<Entry> all = all(id);
+        if (all.isEmpty()) {
+            single.add(hash(id), entry.offset);
             return;
         }
-        all.remove(offset);
-        if (offset < all.first()) {
-            index.replace(hash(id), offset, all.first());
+        if (several.putIfAbsent(id, all) == null) {
+            single.remove(hash(id), all.first().offset);
         }
+        all.add(entry);
+    }
+
+    private void remove(ByteString id, Entry entry) {
+        jobs--;
+        undecided.remove(entry.offset);
+        KeyIndex index = Objects.requireNonNull(single);
+        NavigableSet<Entry> all = several.get(id);
+        if (all == null) {
+            index.remove(hash(id), entry.offset);
+            return;
+        }
+        all.remove(entry);
         if (all.size() == 1) {
             several.remove(id);
+            index.add(hash(id), all.first().offset);
         }
+    }
+
+    void apply(Change.SentLater change) {
+        change.byJob().forEach((offset, send) -> {
+            later.put(offset, send);
+            Job job = window.get(offset);
+            if (job == null) {
+                return;
+            }
+            if (send.replaces() && nameOf(job) != null && !job.phase.isRunning()) {
+                undecided.add(offset);
+            } else if (job.expiresMillis != 0) {
+                window.update(offset, later::extendExpiry);
+            }
+        });
+    }
+
+    /** Applies {@link Change.NamesExclusive}. Running jobs go first in their chains, and then those that have run. */
+    void makeExclusive() {
+        List<Predicate<Job>> inTurn =
+                List.of(job -> job.phase.isRunning(), job -> !job.mark.isUntouched(), job -> true);
+        for (Predicate<Job> goesNow : inTurn) {
+            window.all(JobCategory.ALL, 0)
+                    .filter(job -> job.name != null && !job.name.isExclusive() && goesNow.test(job))
+                    .forEach(job -> window.update(job.offset, JobName::makeExclusive));
+        }
+        hasSharedNames = false;
     }
 
     /** The size includes the names of the jobs on unpacked pages. */
     long heapBytes() {
-        if (oldest == null) {
-            return 0;
+        if (single == null) {
+            return later.heapBytes();
         }
         long nameObjects = Math.min(jobs, pages.openJobs()) + several.size();
-        long setEntries = jobs - oldest.size() + 2L * several.size() + undecided.size();
-        return oldest.heapBytes() + (NAME_OBJECT_BYTES + longestIdBytes) * nameObjects + SET_ENTRY_BYTES * setEntries;
+        long setEntries = jobs - single.size() + several.size() + undecided.size();
+        return single.heapBytes()
+                + later.heapBytes()
+                + (NAME_OBJECT_BYTES + longestIdBytes) * nameObjects
+                + SET_ENTRY_BYTES * setEntries;
     }
 }

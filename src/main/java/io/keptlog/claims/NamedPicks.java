@@ -51,6 +51,9 @@ final class NamedPicks {
                 jobs = readOn(machine) ? null : picker.get();
             }
             jobs = jobs == null ? null : decided(jobs, names);
+        } else if (jobs != null && jobs.isEmpty() && mayFreeHeldJob(machine)) {
+            needsSync = true;
+            jobs = null;
         }
         if (jobs != null && waited != null) {
             waited = null;
@@ -59,7 +62,15 @@ final class NamedPicks {
     }
 
     private static boolean mayGiveWay(Job job) {
-        return job.name != null && job.mark.isUntouched();
+        return job.name != null;
+    }
+
+    /** Returns whether a wait for the fsync may let a job replace the retrying namesake that holds it. */
+    private boolean mayFreeHeldJob(ClaimMachine machine) {
+        Waited last = waited;
+        return machine.names.hasUndecided()
+                && machine.state().window.held() > 0
+                && (last == null || last.countsUntil.passed());
     }
 
     private long unread(ClaimMachine machine) {

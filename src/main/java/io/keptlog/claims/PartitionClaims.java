@@ -35,7 +35,7 @@ final class PartitionClaims {
     private final OperatorCalls operators;
     private final HistoryCalls history;
     private final RedriveCalls redrives;
-    private final NameCancellation names;
+    private final NameCalls names;
     /**
      * Enforces the limits of the whole group. Every partition has a limiter, but only the first partition's is used.
      */
@@ -83,7 +83,7 @@ final class PartitionClaims {
         this.operators = new OperatorCalls(partition, executor, fetcher, polls, deadLetters, copies, limiter, running);
         this.history = new HistoryCalls(partition, executor, operators, results, running);
         this.redrives = new RedriveCalls(partition, executor, fetcher, polls, copies, deadLetters);
-        this.names = new NameCancellation(log, executor, operators, limiter, polls);
+        this.names = new NameCalls(log, executor, operators, limiter, polls);
         this.limits = new GroupLimiter(partition, environment);
         this.usedAtMillis = environment.nowMillis();
     }
@@ -159,6 +159,8 @@ final class PartitionClaims {
                     case ClaimCall.Decide c -> operators.decide(c, deadline);
                     case ClaimCall.CancelJobs c -> operators.cancel(c.offsets(), deadline);
                     case ClaimCall.CancelName c -> names.cancel(c, deadline);
+                    case ClaimCall.FindName c -> names.find(c, deadline);
+                    case ClaimCall.InspectNames c -> names.inspect(deadline);
                     case ClaimCall.ClearLost c -> operators.clearLost(deadline);
                     case ClaimCall.Unblock c -> operators.unblock(c, deadline);
                     case ClaimCall.OldestNeededCopy c -> copies.oldestNeededCopy(c.place(), deadline);
@@ -191,13 +193,15 @@ final class PartitionClaims {
                 || deadLetters.isDue(group)
                 || copies.isRemovalDue()
                 || results.isMoveDue()
+                || limiter.mustShrinkHistory()
                 || limiter.mustEvict();
     }
 
     /**
      * Does the most urgent background work that is due. It ends expired leases, moves dead letters, drops jobs from
      * memory if the group holds too many (see {@link JobLimiter#evict}), or removes obsolete copies from dead letter
-     * queues. It unloads the group when the group is idle or deleted, or when the log is closed. It also moves pending results to their log.
+     * queues. It unloads the group when the group is idle or deleted, or when the log is closed. It also moves pending
+     * results to their log, and shrinks the history while memory is short.
      */
     void tick() {
         var deadline = Deadline.in(environment.writeTimeout());
@@ -215,6 +219,9 @@ final class PartitionClaims {
             copies.removeIfDue(deadline);
         } else if (isIdle(group)) {
             unload(true, deadline);
+        }
+        if (!isUnloaded() && limiter.mustShrinkHistory()) {
+            limiter.shrinkHistory(Deadline.in(environment.writeTimeout()));
         }
         if (results.isMoveDue()) {
             results.move(Deadline.in(environment.writeTimeout()));

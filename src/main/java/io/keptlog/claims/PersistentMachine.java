@@ -170,10 +170,13 @@ final class PersistentMachine {
      */
     private void forgetSkipsAfterCut(PartitionLog log) {
         Change.StaySkipped skipped = machine.state().skippedAhead();
-        long end = skipped.offsets().end();
+        long end = machine.state().skippedAheadEnd();
         long validEnd = Math.min(log.status().endOffset(), GroupStart.afterCuts(skipped.epoch(), end, log));
         if (validEnd < end) {
             RangeSet<Long> valid = skipped.offsets().toRangeSet().subRangeSet(Range.lessThan(validEnd));
+            if (machine.state().history.skips.end() > validEnd) {
+                machine.changes.make(new Change.NamesCut(validEnd));
+            }
             machine.ends.staySkipped(new Change.StaySkipped(log.status().epoch(), OffsetRanges.of(valid)));
         }
     }

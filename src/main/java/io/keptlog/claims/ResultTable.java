@@ -117,6 +117,11 @@ final class ResultTable {
         dropped.remove(Range.atLeast(logEnd));
     }
 
+    /** Forgets the pending result of a job that runs again. A result in the log is replaced when the job is done. */
+    void forget(long offset) {
+        remove(pending.subMap(offset, offset + 1));
+    }
+
     private void remove(SortedMap<Long, JobResult> some) {
         some.values().forEach(result -> jsonBytes -= result.json().length);
         some.clear();

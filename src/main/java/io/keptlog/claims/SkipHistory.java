@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import com.google.common.collect.Iterables;
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
 import io.keptlog.domain.claims.Skip;
@@ -10,6 +9,8 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +31,9 @@ final class SkipHistory {
     /** So many of the jobs that gave way last are kept with their survivors. */
     static final int SURVIVORS_MAX = 10_000;
 
+    /** So many survivors are kept however short memory is. */
+    private static final int SURVIVORS_MIN = 100;
+
     /** The causes, indexed by the numbers under which they are stored. */
     static final List<Skip.Cause> CAUSES = List.of(Skip.Cause.values());
 
@@ -43,7 +47,9 @@ final class SkipHistory {
     private final TreeMap<Long, BitSet> blocks = new TreeMap<>();
 
     /** The oldest decision comes first. */
-    private final ArrayDeque<GaveWay> survivors = new ArrayDeque<>(0);
+    private ArrayDeque<GaveWay> survivors = new ArrayDeque<>(0);
+
+    private int survivorsMax = SURVIVORS_MAX;
 
     private long exactFrom;
 
@@ -82,9 +88,28 @@ final class SkipHistory {
 
     void add(Change.Survivors decided) {
         survivors.addAll(decided.jobs());
-        while (survivors.size() > SURVIVORS_MAX) {
+        while (survivors.size() > survivorsMax) {
             survivors.removeFirst();
         }
+    }
+
+    /** While memory is short, the list of survivors does not grow. */
+    void setMemoryShort(boolean shortOfMemory) {
+        survivorsMax = shortOfMemory ? Math.max(SURVIVORS_MIN, survivors.size()) : SURVIVORS_MAX;
+    }
+
+    /**
+     * Forgets the survivors of the older half of the jobs that gave way, and returns false if only a few were left. No
+     * change describes that, so a replay may know more.
+     */
+    boolean shrinkSurvivors() {
+        if (survivors.size() <= SURVIVORS_MIN) {
+            return false;
+        }
+        int kept = Math.max(SURVIVORS_MIN, survivors.size() / 2);
+        survivors = new ArrayDeque<>(
+                survivors.stream().skip(survivors.size() - kept).toList());
+        return true;
     }
 
     /** Returns why the server has skipped this job, or null if it has not, or has forgotten that. */
@@ -102,15 +127,57 @@ final class SkipHistory {
         return null;
     }
 
-    /** Works like {@link #causeOf}, and also searches for the job's survivor. */
+    /** Works like {@link #causeOf}, and also searches for the job that has stayed in the end, through all steps. */
     @Nullable
     Skip find(long offset) {
         Skip.Cause cause = causeOf(offset);
         if (cause != Skip.Cause.GAVE_WAY) {
             return cause == null ? null : new Skip(cause, null);
         }
-        GaveWay known = Iterables.find(survivors.reversed(), job -> job.offset == offset, null);
-        return new Skip(cause, known == null ? null : Long.valueOf(known.survivor));
+        // A job gives way only to an unfinished one, so the decision about its survivor comes later in the list.
+        long survivor = offset;
+        for (GaveWay job : survivors) {
+            survivor = job.offset == survivor ? job.survivor : survivor;
+        }
+        return new Skip(cause, survivor == offset ? null : Long.valueOf(survivor));
+    }
+
+    /** Returns the last of the known sends that have given way to each older job, directly or through others. */
+    SortedMap<Long, Long> lastSends() {
+        var last = new TreeMap<Long, Long>();
+        for (GaveWay job : survivors) {
+            long send = Objects.requireNonNullElse(last.remove(job.offset), job.offset);
+            if (send > job.survivor) {
+                last.merge(job.survivor, send, Math::max);
+            }
+        }
+        return last;
+    }
+
+    /** Counts the jobs that have given way, from one offset up to another, which is exclusive. */
+    long countGaveWay(long from, long to) {
+        long count = 0;
+        for (var block : blocks.subMap(blockOf(from), Math.max(from, to)).entrySet()) {
+            int first = bitOf(block.getKey(), Skip.Cause.GAVE_WAY);
+            count += block.getValue().stream()
+                    .filter(bit -> bit >= first && bit < first + BLOCK_OFFSETS)
+                    .mapToLong(bit -> block.getKey() + bit - first)
+                    .filter(offset -> offset >= from && offset < to)
+                    .count();
+        }
+        return count;
+    }
+
+    /** Returns the offset after the last job that has given way, or 0 if there is none. */
+    long end() {
+        for (var block : blocks.descendingMap().entrySet()) {
+            int first = bitOf(block.getKey(), Skip.Cause.GAVE_WAY);
+            int last = block.getValue().previousSetBit(first + BLOCK_OFFSETS - 1);
+            if (last >= first) {
+                return block.getKey() + last - first + 1;
+            }
+        }
+        return 0;
     }
 
     /** Returns an offset from which all offsets up to the given one have the same {@link #causeOf cause}, or none. */
@@ -136,12 +203,17 @@ final class SkipHistory {
         }
     }
 
-    /** Returns the change that leaves at most so many blocks, or null if there are no more than that. */
-    Change.@Nullable SkipsForgotten trimmedTo(int blocksMax) {
-        return blocks.size() <= blocksMax
-                ? null
-                : new Change.SkipsForgotten(
-                        List.copyOf(blocks.keySet()).get(blocks.size() - blocksMax - 1) + BLOCK_OFFSETS);
+    /**
+     * Returns the change that leaves at most so many blocks, or null if there are no more than that.
+     *
+     * @param keptFrom the blocks from this offset on stay, even beyond that limit
+     */
+    Change.@Nullable SkipsForgotten trimmedTo(int blocksMax, long keptFrom) {
+        if (blocks.size() <= blocksMax || !hasBlocksBefore(keptFrom)) {
+            return null;
+        }
+        long end = List.copyOf(blocks.keySet()).get(blocks.size() - blocksMax - 1) + BLOCK_OFFSETS;
+        return new Change.SkipsForgotten(Math.min(end, blockOf(keptFrom)));
     }
 
     boolean hasBlocksBefore(long offset) {
@@ -156,12 +228,16 @@ final class SkipHistory {
 
     /** Forgets the jobs from this offset on, because they run again or other messages get their offsets. */
     void cutAt(long end) {
-        blocks.tailMap(end).clear();
-        BitSet last = blocks.get(blockOf(end));
-        if (last != null) {
-            CAUSES.forEach(cause -> last.clear(bitOf(end, cause), (cause.stored() + 1) * BLOCK_OFFSETS));
-        }
+        CAUSES.forEach(cause -> cutAt(end, cause));
         survivors.removeIf(job -> job.offset >= end);
+    }
+
+    /** Forgets only those of the jobs from this offset on that were skipped for this cause. */
+    void cutAt(long end, Skip.Cause cause) {
+        SortedMap<Long, BitSet> tail = blocks.tailMap(blockOf(end));
+        tail.forEach((from, block) ->
+                block.clear(bitOf(Math.max(from, end), cause), (cause.stored() + 1) * BLOCK_OFFSETS));
+        tail.values().removeIf(BitSet::isEmpty);
         exactFrom = Math.min(exactFrom, end);
     }
 

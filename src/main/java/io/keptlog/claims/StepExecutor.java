@@ -131,6 +131,7 @@ final class StepExecutor {
                             environment.catalog().uses(Format.BEGUN_JOBS);
                     current.machine.advance(now, group.options(), memory.isShortFor(owner));
                     current.machine.ends.history.beginIfNew();
+                    current.machine.names.upgrade();
                     if (caller == Caller.CLAIMER || caller == Caller.WORKER) {
                         current.machine.beginReplayedLeases();
                     }

@@ -28,7 +28,8 @@ import org.jspecify.annotations.Nullable;
  * The unfinished jobs of one group in one partition, by offset. The window picks the next jobs to hand out, first in
  * first out for each key. A message before {@link #endOffset} that has no job in the window is finished. The jobs of a
  * key form a linked list, their <em>chain</em>, in the order in which they became due. Only the first job of a chain
- * can be ready. Not thread-safe.
+ * can be ready. A job with a name that the group's order puts in no chain is in the chain of its namesakes, unless it is a
+ * dead letter. So namesakes always share a chain, and never run at once. Not thread-safe.
  */
 final class Window {
     private static final Comparator<Job> BY_OFFSET = (a, b) -> Long.compare(a.offset, b.offset);
@@ -342,7 +343,7 @@ final class Window {
             // A worker runs the jobs of a claim in the order of their offsets. So if the key's next job has a lower
             // offset, because it became due late, that job must wait for the next claim.
             Job follower = next.after > next.offset && picked.size() < maxMessages ? get(next.after) : null;
-            if (follower != null && follower.phase == Phase.WAITING) {
+            if (follower != null && follower.phase == Phase.WAITING && !names.hasNamesake(follower)) {
                 followers.add(follower);
             }
         }
@@ -361,6 +362,12 @@ final class Window {
             end = ahead.pass(end + 1);
             pages.trim();
         }
+    }
+
+    /** Makes a finished message before the window's end a job again, which has not been read yet. */
+    void revive(long offset) {
+        pages.insert(offset);
+        pages.trim();
     }
 
     /** Adds the key, size and time of a message that was read from the log. */
@@ -441,7 +448,7 @@ final class Window {
         Job job = pages.edit(offset);
         long chainBefore = chain(job);
         long keyBefore = job.key;
-        JobName nameBefore = NameIndex.nameOf(job);
+        NameIndex.Before nameBefore = NameIndex.before(job);
         FairQueue lineBefore = lines.lineOf(job);
         long runningBefore = lines.limits.runningKey(job);
         count(job, chainBefore, -1);
@@ -459,7 +466,7 @@ final class Window {
             }
         }
         count(job, chainNow, 1);
-        boolean changesLine = lines.lineOf(job) != lineBefore;
+        boolean changesLine = lines.lineOf(job) != lineBefore || job.key != keyBefore;
         if (changesLine) {
             if (lineBefore != null) {
                 lineBefore.remove(keyBefore, offset, job.phase.isRunning());
@@ -532,7 +539,15 @@ final class Window {
      * belongs in no chain.
      */
     private long chain(Job job) {
-        return job.read && job.phase.isOrderedByKey() ? chainOfKey(job.key) : Job.NO_KEY;
+        if (!job.read || !job.phase.isOrderedByKey()) {
+            return Job.NO_KEY;
+        }
+        return job.name != null && isChainedByName(job) ? job.name.chain(job.key) : chainOfKey(job.key);
+    }
+
+    /** Returns whether the job's chain is that of its name. Such a chain keeps its jobs apart, but promises no order. */
+    boolean isChainedByName(Job job) {
+        return job.name != null && job.name.isExclusive() && job.isAlive() && chainOfKey(job.key) == Job.NO_KEY;
     }
 
     private long chainOfKey(long key) {
@@ -645,12 +660,18 @@ final class Window {
             pages.load(JobCodec.pack(jobs)).forEach(job -> names.update(job, null));
             pages.trim();
         }
-        all(JobCategory.ALL, 0).filter(job -> chain(job) != Job.NO_KEY).forEach(unchained -> {
+        Predicate<Job> holdsName = job -> job.phase.isRunning() && isChainedByName(job);
+        all(JobCategory.RUNNING, 0).filter(holdsName).forEach(this::addToChain);
+        all(JobCategory.ALL, 0).filter(holdsName.negate()).forEach(this::addToChain);
+    }
+
+    private void addToChain(Job unchained) {
+        if (chain(unchained) != Job.NO_KEY) {
             Job job = pages.edit(unchained.offset);
             join(job, chain(job));
             count(job, chain(job), 1);
             pages.trim();
-        });
+        }
     }
 
     void packOpenPages() {

@@ -21,6 +21,7 @@ import io.keptlog.service.groups.JobCancellation;
 import io.keptlog.service.groups.JobIdSearch;
 import io.keptlog.service.groups.JobLookup;
 import io.keptlog.service.groups.ManyJobs;
+import io.keptlog.service.groups.NamedJobs;
 import io.keptlog.service.groups.QueueService;
 import io.keptlog.service.groups.WorkService;
 import io.keptlog.settings.KeptlogProperties;
@@ -37,7 +38,7 @@ import org.springframework.context.annotation.Import;
 
 /** Groups that share work. Each store adds its own {@link io.keptlog.claims.ClaimRouter}. */
 @Configuration(proxyBeanMethods = false)
-@Import({JobLookup.class, JobCancellation.class, EndedJobs.class, JobIdSearch.class, ManyJobs.class})
+@Import({JobLookup.class, JobCancellation.class, EndedJobs.class, JobIdSearch.class, ManyJobs.class, NamedJobs.class})
 class ClaimsConfiguration {
     @Bean
     ClaimService claimService(

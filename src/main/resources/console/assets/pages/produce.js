@@ -112,7 +112,7 @@ function produceForm(frame, receipt, original) {
         {},
         h('summary', {}, 'Skipping the job'),
         field('Expires', input('expires', {placeholder: 'never'}), 'Groups skip the job if it has not begun this long after it was due, such as 10m.'),
-        field('Unique', name('unique'), 'Groups skip the job if one of the same task and this name still waits. Without a key, the name chooses the partition.'),
+        field('Unique', name('unique'), 'Groups skip the job if one of the same task, key and name waits for its first run. Without a key, the name chooses the partition.'),
         field('Replace', name('replace'), 'The same, but groups skip the older job.'),
       ),
     ],

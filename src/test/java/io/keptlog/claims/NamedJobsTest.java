@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.mockito.AdditionalAnswers.delegatesTo;
 import static org.mockito.ArgumentMatchers.any;
@@ -36,9 +37,10 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Many sends of one name give one run, and that run begins after the last of them. */
+/** A name is one job at a time. Many sends of it give one run, and that run begins after the last of them. */
 class NamedJobsTest {
     private static final BufferPool POOL = new BufferPool();
 
@@ -51,15 +53,19 @@ class NamedJobsTest {
     }
 
     private static EventAttributes unique(String name) {
-        return EventAttributes.NONE
-                .withJobOptions(JobOptions.parse(null, name, null))
-                .keyedByName();
+        return EventAttributes.NONE.withJobOptions(JobOptions.parse(null, name, null));
     }
 
     private static EventAttributes replace(String name) {
-        return EventAttributes.NONE
-                .withJobOptions(JobOptions.parse(null, null, name))
-                .keyedByName();
+        return EventAttributes.NONE.withJobOptions(JobOptions.parse(null, null, name));
+    }
+
+    private static EventAttributes expiring(String expires, String name) {
+        return EventAttributes.NONE.withJobOptions(JobOptions.parse(expires, name, null));
+    }
+
+    private static EventAttributes keyed(String key, EventAttributes job) {
+        return job.withKey(key.getBytes(UTF_8));
     }
 
     private EventAttributes after(long millis, EventAttributes job) {
@@ -127,29 +133,209 @@ class NamedJobsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"running", "RETRY", "RETURN", "REJECT"})
-    void aJobThatAClaimHasHadNeverCounts(String how) {
-        send(unique("a"), replace("b"));
-        Grant claim = node.claim(2);
+    @ValueSource(strings = {"running", "RETRY", "RETURN"})
+    void aJobThatHasBegunHoldsItsNameAndOneJobWaitsBehindIt(String how) {
+        send(unique("a"));
+        Grant claim = node.claim(1);
         if (!how.equals("running")) {
             node.release(claim, Outcome.valueOf(how));
         }
-        send(unique("a"), replace("b"));
+        send(1_000, i -> unique("a"));
+        assertThat(status(1_000).skip()).isEqualTo(gaveWayTo(1));
+        node.restart(false);
+        node.passes(10_000);
 
-        assertThat(node.claim(4).offsets()).contains(2, 3);
-        assertThat(node.counts().balance().skipped()).isZero();
+        Grant holder = how.equals("running") ? claim : node.claim(10);
+        assertThat(holder.offsets()).containsExactly(0);
+        node.kill();
+        assertThat(node.claim(10).offsets()).isEmpty();
+        node.ack(holder);
+        assertThat(drain()).containsExactly(1L);
+    }
+
+    @ParameterizedTest
+    @EnumSource(GroupOptions.Order.class)
+    void noClaimHasTwoJobsOfOneName(GroupOptions.Order order) {
+        node.set(TestOptions.group("order", order));
+        send(keyed("acme", unique("a")));
+        node.release(node.claim(1), Outcome.RETURN);
+        send(keyed("acme", unique("a")));
+
+        assertThat(node.claim(10).offsets()).containsExactly(0);
+        assertThat(node.claim(10).offsets()).isEmpty();
     }
 
     @Test
-    void aUniqueJobGivesWayOnlyToOneThatIsDueNoLaterAndCannotExpire() {
-        EventAttributes expiring = unique("b").withJobOptions(JobOptions.parse("1h", "b", null));
-        send(after(5_000, unique("a")), unique("a"), after(6_000, unique("a")), expiring, unique("b"), expiring);
-        // The job at 6 is replaced, so the job at 8 must not give way to it.
+    void aReceivedMessageHoldsItsNameAndIsNotReceivedAgainOnceItIsReplaced() {
+        node.set(QueueClient.options(false));
+        var queue = new QueueClient(node);
+        send(replace("a"));
+        assertThat(queue.receive(10, 5_000).offsets()).containsExactly(0);
+        send(replace("a"));
+
+        assertThat(queue.receive(10, 5_000).offsets()).isEmpty();
+        node.passes(6_000);
+        assertThat(queue.receive(10, 5_000).offsets()).containsExactly(1);
+        assertThat(status(0).skip()).isEqualTo(gaveWayTo(1));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aReplacedJobGetsNoFurtherTry(boolean failsBeforeTheSend) {
+        send(replace("price"));
+        Grant ten = node.claim(1);
+        if (failsBeforeTheSend) {
+            node.release(ten, Outcome.RETRY);
+        }
+        send(replace("price"));
+        if (!failsBeforeTheSend) {
+            assertThat(node.claim(1).offsets()).isEmpty();
+            node.release(ten, Outcome.RETRY);
+        }
+
+        assertThat(drain()).containsExactly(1L);
+        node.passes(60_000);
+        assertThat(drain()).isEmpty();
+        assertThat(status(0).skip()).isEqualTo(gaveWayTo(1));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"kill", "restart", "reset"})
+    void aJobThatWasReplacedWhileItRanStaysSoWhenTheNewerOneIsCancelled(String how) {
+        send(replace("a"));
+        Grant running = node.claim(1);
+        send(replace("a"), replace("a"));
+        assertThat(cancel(null, "a").count()).isOne();
+
+        switch (how) {
+            case "kill" -> node.kill();
+            case "restart" -> node.restart(false);
+            default -> node.call(new ClaimCall.Repeat(0, false, false));
+        }
+        if (!how.equals("reset")) {
+            node.release(running, Outcome.RETURN);
+        }
+
+        assertThat(drain()).isEmpty();
+        assertThat(status(0).skip()).isEqualTo(gaveWayTo(2));
+    }
+
+    @Test
+    void aDeadLetterHoldsNothingByItsNameAndWaitsForTheRunningJobWhenItIsRetried() {
+        node.set(TestOptions.group());
+        send(keyed("a", unique("a")));
+        node.release(node.claim(1), Outcome.REJECT);
+        send(unique("a"));
+
+        Grant next = node.claim(10);
+        assertThat(next.offsets()).containsExactly(1);
+        node.decide(ClaimCall.Decide.Action.RETRY, ClaimsNode.named(0));
+        assertThat(node.claim(10).offsets()).isEmpty();
+        node.ack(next);
+        assertThat(drain()).containsExactly(0L);
+    }
+
+    @Test
+    void aNameBelongsToItsKeyAndCancellingCoversAllKeys() {
+        send(keyed("acme", unique("a")), keyed("globex", unique("a")), unique("a"));
+        send(keyed("a", unique("a")), keyed("globex", unique("a")));
+
+        assertThat(LongStream.range(0, 5).mapToObj(offset -> status(offset).survivor()))
+                .containsExactly(null, null, null, 2L, 1L);
+        assertThat(cancel(null, "a").count()).isEqualTo(3);
+    }
+
+    @Test
+    void aNameIsNoKeyForTurnsOrLimits() {
+        node.set(TestOptions.group("order", GroupOptions.Order.NONE, "fair", true, "maxInFlightPerKey", 1));
+        send(3, i -> EventAttributes.NONE);
+        send(20, i -> keyed("doc-" + i, unique("doc-" + i)));
+        assertThat(node.claim(3).offsets()).containsExactly(0, 1, 2);
+
+        send(keyed("doc-0", EventAttributes.NONE));
+        assertThat(node.claim(100).offsets()).contains(3, 23);
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"NONE", "KEY"})
+    void theJobsOfAnEarlierFormatFollowTheRulesOnceTheUpgradeHasEnded(GroupOptions.Order order) {
+        node.set(TestOptions.group("order", order));
+        node.catalog.upgrading(true);
+        var running = new ArrayList<Grant>();
+        for (int i = 0; i < 40; i++) {
+            send(unique("a").keyedByName());
+            running.add(node.claim(1));
+        }
+        running.removeIf(Grant::isEmpty);
+        node.restart(false);
+        node.catalog.upgrading(false);
+
+        send(1_000, i -> unique("a"));
+        for (Grant claim : running.reversed()) {
+            assertThat(node.claim(10).offsets()).isEmpty();
+            node.ack(claim);
+            node.kill();
+        }
+
+        assertThat(drain()).containsExactly((long) running.size());
+    }
+
+    @Test
+    void aUniqueJobGivesWayOnlyToOneThatIsDueNoLater() {
+        send(after(5_000, unique("a")), unique("a"), after(6_000, unique("a")));
+        // The job at 3 is replaced, so the job at 5 must not give way to it.
         send(unique("c"), after(5_000, replace("c")), unique("c"));
 
-        assertThat(drain()).containsExactly(1L, 3L, 4L, 8L);
+        assertThat(drain()).containsExactly(1L, 5L);
         node.passes(6_000);
-        assertThat(drain()).containsExactly(0L, 7L);
+        assertThat(drain()).containsExactly(0L, 4L);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"kill", "restart", "reset", "delay"})
+    void theSurvivorTakesTheLaterExpiry(String how) {
+        send(expiring("5s", "a"), expiring("5s", "b"), expiring("1m", "c"), expiring("5s", "d"));
+        send(expiring("1m", "a"), unique("b"), expiring("5s", "c"), expiring("10s", "d"));
+        assertThat(node.counts().balance().skipped()).isEqualTo(4);
+
+        switch (how) {
+            case "kill" -> node.kill();
+            case "restart" -> node.restart(false);
+            case "reset" -> node.call(new ClaimCall.Repeat(0, false, false));
+            default -> node.set(TestOptions.with(node.options(), "delayMillis", 1L));
+        }
+        node.passes(20_000);
+
+        assertThat(drain()).containsExactly(0L, 1L, 2L);
+        assertThat(status(3).skip()).isEqualTo(new Skip(Skip.Cause.EXPIRED, null));
+    }
+
+    @Test
+    void aJobLeadsToItsLastSurvivor() {
+        for (int i = 0; i < 60; i++) {
+            send(after(5_000, replace("a")));
+            assertThat(status(i).open()).isNotNull();
+        }
+
+        assertThat(status(0).skip()).isEqualTo(gaveWayTo(59));
+    }
+
+    @Test
+    void whatIsKnownOfEndedJobsShrinksWhileMemoryIsShort() {
+        send(10_001, i -> unique("a"));
+        assertThat(drain()).containsExactly(0L);
+        node.memoryBytes = 100_000;
+        node.restart(false);
+        assertThat(status(1).skip()).isEqualTo(gaveWayTo(0));
+
+        for (int ticks = 0; ticks < 10; ticks++) {
+            node.tick();
+        }
+
+        assertThat(status(1).skip()).isEqualTo(new Skip(Skip.Cause.GAVE_WAY, null));
+        assertThat(status(10_000).skip()).isEqualTo(gaveWayTo(0));
+        send(5_000, i -> EventAttributes.NONE);
+        assertThat(node.claim(1_000).offsets()).hasSize(1_000);
     }
 
     @Test
@@ -289,7 +475,7 @@ class NamedJobsTest {
         history.replace(new Change.History(0, 0, List.of()));
         long second = SkipHistory.BLOCK_OFFSETS + 1;
         SkipHistory.changesFor(OffsetRanges.of(1, second), Skip.Cause.EXPIRED).forEach(history.skips::add);
-        history.skips.forgetBefore(history.skips.trimmedTo(1).offset());
+        history.skips.forgetBefore(history.skips.trimmedTo(1, Long.MAX_VALUE).offset());
         history.add(List.of(new JobHistory.Span(2, 3, JobHistory.Outcome.DONE)));
 
         assertThat(LongStream.of(1, 2, second, second + 1).mapToObj(history::mayHaveForgottenSkip))
@@ -302,7 +488,7 @@ class NamedJobsTest {
     void cancellingANameEndsItsWaitingJobsEvenBehindABacklog() {
         send(unique("a"));
         Grant running = node.claim(1);
-        send(unique("a"));
+        send(keyed("acme", unique("a")));
         node.release(node.claim(1), Outcome.RETRY);
         send(after(5_000, unique("a")), ofTask("t", unique("a")), unique("b"));
         send(2_000, i -> after(60_000, EventAttributes.NONE));
@@ -334,14 +520,47 @@ class NamedJobsTest {
     }
 
     @Test
-    void aResetRunsAUniqueJobWhoseSurvivorLiesBeforeIt() {
-        send(unique("a"));
+    void aResetRunsTheSurvivorOfASendAlthoughItLiesBeforeThatTime() {
+        send(EventAttributes.NONE, unique("a"), EventAttributes.NONE);
         node.passes(1_000);
         send(unique("a"));
-        assertThat(drain()).containsExactly(0L);
+        assertThat(drain()).containsExactly(0L, 1L, 2L);
 
         node.call(new ClaimCall.Repeat(node.wallMillis * 1_000, false, false));
+        node.kill();
+
         assertThat(drain()).containsExactly(1L);
-        assertThat(status(1).end()).isEqualTo(JobEnd.DONE);
+        assertThat(status(3).skip()).isEqualTo(gaveWayTo(1));
+    }
+
+    @Test
+    void aJobThatGaveWayStaysSkippedInAResetLongAfterItsSurvivorIsForgotten() {
+        send(after(60_000, replace("reminder")), after(60_000, replace("reminder")));
+        assertThat(cancel(null, "reminder").count()).isOne();
+        send(10_002, i -> unique("other"));
+        assertThat(drain()).containsExactly(2L);
+
+        node.call(new ClaimCall.Repeat(0, false, false));
+        node.restart(false);
+        node.passes(61_000);
+
+        assertThat(status(0).skip()).isEqualTo(new Skip(Skip.Cause.GAVE_WAY, null));
+        assertThat(drain()).containsExactly(2L);
+    }
+
+    @Test
+    void aNewMessageAtTheOffsetOfAJobThatGaveWayIsAJob() {
+        node.produce("k");
+        send(unique("a"), unique("a"));
+        node.keys.addAll(List.of("lost", "lost"));
+        assertThat(drain()).containsExactly(0L, 1L);
+        node.call(new ClaimCall.Repeat(0, false, false));
+
+        node.cutPower(1);
+        assertThat(status(0).open()).isNotNull();
+        send(unique("b"), unique("c"));
+        node.passes(2 * ClaimsNode.LEASE);
+
+        assertThat(drain()).containsExactly(0L, 1L, 2L);
     }
 }

@@ -82,6 +82,75 @@ class JobNamesTest {
         }
     }
 
+    @Test
+    void aNameShowsItsRunningJobOrElseItsWaitingOneOrElseItsLast() {
+        WorkGroup group = group(3);
+        String named = "/named?task=ocr&name=a";
+        get(group, named).expect(404).has("/field", "name");
+        String first = send(group, "task=ocr&unique=a");
+        get(group, named).has("/message_id", first).has("/state", "ready");
+        Reply running = group.claim("");
+        String second = send(group, "task=ocr&unique=a");
+        send(group, "task=ocr&unique=a");
+
+        get(group, named).has("/message_id", first).has("/state", "running");
+        group.say(running, "ack", "{}").expect(200);
+        get(group, named).has("/message_id", second).has("/state", "ready");
+        group.say(group.claim(""), "ack", "{'results': [{'offset': 1, 'result': 7}]}")
+                .expect(200);
+        String keyed = send(group, "task=ocr&unique=a&key=acme");
+        get(group, named).has("/message_id", second).has("/result", 7);
+        get(group, named + "&key=a").has("/message_id", second);
+        get(group, named + "&key=acme").has("/message_id", keyed);
+        get(group, "/named?name=a").expect(404);
+        get(group, "/named?task=ocr").refused(400);
+    }
+
+    @Test
+    void skippingABacklogLeavesTheSurvivorOfALaterSend() {
+        WorkGroup group = group(1).fillWith("unique=a", 1).fillWith("unique=b", 2).fillWith("unique=a", 1);
+        get(group, "/0/3").has("/gave_way_to", 0);
+
+        group.post("/jobs/skip", "{'before_offset': 3}").has("/count", 1);
+
+        get(group, "/0/0").has("/state", "ready");
+        String bound = group.post("/jobs/skip", "{'state': 'ready', 'dry_run': true}")
+                .text("/bound");
+        group.post("/jobs/skip", "{'state': 'ready', 'bound': '" + bound + "'}").has("/count", 1);
+    }
+
+    @Test
+    void partitionsCannotChangeWhileJobsWithNamesWait() {
+        WorkGroup group = group(1).fill("plain");
+        String partitions = group.topic() + "/partitions";
+        root.post(partitions, "{'partitions_count': 1}").expect(200, 204);
+        root.send("POST", group.topic() + "/events?split=lines&key=a", "job\n".repeat(11_000))
+                .expect(201);
+        send(group, "replace=reminder&key=a&deliver_after=1h");
+
+        root.post(partitions, "{'partitions_count': 1}").expect(409).has("/code", "unfinished_jobs");
+        get(group, "/named?name=reminder&key=a").has("/state", "scheduled");
+        group.post("/jobs/cancel-waiting", "{'name': 'reminder'}").has("/count", 1);
+        root.post(partitions, "{'partitions_count': 1}").expect(200, 204);
+    }
+
+    @Test
+    void theJobsOfAFailingUniqueScheduleDoNotPileUp() {
+        WorkGroup group = group(1);
+        String schedule = group.topic() + "/schedules/report";
+        root.put(schedule, "{'every': '300d', 'payload': '{}', 'unique': true, 'expires': '1h'}")
+                .expect(200);
+        for (int time = 0; time < 4; time++) {
+            root.post(schedule + "/run", "{}").expect(200);
+            Reply claim = group.claim("max_messages=10");
+            assertThat(WorkGroup.offsets(claim)).containsExactly(0L);
+            group.say(claim, "release", "{}").expect(200);
+        }
+
+        get(group, "/0/1").has("/state", "held").has("/held_by", 0);
+        get(group, "/0/3").has("/gave_way_to", 1);
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"unique=true", "unique=false", "replace=True"})
     void aFlagIsNoName(String query) {

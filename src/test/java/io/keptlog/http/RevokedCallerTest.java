@@ -126,6 +126,7 @@ class RevokedCallerTest {
             new Route("lookUpJobs", "the group", t -> t.manyJobsAwaitGroup("/jobs/lookup")),
             new Route("cancelJobs", "the group", t -> t.manyJobsAwaitGroup("/jobs/cancel")),
             new Route("cancelWaitingJobs", "the group", RevokedCallerTest::cancelNameAwaitsGroup),
+            new Route("getNamedJob", "the group", RevokedCallerTest::nameAwaitsGroup),
             new Route("pollMessages", "a stream", t -> t.streams(t.topic + "/messages")),
             new Route("readEvents", "a stream", t -> t.streams(t.topic + "/events")),
             new Route("readByLink", "a stream", t -> t.streams(t.readLink())),
@@ -383,6 +384,12 @@ class RevokedCallerTest {
     private void payloadAwaitsPartition() {
         group.fill("secret");
         revokedDuringCall(ReadEventsHandler.class, "events", () -> user.get(topic + "/events/0/0"))
+                .expect(refusal(403));
+    }
+
+    private void nameAwaitsGroup() {
+        group.fillWith("unique=a", 1);
+        revokedDuringCall(JobLookup.class, "router", () -> user.get(group.path() + "/jobs/named?name=a"))
                 .expect(refusal(403));
     }
 

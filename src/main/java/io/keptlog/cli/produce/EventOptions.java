@@ -84,14 +84,14 @@ final class EventOptions {
     @Option(
             names = "--unique",
             paramLabel = "NAME",
-            description = "Groups skip a job if one of the same task and name still waits.")
+            description = "Groups skip a job if one of the same task, key and name waits for its first run.")
     @Nullable
     String unique;
 
     @Option(
             names = "--replace",
             paramLabel = "NAME",
-            description = "Groups skip the waiting jobs of the same task and name, and run the newest one.")
+            description = "Groups skip the older jobs of the same task, key and name, and run the newest one.")
     @Nullable
     String replace;
 

@@ -513,6 +513,26 @@ public sealed interface ClaimCall<R> {
     }
 
     /**
+     * Finds the running or waiting job of a name. Brokers know this call and the next one from the format
+     * {@code BEGUN_JOBS} on.
+     *
+     * @param task null for the jobs that have none, and so for {@code key}
+     */
+    record FindName(@Nullable String task, String name, byte @Nullable [] key) implements ClaimCall<CurrentJob> {
+        @Override
+        public Class<CurrentJob> replyType() {
+            return CurrentJob.class;
+        }
+    }
+
+    record InspectNames() implements ClaimCall<NamedBacklog> {
+        @Override
+        public Class<NamedBacklog> replyType() {
+            return NamedBacklog.class;
+        }
+    }
+
+    /**
      * Makes the group remove the copies that must still leave its dead letter queues, and durably forget them. Always
      * returns true.
      */

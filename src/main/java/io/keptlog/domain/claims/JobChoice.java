@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param state without it, ready jobs are left out, unless they are named by {@code offsets} or {@code alsoReady} is true
  * @param beforeOffset only the jobs before it. Without a state, these are the backlog: all but the running and the
  *     scheduled jobs, and the moved dead letters
+ * @param sentBeforeOffset leaves out the jobs to which a send from this offset on has given way
  */
 public record JobChoice(
         @Nullable List<Long> offsets,
@@ -19,7 +20,17 @@ public record JobChoice(
         byte @Nullable [] key,
         @Nullable String reason,
         @Nullable Boolean alsoReady,
-        @Nullable Long beforeOffset) {
+        @Nullable Long beforeOffset,
+        @Nullable Long sentBeforeOffset) {
+    public JobChoice(
+            @Nullable List<Long> offsets,
+            @Nullable JobState state,
+            byte @Nullable [] key,
+            @Nullable String reason,
+            @Nullable Boolean alsoReady,
+            @Nullable Long beforeOffset) {
+        this(offsets, state, key, reason, alsoReady, beforeOffset, null);
+    }
     public JobChoice(
             @Nullable List<Long> offsets, @Nullable JobState state, byte @Nullable [] key, @Nullable String reason) {
         this(offsets, state, key, reason, null, null);

@@ -180,7 +180,16 @@ public record EventAttributes(
         return new EventAttributes(key, contentType, headers, deliverAtMillis, null, options);
     }
 
-    /** Gives a job that has a name but no key its name as the key, so that all jobs of that name share a partition. */
+    /** Returns the bytes that choose the event's partition: its key, or else its job's name, or null if it has neither. */
+    public byte @Nullable [] routingKey() {
+        JobOptions.Name name = jobOptions.name();
+        return key == null && name != null ? name.bytes() : key;
+    }
+
+    /**
+     * Gives a job that has a name but no key its name as the key. Until {@code Format.BEGUN_JOBS} is in use, only a key
+     * keeps the jobs of a name apart.
+     */
     public EventAttributes keyedByName() {
         JobOptions.Name name = jobOptions.name();
         return key == null && name != null ? withKey(name.bytes()) : this;

@@ -155,6 +155,13 @@ public final class RecordReader {
                 || records.get(RecordLayout.U32, at + RecordLayout.ATTRIBUTE_PREFIX_BYTES) == groupId;
     }
 
+    /** See {@link EventAttributes#routingKey}. */
+    public byte @Nullable [] routingKey() {
+        byte[] key = key();
+        JobOptions.Name name = key == null ? jobOptions().name() : null;
+        return name == null ? key : name.bytes();
+    }
+
     /** Returns {@link JobOptions#NONE}, and allocates nothing, if the message has no options. */
     public JobOptions jobOptions() {
         long at = behindKeyAndTime();

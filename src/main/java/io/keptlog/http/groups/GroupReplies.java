@@ -62,7 +62,8 @@ final class GroupReplies {
             @Schema(description = "Messages that were deleted or damaged before the group had finished them.")
                     long lost,
             @Schema(description = "Jobs that have never been due. They are not lag.") long scheduled,
-            @Schema(description = "Jobs behind an earlier one of their key that is dead or retrying.") long held,
+            @Schema(description = "Jobs behind an earlier one of their key that is dead or retrying, or of their name.")
+                    long held,
             @Schema(description = "Dead letters that nobody has retried or skipped, including the moved ones.")
                     long dead,
             @Schema(description = "Acknowledged messages since the group was last reset.") long done,

@@ -131,7 +131,7 @@ public class JobController {
         if (selection.state() == JobState.HELD) {
             Warning.JOBS_HELD.add(
                     response,
-                    "A held job cannot pass the earlier one of its key. Retry or skip that one, and it follows. A last job follows the open jobs of its batch.");
+                    "A held job cannot pass the earlier one of its key or name. Retry or skip that one, and it follows. A last job follows the open jobs of its batch.");
         } else if (outcome.groupIsPaused() && outcome.count() > 0) {
             Warning.GROUP_PAUSED.add(response, "The group is paused, so these jobs come when it is resumed.");
         }

@@ -12,7 +12,9 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.claims.JobChoice;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobState;
+import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.PastedId;
+import io.keptlog.domain.message.TaskName;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
@@ -33,6 +35,7 @@ import io.keptlog.service.groups.JobService;
 import io.keptlog.service.groups.JobService.Listing;
 import io.keptlog.service.groups.JobService.Position;
 import io.keptlog.service.groups.MessageSearch;
+import io.keptlog.service.groups.NamedJobs;
 import io.keptlog.service.groups.SearchCursor;
 import io.swagger.v3.oas.annotations.Operation;
 import jakarta.servlet.http.HttpServletRequest;
@@ -64,10 +67,12 @@ class JobQueryController {
     private static final String CURSOR = "cursor";
     private static final String PAYLOAD = "payload";
     private static final String WAIT = "wait";
+    private static final String NAME = "name";
     static final String FOLLOW = "follow";
     private static final Extras.Known OF_A_LIST =
             new Extras.Known(Set.of(STATE, KEY, REASON, ID, TASK, EXACT_TASK, "limit", CURSOR, PAYLOAD), List.of());
     private static final Extras.Known OF_ONE_JOB = new Extras.Known(Set.of(WAIT, FOLLOW, PAYLOAD, ID), List.of());
+    private static final Extras.Known OF_A_NAME = new Extras.Known(Set.of(TASK, NAME, KEY, PAYLOAD), List.of());
     private static final Extras.Known OF_A_SEARCH = new Extras.Known(Set.of(ID, KEY, SCAN, CURSOR, PAYLOAD), List.of());
     private static final Pattern UNFINISHED_CURSOR = Pattern.compile("j(\\d{1,9})-(\\d{1,18})");
     private static final Pattern FINISHED_CURSOR = Pattern.compile("e([0-7]?\\p{XDigit}{1,15})-(\\d{1,9})-(\\d{1,18})");
@@ -77,6 +82,7 @@ class JobQueryController {
     private final JobService unfinished;
     private final EndedJobs finished;
     private final JobLookup lookup;
+    private final NamedJobs names;
     private final JobIdSearch search;
     private final JobReplies replies;
     private final AccessControl access;
@@ -87,6 +93,7 @@ class JobQueryController {
             JobService unfinished,
             EndedJobs finished,
             JobLookup lookup,
+            NamedJobs names,
             JobIdSearch search,
             JobReplies replies,
             AccessControl access,
@@ -95,6 +102,7 @@ class JobQueryController {
         this.unfinished = unfinished;
         this.finished = finished;
         this.lookup = lookup;
+        this.names = names;
         this.search = search;
         this.replies = replies;
         this.access = access;
@@ -167,6 +175,25 @@ class JobQueryController {
                 ? lookup.follow(address, wait)
                 : lookup.await(address, wait);
         // The lookup may have waited for the owner of the partition.
+        CallerCheck.current().ifOld();
+        replies.one(job, exactBytes, response);
+    }
+
+    @Operation(hidden = true)
+    @GetMapping(ApiPaths.GROUP + "/jobs/named")
+    void getNamedJob(HttpServletRequest request, HttpServletResponse response, @PathVariable("group_id") String group)
+            throws IOException {
+        GroupName name = name(request, group);
+        Extras.refuseAll(request, OF_A_NAME);
+        boolean exactBytes = exactBytes(request);
+        String task = parameter(request, TASK);
+        FoundJob job = names.find(
+                name,
+                new NamedJobs.Name(
+                        task == null ? null : TaskName.checked(task, TASK),
+                        JobOptions.Name.checked(Objects.requireNonNullElse(parameter(request, NAME), ""), NAME),
+                        parameter(request, KEY)));
+        // The lookup may have waited for the owner of a partition.
         CallerCheck.current().ifOld();
         replies.one(job, exactBytes, response);
     }

@@ -123,7 +123,8 @@ final class Decision {
         Long given = choice.beforeOffset();
         return end == Long.MAX_VALUE || (given != null && given <= end)
                 ? choice
-                : new JobChoice(null, choice.state(), choice.key(), choice.reason(), null, end);
+                : new JobChoice(
+                        null, choice.state(), choice.key(), choice.reason(), null, end, choice.sentBeforeOffset());
     }
 
     private Decided decidePiece(PartitionSpec partition, JobChoice choice, long fromOffset) {
@@ -169,7 +170,14 @@ final class Decision {
     private long decide(PartitionSpec partition, JobChoice choice, long[] offsets) {
         // Without a state, the end offset is what limits the choice to the states of a backlog.
         Long end = choice.state() == null ? choice.beforeOffset() : null;
-        var named = new JobChoice(Longs.asList(offsets), choice.state(), choice.key(), choice.reason(), null, end);
+        var named = new JobChoice(
+                Longs.asList(offsets),
+                choice.state(),
+                choice.key(),
+                choice.reason(),
+                null,
+                end,
+                choice.sentBeforeOffset());
         long decided = 0;
         for (Long next = offsets.length == 0 ? null : Long.valueOf(0); next != null; ) {
             Decided part = group.apply(partition, new Decide(action, named, next, false));

@@ -339,7 +339,7 @@ public final class JobService {
                     .ends()
                     .forEach((partition, end) -> choices.put(
                             partition,
-                            new JobChoice(null, selection.state, selection.key, selection.reason, null, end)));
+                            new JobChoice(null, selection.state, selection.key, selection.reason, null, end, end)));
         } else {
             var choice = new JobChoice(null, selection.state, selection.key, selection.reason);
             group.topic().specs().forEach(partition -> choices.put(partition, choice));

@@ -43,7 +43,7 @@ public final class ManyJobs {
     private static final int READING_MAX_MILLIS = 3_000;
 
     /** The group is asked about this many jobs in one step, so that workers get its lock in between. */
-    private static final int JOBS_PER_STEP = 256;
+    static final int JOBS_PER_STEP = 256;
 
     private final Catalog catalog;
     private final JobLookup lookup;

@@ -20,9 +20,11 @@ public final class UnfinishedJobs {
     private static final int COUNTING_MAX_MILLIS = 10_000;
 
     private final PartitionLags lags;
+    private final NamedJobs names;
 
-    public UnfinishedJobs(PartitionLags lags) {
+    public UnfinishedJobs(PartitionLags lags, NamedJobs names) {
         this.lags = lags;
+        this.names = names;
     }
 
     /** @throws KeptlogException UNFINISHED_JOBS, or TRANSIENT_NOT_ACCEPTED if a partition cannot be counted */
@@ -44,6 +46,17 @@ public final class UnfinishedJobs {
                 all,
                 "and keeps an order. Keys would move to other partitions, where new jobs could overtake older ones.",
                 deadline);
+        for (GroupEntry group : groups) {
+            if (!ordered.contains(group) && names.hasAny(topic, group, deadline)) {
+                throw new KeptlogException(
+                        ErrorCode.UNFINISHED_JOBS,
+                        "The group '" + group.name() + "' of the topic '" + topic.name()
+                                + "' has unfinished jobs that were sent with 'unique' or 'replace'. Their names would move to"
+                                + " other partitions, where a new job could neither replace them nor wait for them. Stop"
+                                + " those senders, and finish or skip the jobs first, including jobs for later.",
+                        "partitions_count");
+            }
+        }
     }
 
     private void requireNone(

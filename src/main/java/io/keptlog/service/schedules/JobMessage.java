@@ -47,16 +47,21 @@ final class JobMessage {
                 topic.options().storedCompression());
     }
 
-    /** @param expiresFromItsTime whether an expiry counts from {@code timeMillis}, which needs the format {@code BEGUN_JOBS} */
+    /**
+     * @param usesBegunJobs whether the format {@code BEGUN_JOBS} is in use. An expiry then counts from
+     *     {@code timeMillis}, and a unique job needs no key
+     */
     static MessageBatch of(
-            TopicEntry topic, ScheduleEntry schedule, long timeMillis, long nowMillis, boolean expiresFromItsTime) {
+            TopicEntry topic, ScheduleEntry schedule, long timeMillis, long nowMillis, boolean usesBegunJobs) {
         JobOptions options = schedule.settings().jobOptions(schedule.name());
         byte[] payload = schedule.settings().payload().getBytes(UTF_8);
         UUID id = TimedIds.next(Instant.ofEpochMilli(nowMillis), topic.id());
         try (var batch = new BatchBuilder(BufferPool.UNPOOLED, payload.length)) {
-            batch.attributes(attributes(schedule.name(), schedule.settings(), timeMillis)
-                    .withJobOptions(expiresFromItsTime ? options.meantFor(timeMillis) : options)
-                    .keyedByName());
+            EventAttributes attributes = attributes(schedule.name(), schedule.settings(), timeMillis);
+            batch.attributes(
+                    usesBegunJobs
+                            ? attributes.withJobOptions(options.meantFor(timeMillis))
+                            : attributes.withJobOptions(options).keyedByName());
             batch.begin();
             batch.payload(payload, 0, payload.length);
             batch.end(

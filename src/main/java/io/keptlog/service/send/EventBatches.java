@@ -184,7 +184,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
 
     @Override
     public void add(EventAttributes sent, byte[] payload, int from, int length, long idHigh, long idLow) {
-        EventAttributes next = withTime(sent).keyedByName();
+        EventAttributes next = toStore(sent);
         boolean changed = !next.equals(attributes);
         int bytes = RecordLayout.HEADER_BYTES + length + (changed ? next.storedLength() : attributesBytes);
         if (collected == null) {
@@ -196,7 +196,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
                         && (long) builder.bodyLength() + bytes > request.size().bytes())) {
             requireSeveralBatchesAllowed();
             flush(builder);
-            next = withTime(sent).keyedByName();
+            next = toStore(sent);
             changed = !next.equals(attributes);
         }
         hasOwnTimes |= delayOfNext != null || sent.deliverAtMillis() != EventAttributes.AT_ONCE;
@@ -211,7 +211,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
             attributesAreEncoded = false;
             attributes = next;
             attributesBytes = next.storedLength();
-            partition = partitionOf(next.key());
+            partition = partitionOf(next.routingKey());
         }
         if (index == 0) {
             originMicros = Micros.now(clock);
@@ -257,6 +257,11 @@ public final class EventBatches implements EventSink, AutoCloseable {
         builder.begin();
         builder.payload(payload, from, length);
         builder.end(idHigh, idLow, originMicros);
+    }
+
+    private EventAttributes toStore(EventAttributes sent) {
+        EventAttributes timed = withTime(sent);
+        return timed.jobOptions().name() == null || format.isOpen(Format.BEGUN_JOBS) ? timed : timed.keyedByName();
     }
 
     /** Applies the request's time of delivery, or else the event's own delay. */
@@ -321,7 +326,10 @@ public final class EventBatches implements EventSink, AutoCloseable {
     }
 
     private void noteKey(EventAttributes next, int index) {
-        if (idempotencyKey == null || index == 0 || !eachKeyChooses() || Arrays.equals(next.key(), attributes.key())) {
+        if (idempotencyKey == null
+                || index == 0
+                || !eachKeyChooses()
+                || Arrays.equals(next.routingKey(), attributes.routingKey())) {
             return;
         }
         if (fence != null) {
@@ -371,7 +379,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
             appends.split(() -> partitions = shares.store(topic, Micros.now(clock), request.last()));
             return;
         }
-        byte[] routingKey = Objects.requireNonNullElse(attributes.key(), sentKey);
+        byte[] routingKey = Objects.requireNonNullElse(attributes.routingKey(), sentKey);
         Partitioning wanted = eachKeyChooses() ? new Partitioning.MessagesKey(routingKey) : request.partitioning();
         appends.appendOnce(topic, wanted, all, Micros.now(clock), retraced);
     }

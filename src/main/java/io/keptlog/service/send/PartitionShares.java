@@ -66,7 +66,7 @@ final class PartitionShares {
         int withoutKey = ConsumerKey.hash(sentKey);
         RecordReader event = RepeatedMessages.reader(all);
         for (int i = 0; event.next(); i++) {
-            byte[] key = event.key();
+            byte[] key = event.routingKey();
             hashes[i] = key == null ? withoutKey : ConsumerKey.hash(key);
             positions[i] = (int) event.headersPosition() - RecordLayout.HEADER_BYTES;
         }

@@ -8,7 +8,6 @@ import io.keptlog.domain.message.EventAttributes.Header;
 import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.RecordReader;
-import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.carry.CarryLog;
 import java.util.Arrays;
@@ -113,7 +112,7 @@ final class RetracedEvents {
         EventAttributes second = sent.attributes();
         return RepeatedMessages.payload(stored).mismatch(RepeatedMessages.payload(sent)) < 0
                 && (hasRandomId.test(index) || (stored.idHigh() == sent.idHigh() && stored.idLow() == sent.idLow()))
-                && Arrays.equals(first.key(), second.key())
+                && Arrays.equals(first.routingKey(), second.routingKey())
                 && Objects.equals(first.contentType(), second.contentType())
                 && first.jobOptions()
                         .meantFor(JobOptions.ON_ARRIVAL)

@@ -76,10 +76,9 @@ class JobOptionsSendTest {
         send("?expires=2d&replace=all", "{'data': 3, 'unique': 'own', 'expires': '1s'}")
                 .expect(201);
         Reply read = read().has("/events/0/headers/keptlog-task", "own")
-                .has("/events/0/key", "größe")
                 .has("/events/1/headers/keptlog-task", "usual")
-                .has("/events/1/key", "acme")
-                .has("/events/3/key", "all");
+                .has("/events/1/key", "acme");
+        assertThat(read.at("/events").findValuesAsString("key")).containsExactly("acme");
         assertThat(read.at("/events").valueStream().map(event -> event.path("job_options")
                         .toString()))
                 .containsExactly(
@@ -94,7 +93,7 @@ class JobOptionsSendTest {
         topic = root.newTopic(1);
         root.send("POST", topic + "/events", read.body(), "Content-Type", ENVELOPE)
                 .expect(201);
-        assertThat(read().has("/events/0/key", "größe").text()).doesNotContain("job_options");
+        assertThat(read().has("/events/1/key", "acme").text()).doesNotContain("job_options");
     }
 
     @ParameterizedTest
@@ -267,8 +266,8 @@ class JobOptionsSendTest {
                 .has("/unique", true);
         long partition = root.post(schedule + "/run", "{}").expect(200).number("/partition_id");
         read().has("/events/0/job_options/expires", "10m")
-                .has("/events/0/job_options/unique", "nightly")
-                .has("/events/0/key", "nightly");
+                .has("/events/0/job_options/unique", "nightly");
+        assertThat(read().at("/events/0").hasNonNull("key")).isFalse();
         assertThat(send("?unique=nightly", "{'data': {}}").number("/confirmations/0/partition_id"))
                 .isEqualTo(partition);
     }

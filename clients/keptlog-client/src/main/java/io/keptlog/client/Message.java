@@ -155,8 +155,8 @@ public final class Message {
     }
 
     /**
-     * Groups skip this job if one of the same task and name still waits for its first run. A message without a key gets
-     * the name as its key.
+     * Groups skip this job if one of the same task, key and name still waits for its first run. Jobs of one name never
+     * run at once. Without a key, the name chooses the partition.
      *
      * @param name 1 to 255 bytes, or null for none. It takes the place of a name from {@link #withReplace}
      */

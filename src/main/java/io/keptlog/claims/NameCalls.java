@@ -1,30 +1,52 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import com.google.protobuf.ByteString;
 import io.keptlog.claims.StepExecutor.Caller;
 import io.keptlog.claims.StepExecutor.Step;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.CurrentJob;
 import io.keptlog.domain.claims.Decided;
+import io.keptlog.domain.claims.NamedBacklog;
 import io.keptlog.storage.PartitionLog;
 import java.util.Objects;
 import java.util.function.Predicate;
 
-/** Carries out a {@link ClaimCall.CancelName} for a group in one partition. Thread-safe. */
-final class NameCancellation {
+/** Finds and cancels jobs by their names, for a group in one partition. Thread-safe. */
+final class NameCalls {
     private final PartitionLog log;
     private final StepExecutor executor;
     private final OperatorCalls operators;
     private final JobLimiter limiter;
     private final LongPolls polls;
 
-    NameCancellation(
+    NameCalls(
             PartitionLog log, StepExecutor executor, OperatorCalls operators, JobLimiter limiter, LongPolls polls) {
         this.log = log;
         this.executor = executor;
         this.operators = operators;
         this.limiter = limiter;
         this.polls = polls;
+    }
+
+    CurrentJob find(ClaimCall.FindName call, Deadline deadline) {
+        boolean unused = operators.refresh(Caller.READ_ONLY, deadline, operators::mayReadAhead);
+        ByteString id = JobName.id(call.task(), call.name());
+        return executor.step(Caller.READ_ONLY, deadline, machine -> {
+                    Job job = machine.names.current(id, JobFetcher.hash(call.key()));
+                    return job == null ? CurrentJob.NONE : new CurrentJob(job.offset);
+                })
+                .result();
+    }
+
+    NamedBacklog inspect(Deadline deadline) {
+        boolean unused = operators.refresh(Caller.READ_ONLY, deadline, operators::mayReadAhead);
+        return executor.step(
+                        Caller.READ_ONLY,
+                        deadline,
+                        machine -> new NamedBacklog(!machine.state().window.names.isEmpty(), machine.intake.nextOffset()))
+                .result();
     }
 
     Decided cancel(ClaimCall.CancelName call, Deadline deadline) {
