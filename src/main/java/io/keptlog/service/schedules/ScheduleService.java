@@ -29,6 +29,7 @@ import io.keptlog.service.schedules.JobStore.LastJob;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.workers.LiveDeclarations;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.time.OffsetDateTime;
@@ -263,7 +264,7 @@ public final class ScheduleService {
         ScheduleEntry.Place place = schedule.place();
         int partitionId = place == null ? 0 : place.partitionId();
         long now = clock.millis();
-        MessageBatch job = JobMessage.of(found, schedule, now, now, false);
+        MessageBatch job = JobMessage.of(found, schedule, now, now, catalog.uses(Format.BEGUN_JOBS));
         ProduceService.Pending pending = produce.append(
                 JobMessage.route(found, CatalogLookup.partition(found, partitionId)),
                 idempotencyKey == null ? job : job.once(storedKey(found, name, idempotencyKey)));
