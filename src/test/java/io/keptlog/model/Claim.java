@@ -11,7 +11,8 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.util.RawValue;
 
 /** Jobs that a worker has claimed. */
-record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) implements Delivery {
+record Claim(Group group, String path, List<Job> jobs, List<Long> offsets, List<Long> failedForGood)
+        implements Delivery {
     /** So many of the largest results fit into one request. */
     private static final int RESULTS_MAX = 100;
 
@@ -37,7 +38,8 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
                 group,
                 group.path + "/claims/" + json.path("claim_id").asString(),
                 events.stream().map(group.topic::identify).map(group::job).toList(),
-                events.stream().map(event -> event.path("offset").asLong()).toList());
+                events.stream().map(event -> event.path("offset").asLong()).toList(),
+                json.path("failed_for_good").valueStream().map(JsonNode::asLong).toList());
         claim.begin(
                 events.stream()
                         .map(event -> event.path("delivery_count").asInt())
@@ -48,6 +50,11 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
         group.claimed = true;
         group.protect();
         return claim;
+    }
+
+    @Override
+    public boolean isForHook(int index) {
+        return failedForGood.contains(offsets.get(index));
     }
 
     @Override
@@ -71,6 +78,7 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
             members.put("results", listed);
         }
         long begun = model.now();
+        int crashes = model.crashes;
         Reply reply = post("/ack", members);
         if (!Api.isDone(reply) && !Api.isInDoubt(reply)) {
             return;
@@ -78,12 +86,43 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
         for (int i = 0; i < some.size(); i++) {
             noteAcknowledgement(some.get(i), results.get(i), begun, reply);
         }
+        if (Api.isDone(reply) && some.size() == 1) {
+            requireDone(0, crashes);
+        }
+    }
+
+    /**
+     * Checks that an accepted acknowledgement has been applied.
+     *
+     * @param crashes their number before that call
+     */
+    void requireDone(int index, int crashes) {
+        Model model = group.topic.model;
+        int partition = jobs.get(index).message.partition;
+        if (!model.swarm.has("lookups after outcomes", 2)
+                || model.isTroubled()
+                || partition == Message.UNKNOWN
+                || jobs.get(index).appends() != 1) {
+            return;
+        }
+        Reply shown = model.api
+                .http("GET", group.path + "/jobs/" + partition + "/" + offsets.get(index), "")
+                .insist(404);
+        Rule.STATE_IS_NO_GUESS.require(
+                model.crashes > crashes
+                        || shown.status() == 404
+                        || List.of("done", "finished").contains(shown.text("/state")),
+                "the acknowledgement of %s was accepted, but it is %s",
+                jobs.get(index),
+                shown);
     }
 
     /** @param reply is a success or in doubt */
     void noteAcknowledgement(Job job, @Nullable String result, long begun, Reply reply) {
         Model model = group.topic.model;
-        boolean warned = reply.header("Keptlog-Warning").contains("result_not_kept");
+        // A result that is too deep is not dropped, but replaced by its error.
+        boolean warned = reply.headers().allValues("Keptlog-Warning").stream()
+                .anyMatch(warning -> warning.contains("result_not_kept") && !warning.contains("levels"));
         Rule.RESULT_IS_THE_JOBS_OWN.require(
                 !warned || model.isTroubled() || model.diskWasShort,
                 "a healthy server has dropped the result of %s",
@@ -134,7 +173,7 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
             acknowledge(jobs.subList(0, 1), Map.of("offsets", offsets.subList(0, 1)));
         }
         switch (dice.below(6)) {
-            case 0 -> giveBack();
+            case 0 -> release(Map.of("outcome", dice.oneIn(2) ? "return" : "unstarted"));
             case 1 -> retryIn(group.topic.model.swarm.seconds(dice, Swarm.LONGEST_SECONDS));
             case 2, 3 -> release(Map.of("reason", "failed", "detail", "a stack trace"));
             default -> {
@@ -149,8 +188,14 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
     }
 
     private void release(Map<String, String> body) {
+        List<Job> held = jobs.stream().filter(this::holds).toList();
+        int crashes = group.topic.model.crashes;
         jobs.forEach(Job::endLease);
-        post("/release", body);
+        Reply reply = post("/release", body);
+        // A lower count says that the server had taken some of the jobs from the claim.
+        if (Api.isDone(reply) && reply.number("/messages") == jobs.size() && group.topic.model.crashes == crashes) {
+            held.forEach(job -> job.ended(body.getOrDefault("outcome", "retry")));
+        }
     }
 
     @Override

@@ -20,6 +20,11 @@ interface Delivery {
 
     void extend(int seconds);
 
+    /** Returns whether the worker was told to run only the hook of this job. */
+    default boolean isForHook(int index) {
+        return false;
+    }
+
     /** Checks what the server has handed out against the group's options. */
     @SuppressWarnings("ReferenceEquality")
     default void begin(List<Integer> counts, long leasedUntilMillis) {
@@ -27,6 +32,10 @@ interface Delivery {
         Rule.OPTIONS_HOLD.require(!group.has("paused", "true"), "%s is paused, but hands out %s", group, jobs());
         for (int i = 0; i < counts.size(); i++) {
             Job job = jobs().get(i);
+            Rule.ONLY_DELIVERIES_COUNT.require(
+                    isForHook(i) ? job.mayBeDead : !job.awaitsHook,
+                    isForHook(i) ? "%s has tries left, but comes for its hook" : "%s has failed for good, but runs again",
+                    job);
             job.delivered(counts.get(i));
             job.delivery = this;
             job.leasedUntilMillis = leasedUntilMillis;
@@ -63,6 +72,7 @@ interface Delivery {
     default void acknowledged(Job job, boolean confirmed) {
         job.mayEndAs(Balance.End.DONE);
         if (confirmed && holds(job)) {
+            job.ended("done");
             job.countsAsDone |= job.isOwed() && job.appends() == 1 && !job.mayBeLost;
             job.finish(group().syncsAnswers());
             job.acknowledged = true;

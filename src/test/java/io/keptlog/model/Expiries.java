@@ -52,7 +52,7 @@ final class Expiries {
         askedMillis = model.now();
     }
 
-    /** Call this whenever time has passed. A job that a worker holds, or that has failed before, cannot expire. */
+    /** Call this whenever time has passed. A job that a worker holds, or that has begun, cannot expire. */
     void review() {
         for (Message message : messages) {
             if (mayHaveExpired(message) && message.topic.has(message)) {
@@ -78,7 +78,7 @@ final class Expiries {
     /** Returns whether the job had certainly expired when the latest request was sent. */
     boolean hasExpired(Job job) {
         Message message = job.message;
-        if (message.expiresMillis == 0 || message.copy || job.appends() != 1 || job.deliveries + job.unsent > 0) {
+        if (message.expiresMillis == 0 || message.copy || job.appends() != 1 || job.deliveries + job.unsent > job.unstarted || job.mayCountAsBegun) {
             return false;
         }
         long delayMillis = Math.max(0, message.dueMillis - message.sentMillis)
@@ -92,6 +92,10 @@ final class Expiries {
         Rule.LATE_JOB_IS_SKIPPED.require(
                 !shown.path("skip_reason").asString("").equals("expired") || mayHaveExpired(job.message),
                 "%s is shown as expired before its time",
+                job);
+        Rule.LATE_JOB_IS_SKIPPED.require(
+                !shown.path("skip_reason").asString("").equals("expired") || !job.hasBegun || job.appends() != 1,
+                "%s has begun, but is shown as expired",
                 job);
     }
 }

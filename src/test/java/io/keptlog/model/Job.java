@@ -47,8 +47,14 @@ final class Job {
     boolean mayBeDead;
     boolean acknowledged;
 
-    /** A delivery has certainly counted, so it cannot expire. */
+    /** The group certainly knows that a handler may have started it, so it cannot expire. */
     boolean hasBegun;
+    /** So many of its deliveries have certainly gone back unstarted. */
+    int unstarted;
+    /** A reset may have taken it for begun, because its end was forgotten. */
+    boolean mayCountAsBegun;
+    /** It has certainly failed for good, so it may come only for its hook. */
+    boolean awaitsHook;
 
     /** The group's present balance has it, and has it as done. */
     boolean countsAsGiven;
@@ -172,6 +178,7 @@ final class Job {
 
     /** The topic may get the message again. */
     void mayGetMore() {
+        awaitsHook = false;
         cancelled = false;
         awaitsCopy = group.protects;
         notBeforeMillis = 0;
@@ -312,6 +319,7 @@ final class Job {
     }
 
     void mayBeRetried() {
+        awaitsHook = false;
         decided = true;
         notBeforeMillis = 0;
         copies.mayBeRetried();
@@ -327,6 +335,7 @@ final class Job {
     }
 
     void mayComeAgain() {
+        awaitsHook = false;
         hasBegun = false;
         results.mayRunAgain();
         cancelled = false;
@@ -376,6 +385,8 @@ final class Job {
     }
 
     void forgetDeliveries() {
+        awaitsHook = false;
+        unstarted = 0;
         hasBegun = false;
         limitedDeliveries.clear();
         deliveriesOfKey.clear();
@@ -462,6 +473,14 @@ final class Job {
             deliveries++;
             delivery = null;
             review();
+        }
+    }
+
+    /** Call this when the server has accepted an outcome under the job's lease. */
+    void ended(String outcome) {
+        if (appends() == 1 && !mayBeCancelled) {
+            unstarted += outcome.equals("unstarted") ? 1 : 0;
+            hasBegun |= !outcome.equals("unstarted") && isOwed() && !mayBeLost;
         }
     }
 

@@ -52,6 +52,8 @@ final class Resets {
         for (Job job : group.jobs().toList()) {
             Message message = job.message;
             boolean since = isSince(message, time);
+            boolean hasBegun = job.hasBegun;
+            job.mayCountAsBegun |= group.mayHaveForgottenEnds();
             // The message by which a move task has replaced a job is newer than the job.
             boolean before = !message.copy && message.addressedAppends == 0 && message.latestMillis <= time;
             if (before || (!includeSkipped && job.isCertainlySkipped())) {
@@ -59,6 +61,7 @@ final class Resets {
                 if (before && message.mayHaveTime && (byOffsets || job.mayBeBeforeStart) && job.mayHaveBeenPassed()) {
                     job.mayComeAgain();
                 }
+                job.hasBegun = hasBegun;
                 continue;
             }
             boolean runs = certain && since && readable.contains(message) && (includeSkipped || !mayBeSkipped(job));
@@ -77,6 +80,7 @@ final class Resets {
                     || message.copy) {
                 job.mayComeAgain();
             }
+            job.hasBegun = hasBegun;
             if (runs && group.protects) {
                 job.owe(group.syncsAnswers());
             }

@@ -11,6 +11,7 @@ import tools.jackson.databind.JsonNode;
 /** The results that one job may show, by what its workers have sent and the replies that they got. */
 final class Results {
     private static final int ASKED_MAX = 10;
+    private static final String ERROR = "error ";
     private static final long AWAITED_MILLIS = TimeUnit.DAYS.toMillis(30);
 
     /**
@@ -48,6 +49,20 @@ final class Results {
                 ? model.swarm.below("size " + number, 20_000)
                 : 0;
         return "{\"n\":" + number + ".00000000000000000001,\"padding\":\"" + "x".repeat(padding) + "\"}";
+    }
+
+    /** Returns what stands for this {@code result_error} wherever the model has the JSON of a result. */
+    static String error(String text) {
+        return ERROR + text;
+    }
+
+    /** Returns the text of a {@code result_error}, or null if this is no such thing. */
+    static @Nullable String errorIn(@Nullable String json) {
+        return json != null && json.startsWith(ERROR) ? json.substring(ERROR.length()) : null;
+    }
+
+    private static boolean showsAny(JsonNode job) {
+        return job.has("result") || job.has("result_error");
     }
 
     /** Call this before the job learns of the acknowledgement. */
@@ -108,7 +123,7 @@ final class Results {
             // The call may have taken time, or have met a crash.
             if (job.results.mustLast()) {
                 Rule.RESULT_IS_THE_JOBS_OWN.require(
-                        reply.json().has("result"), "%s has not kept its result: %s", job, reply);
+                        showsAny(reply.json()), "%s has not kept its result: %s", job, reply);
                 job.results.require(reply);
             }
         }
@@ -156,7 +171,7 @@ final class Results {
     /** @param reply has the job among others. Its text shows the result with all its digits */
     void require(JsonNode shown, Reply reply) {
         boolean isDone = shown.path("state").asString().equals("done");
-        Rule.RESULT_IS_THE_JOBS_OWN.require(isDone || !shown.has("result"), "%s is not done, but has a result", job);
+        Rule.RESULT_IS_THE_JOBS_OWN.require(isDone || !showsAny(shown), "%s is not done, but has a result", job);
         if (!isDone || !isKnown()) {
             return;
         }
@@ -168,6 +183,10 @@ final class Results {
                     "%s shows the result %s of another acknowledgement",
                     job,
                     shown.at("/result/n"));
+        } else if (shown.has("result_error")) {
+            String error = error(shown.path("result_error").asString());
+            Rule.RESULT_IS_THE_JOBS_OWN.require(
+                    allowed.stream().anyMatch(one -> error.equals(one.json)), "%s shows the foreign %s", job, error);
         } else if (shown.has("result_gone")) {
             Rule.RESULT_IS_THE_JOBS_OWN.require(
                     allowed.stream().anyMatch(this::mayBeGone), "the result of %s is gone too early", job);

@@ -14,6 +14,7 @@ import tools.jackson.databind.util.RawValue;
 /** Workers that report the outcomes of many jobs and fill their slots with one call. */
 final class WorkCalls {
     private static final int CLAIMS_PER_CALL_MAX = 3;
+    private static final String WITH_HOOKS = "&on_dead=true";
     private static final String TOO_DEEP = "[".repeat(101) + "]".repeat(101);
 
     private WorkCalls() {}
@@ -28,19 +29,33 @@ final class WorkCalls {
             return claim.offsets().get(index);
         }
 
-        boolean hasInvalidResult() {
-            return TOO_DEEP.equals(result);
+        String name() {
+            return members.get("outcome").toString();
         }
 
         boolean finishes() {
-            return members.get("outcome").equals("done") && !hasInvalidResult();
+            return name().equals("done");
+        }
+
+        boolean asksForHook() {
+            return members.containsKey("on_dead");
+        }
+
+        @Nullable
+        String storedResult() {
+            return TOO_DEEP.equals(result)
+                    ? Results.error("The result has 101 levels, but can have at most 100.")
+                    : result;
         }
 
         Map<String, Object> json() {
             var all = new TreeMap<>(members);
             all.put("claim_id", claim.id());
             all.put("offset", offset());
-            if (result != null) {
+            String error = Results.errorIn(result);
+            if (error != null) {
+                all.put("result_error", error);
+            } else if (result != null) {
                 all.put("result", new RawValue(result));
             }
             return all;
@@ -81,15 +96,22 @@ final class WorkCalls {
         }
     }
 
-    /** The worker never sees the jobs of a reply, and says so. They must come back without waiting for their lease. */
+    /**
+     * The worker never sees the jobs of a reply, and says so. They must come back without waiting for their lease.
+     * Or a proxy repeats the call, and the repeat must get the same claims.
+     */
     static void loseReply(Model model, Dice dice) {
         Group group = dice.pick(Workers.busyGroups(model));
         String callId = "call-" + model.step;
         int crashes = model.crashes;
-        List<Claim> lost =
-                call(group, new Wish(1 + dice.below(4), 0, "&lease=1h&call_id=" + callId), Map.of(), List.of());
+        var wish = new Wish(1 + dice.below(4), 0, "&lease=1h&call_id=" + callId + WITH_HOOKS);
+        List<Claim> lost = call(group, wish, Map.of(), List.of());
         if (model.swarm.simulated() && dice.oneIn(4)) {
             model.server.restart();
+        }
+        if (!lost.isEmpty() && dice.oneIn(2)) {
+            repeat(group, wish, lost, crashes);
+            return;
         }
         lost.forEach(claim -> claim.jobs().forEach(Job::endLease));
         Reply reply = post(group, "", Map.of("unanswered", List.of(callId)));
@@ -103,6 +125,33 @@ final class WorkCalls {
                     "%s is still leased, although its reply was lost",
                     claim);
         }
+    }
+
+    /** @param crashes their number before the first call */
+    private static void repeat(Group group, Wish wish, List<Claim> first, int crashes) {
+        Model model = group.topic.model;
+        boolean wasTroubled = model.isTroubled();
+        Reply reply = post(group, "?slots=" + wish.slots + wish.rest, Map.of());
+        // A move task takes running letters too.
+        if (!Api.isDone(reply) || wasTroubled || model.isTroubled() || model.crashes > crashes || model.moveTask != null) {
+            group.jobs().forEach(Job::mayBeDelivered);
+            first.forEach(claim -> claim.jobs().forEach(Job::endLease));
+            return;
+        }
+        Map<String, List<Long>> expected = new TreeMap<>();
+        first.forEach(claim -> expected.put(claim.id(), claim.offsets()));
+        Map<String, List<Long>> repeated = new TreeMap<>();
+        for (JsonNode claim : reply.at("/claims")) {
+            repeated.put(
+                    claim.path("claim_id").asString(),
+                    claim.path("events")
+                            .valueStream()
+                            .map(event -> event.path("offset").asLong())
+                            .toList());
+        }
+        Rule.ONLY_DELIVERIES_COUNT.require(
+                repeated.equals(expected), "a repeated call has got %s instead of %s", repeated, expected);
+        model.unanswered.addAll(first);
     }
 
     private static Stream<Claim> claimsOf(Group group) {
@@ -121,8 +170,13 @@ final class WorkCalls {
             boolean mayStart = outcomes.stream()
                     .allMatch(earlier -> earlier.finishes() || !group.orders(earlier.job().message, message));
             outcomes.add(
-                    switch (mayStart ? dice.below(10) : 0) {
-                        case 0 -> new Outcome(claim, i, Map.of("outcome", "return"), null);
+                    switch (mayStart ? dice.below(14) : 0) {
+                        case 0 -> new Outcome(claim, i, Map.of("outcome", "unstarted"), null);
+                        case 10 -> new Outcome(claim, i, Map.of("outcome", "return", "delay", "1s"), null);
+                        case 11 -> new Outcome(claim, i, Map.of("outcome", "reject", "on_dead", true), null);
+                        case 12 -> new Outcome(claim, i, Map.of("outcome", "retry", "on_dead", true), null);
+                        case 13 ->
+                            new Outcome(claim, i, Map.of("outcome", "done"), Results.error("no " + model.results++));
                         case 1, 2 ->
                             new Outcome(
                                     claim,
@@ -147,6 +201,7 @@ final class WorkCalls {
                     dice.below(6),
                     dice.oneIn(4) ? dice.below(5) : 0,
                     (ownLease ? "&lease=" + model.swarm.seconds(dice, 3_600) + "s" : "")
+                            + (dice.oneIn(3) ? "" : WITH_HOOKS)
                             + (dice.oneIn(8) ? "&wait=1s" : "")
                             + (dice.oneIn(4) ? "&prefer_partition=" + dice.below(4) : ""));
         }
@@ -154,8 +209,11 @@ final class WorkCalls {
 
     private static List<Claim> call(Group group, Wish wish, Map<String, ?> body, List<Outcome> outcomes) {
         Model model = group.topic.model;
+        List<Outcome> held =
+                outcomes.stream().filter(one -> one.claim.holds(one.job())).toList();
+        int crashes = model.crashes;
         for (Outcome one : outcomes) {
-            if (one.hasInvalidResult() || one.members.get("outcome").equals("reject")) {
+            if ( one.name().equals("reject")) {
                 one.job().mayBeRejected();
             }
             if (!one.finishes()) {
@@ -166,14 +224,10 @@ final class WorkCalls {
         Reply reply = post(group, "?slots=" + wish.slots + "&prefetch=" + wish.prefetch + wish.rest, body);
         for (Outcome one : outcomes) {
             String refusal = Api.isDone(reply) ? one.refusalIn(reply) : "";
-            Rule.RESULT_IS_THE_JOBS_OWN.require(
-                    !Api.isDone(reply)
-                            || (one.hasInvalidResult() ? !refusal.isEmpty() : !refusal.equals("invalid_result")),
-                    "the verdict on the result of %s is '%s'",
-                    one.job(),
-                    refusal);
             if (one.finishes() && refusal.isEmpty()) {
-                one.claim.noteAcknowledgement(one.job(), one.result, begun, reply);
+                one.claim.noteAcknowledgement(one.job(), one.storedResult(), begun, reply);
+            } else if (Api.isDone(reply) && refusal.isEmpty() && held.contains(one) && model.crashes == crashes) {
+                noteRelease(one);
             }
         }
         if (!Api.isDone(reply)) {
@@ -191,12 +245,31 @@ final class WorkCalls {
         if (wish.slots > 0) {
             group.protect();
         }
+        for (Outcome one : outcomes) {
+            if (one.finishes() && one.refusalIn(reply).isEmpty()) {
+                one.claim.requireDone(one.index, crashes);
+            }
+        }
         return claims;
+    }
+
+    private static void noteRelease(Outcome one) {
+        Job job = one.job();
+        // An operator's retry of an earlier job of the key takes the job from its claim, and it then counts as begun.
+        if (!one.name().equals("unstarted") || job.group.jobs().noneMatch(other -> other.decided)) {
+            job.ended(one.name());
+        }
+        boolean mayBeRetried = job.moving || job.group.topic.model.moveTask != null;
+        job.awaitsHook |= one.asksForHook() && one.name().equals("reject") && job.appends() == 1 && !mayBeRetried;
     }
 
     private static void requireAllCanStart(Wish wish, List<JsonNode> granted, List<Claim> claims) {
         int jobs = claims.stream().mapToInt(claim -> claim.jobs().size()).sum();
         boolean prefetched = granted.stream().anyMatch(json -> json.has("prefetched"));
+        Rule.OPTIONS_HOLD.require(
+                wish.rest.contains(WITH_HOOKS) || granted.stream().noneMatch(json -> json.has("failed_for_good")),
+                "a worker without hooks has got %s for a hook",
+                claims);
         Rule.OPTIONS_HOLD.require(jobs <= wish.slots + (prefetched ? wish.prefetch : 0), "%s has got %s", wish, claims);
         Rule.OPTIONS_HOLD.require(
                 granted.stream().noneMatch(json -> json.has("lease_expired")) || (jobs <= 1 && !prefetched),
