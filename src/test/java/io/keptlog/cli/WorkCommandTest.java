@@ -450,15 +450,32 @@ class WorkCommandTest {
         ProcessHandle.of(Long.parseLong(
                         Files.readString(directory.resolve("lingering")).strip()))
                 .ifPresent(ProcessHandle::destroy);
-        assertThat(run.err())
-                .contains("5 done, 0 failed, 3 rejected.", "65537 bytes", "too much for a result", "not text in UTF-8");
+        assertThat(run.err()).contains("8 done, 0 failed, 0 rejected.", "results were not kept", "65537 bytes");
         String jobs = topic + "/consumer-groups/" + group.name() + "/jobs/0/";
         assertThat(root.get(jobs + 0).text()).contains("{\"price\":1.10,\"id\":123456789012345678901234567890}");
         root.get(jobs + 1).has("/result", "007\ngröße \"2\"");
         root.get(jobs + 2).has("/result", "");
         root.get(jobs + 3).has("/result", "left");
         assertThat(root.get(jobs + 4).text("/result")).hasSize(65_534);
-        root.get(jobs + 5).has("/state", "dead").has("/delivery_count", 1);
+        assertThat(root.get(jobs + 5).has("/state", "done").text("/result_error")).contains("65537 bytes");
+        assertThat(root.get(jobs + 6).text("/result_error")).contains("too much for a result");
+        assertThat(root.get(jobs + 7).text("/result_error")).contains("not text in UTF-8");
+    }
+
+    @Test
+    void theLastJobOfAFailedBatchRunsOnlyIfTheWorkerAsksForIt() throws IOException {
+        WorkGroup strict = WorkGroup.create(root, topic, "'order': 'none'");
+        String batch = "{\"events\": [{\"data\": \"charge\"}, {\"data\": \"ship\"}]}";
+        String type = "application/vnd.keptlog.events+json";
+        root.send("POST", topic + "/events?last=true", batch, "Idempotency-Key", "order-7", "Content-Type", type)
+                .expect(201);
+        Path handler = script("[ $KEPTLOG_OFFSET = 1 ] || exit 65");
+
+        assertThat(work(strict.name(), "-- " + handler).err()).contains("0 done, 0 failed, 2 rejected.");
+        root.post(topic + "/consumer-groups/" + strict.name() + "/jobs/retry", "{\"state\": \"dead\"}")
+                .expect(200);
+        assertThat(work(strict.name(), "--after-failures -- " + handler).err())
+                .contains("1 done, 0 failed, 1 rejected.");
     }
 
     @Test

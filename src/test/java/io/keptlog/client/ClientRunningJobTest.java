@@ -118,7 +118,7 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
                         "{\"jobs\":[{\"index\":1,\"state\":\"done\"},{\"index\":0,\"error\":{\"status\":503}}],\"more\":true}"));
         var isFixed = new AtomicBoolean();
         Queue<String> seen = new ConcurrentLinkedQueue<>();
-        try (Worker unused = worker().start(event -> {
+        try (Worker unused = worker().afterFailures(true).start(event -> {
             JobBatch batch = event.job().batch();
             if (batch != null) {
                 seen.add(batch.failed() + " of " + batch.total() + " "
@@ -235,9 +235,9 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
     }
 
     @Test
-    void aResultThatCannotBeStoredMakesADeadLetterAtOnce() {
+    void aResultThatCannotBeStoredLeavesItsJobDone() {
         store("large", "wrapped", "broken", "deep");
-        worker().start(event -> {
+        worker().maxMessages(4).start(event -> {
             Runnable tooLarge = () -> event.job().setResult("ö".repeat(32 << 10));
             switch (event.text()) {
                 case "large" -> tooLarge.run();
@@ -248,13 +248,15 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
         });
 
         for (int offset = 0; offset < 4; offset++) {
-            JobReport dead = ended(offset);
-            assertThat(dead.state()).isEqualTo(Job.State.DEAD);
-            assertThat(dead.deliveries()).hasValue(1);
-            assertThat(dead.reason())
+            JobReport done = ended(offset);
+            assertThat(done.ending()).isEqualTo(JobEnding.DONE);
+            assertThat(done.isResultGone()).isTrue();
+            assertThat(done.resultError())
                     .contains(List.of("65538 bytes", "65538 bytes", "more than one value", "100 levels")
                             .get(offset));
         }
+        until(() -> !heard.isEmpty());
+        assertThat(heard).containsExactly("not kept");
     }
 
     @Test
@@ -338,7 +340,7 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
     }
 
     @Test
-    void aProxyThatRefusesProgressCostsNoLeaseAndOneThatRefusesResultsMakesDeadLetters() {
+    void aProxyThatRefusesProgressCostsNoLeaseAndOneThatRefusesResultsFailsNoJob() {
         refuseAsTooLarge(FaultyProxy.EXTENSION, "progress");
         refuseAsTooLarge(FaultyProxy.REPORT, "result");
         store("a", "b", "c");
@@ -351,12 +353,11 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
         });
 
         for (int offset = 0; offset < 3; offset++) {
-            JobReport dead = ended(offset);
-            assertThat(dead.state()).isEqualTo(Job.State.DEAD);
-            assertThat(dead.deliveries()).hasValue(1);
-            assertThat(dead.reason()).contains("The result was refused", "413");
+            JobReport done = ended(offset);
+            assertThat(done.ending()).isEqualTo(JobEnding.DONE);
+            assertThat(done.resultError()).contains("The result was refused", "413");
         }
-        until(() -> heard.size() >= 3);
-        assertThat(heard).containsExactly("failed 0", "failed 1", "failed 2");
+        until(() -> !heard.isEmpty());
+        assertThat(heard).containsExactly("not kept");
     }
 }

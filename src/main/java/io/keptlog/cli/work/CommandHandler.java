@@ -161,7 +161,9 @@ final class CommandHandler implements EventHandler, AutoCloseable {
             throw new Rejected(exit);
         }
         if (SIGNALLED.contains(code) && state.awaitStop(SIGNAL_SPREAD)) {
-            throw WorkState.stopped();
+            // The worker must know of its stop first, or it would take the interrupt for a failure.
+            state.stop();
+            throw new InterruptedException("The signal that stops the worker has ended the command.");
         }
         throw new DeliveryFailed("exit code " + code, exit.detail());
     }

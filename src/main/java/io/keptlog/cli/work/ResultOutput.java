@@ -4,7 +4,6 @@ package io.keptlog.cli.work;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.keptlog.cli.terminal.Output;
-import io.keptlog.client.RejectException;
 import io.keptlog.client.RunningJob;
 import io.keptlog.client.internal.JsonText;
 import java.io.ByteArrayOutputStream;
@@ -59,18 +58,19 @@ final class ResultOutput {
     }
 
     /**
-     * Stores the output as JSON if it is JSON, and otherwise as a string without its last line end.
-     *
-     * @throws RejectException if the output is too large or is not text, which another run would not change
+     * Stores the output as JSON if it is JSON, and otherwise as a string without its last line end. If it is too large
+     * or is not text, the job gets that cause instead.
      */
     void storeIn(RunningJob job) {
         if (totalBytes > KEPT_MAX_BYTES) {
-            throw new RejectException(
-                    "its output has more than " + Output.size(KEPT_MAX_BYTES) + ", which is too much for a result");
+            job.setResultError(
+                    "The output has more than " + Output.size(KEPT_MAX_BYTES) + ", which is too much for a result.");
+            return;
         }
         // Decoding replaces malformed bytes, so only valid UTF-8 comes back unchanged.
         if (!Arrays.equals(kept.toString(UTF_8).getBytes(UTF_8), kept.toByteArray())) {
-            throw new RejectException("its output is not text in UTF-8, so it cannot be a result");
+            job.setResultError("The output is not text in UTF-8, so it cannot be a result.");
+            return;
         }
         String text = kept.toString(UTF_8).replaceFirst("^\uFEFF", "");
         if (isJson(text)) {

@@ -100,8 +100,13 @@ public final class WorkCommand extends ServerCommand {
             names = "--result",
             description =
                     "Store the standard output of a successful command as the job's result: as JSON if it is JSON, and"
-                            + " otherwise as text. Output that is not UTF-8 or has more than 64 KiB makes the job a dead letter.")
+                            + " otherwise as text. If it is not UTF-8 or has more than 64 KiB, the job is done without a result.")
     private boolean result;
+
+    @Option(
+            names = "--after-failures",
+            description = "Also run the last job of a batch whose other jobs have failed. Default: it becomes a dead letter.")
+    private boolean afterFailures;
 
     @Option(
             names = "--timeout",
@@ -124,7 +129,7 @@ public final class WorkCommand extends ServerCommand {
             paramLabel = "TIME",
             converter = Time.class,
             description =
-                    "How long running deliveries may go on after SIGTERM or Ctrl-C. Then they are ended, their messages are given back without counting, and the worker exits with 0. Default: 20s.")
+                    "How long running deliveries may go on after SIGTERM or Ctrl-C. Then they are ended, and the worker exits with 0. Their messages are given back without counting, except in their last delivery. Default: 20s.")
     private Duration shutdownTimeout = Duration.ofSeconds(20);
 
     @Option(
@@ -251,6 +256,7 @@ public final class WorkCommand extends ServerCommand {
         try {
             Worker.Builder settings = library.newWorker(topic.stream(), topic.topic(), group)
                     .concurrency(parallel)
+                    .afterFailures(afterFailures)
                     .handlerTimeout(limit.plus(HANDLER_SLACK))
                     .shutdownTimeout(shutdownTimeout);
             if (noPrefetch) {

@@ -41,7 +41,7 @@ final class BatchClaims {
         // The gaps of a claim may be messages that could not be read, which must not be acknowledged with its events.
         if (!done.gaps.isEmpty()
                 || outcomes.size() < done.events.size()
-                || !outcomes.stream().allMatch(Outcome::isDone)
+                || !outcomes.stream().allMatch(one -> one.isDone() && one.resultError() == null)
                 || Outcome.bytes(outcomes) > Outcome.REQUEST_MAX_BYTES) {
             done.report(outcomes);
             return null;
@@ -85,8 +85,12 @@ final class BatchClaims {
 
     private @Nullable Claim claimOf(ClaimFetcher.Sent sent) throws IOException {
         Reply reply = Reply.of(sent.answer());
-        boolean isLastDelivery = reply.json().path("last_delivery").asBoolean(false);
-        var claim = new Claim(calls, reply.json(), reply.events(), Gap.allOf(reply.json()), "", isLastDelivery);
+        List<Event> events = reply.events();
+        // The reply says only that some of its events are in their last delivery, so those have the highest count.
+        int lastDelivery = reply.json().path("last_delivery").asBoolean(false)
+                ? events.stream().mapToInt(Event::deliveryCount).max().orElse(0)
+                : Integer.MAX_VALUE;
+        var claim = new Claim(calls, reply.json(), events, Gap.allOf(reply.json()), "", lastDelivery);
         if (claim.events.isEmpty()) {
             // After so short a wait, the worker is not idle yet.
             return sent.wasShared() && claim.gaps.isEmpty() ? null : claim;

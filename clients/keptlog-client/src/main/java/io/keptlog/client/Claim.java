@@ -3,6 +3,7 @@ package io.keptlog.client;
 
 import io.keptlog.client.WorkCalls.Verdict;
 import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.LogText;
 import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
@@ -13,9 +14,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.util.RawValue;
 
@@ -42,8 +43,8 @@ final class Claim {
     private final WorkCalls calls;
     private final WorkerListener listener;
 
-    /** @param isLastDelivery whether a crash would make one of these events a dead letter */
-    Claim(WorkCalls calls, JsonNode json, List<Event> events, List<Gap> gaps, String order, boolean isLastDelivery) {
+    /** @param lastDelivery the delivery count from which a failure makes an event a dead letter */
+    Claim(WorkCalls calls, JsonNode json, List<Event> events, List<Gap> gaps, String order, int lastDelivery) {
         this.calls = calls;
         this.listener = calls.listener;
         this.events = events;
@@ -53,13 +54,17 @@ final class Claim {
         partition = json.path("partition_id").asInt(PartitionOwners.ANY_PARTITION);
         isPrefetched = json.path("prefetched").asBoolean(false);
         leaseMillis = json.path("lease_ms").asLong(0);
-        events.forEach(Event::markClaimed);
+        for (Event event : events) {
+            event.markClaimed(new ClaimedJob(event.deliveryCount() >= lastDelivery, calls.isStopping));
+        }
         for (JsonNode batch : json.path("batches")) {
             events.stream()
                     .filter(event -> event.offset() == batch.path(OFFSET).asLong())
                     .forEach(last -> last.claimedJob().setBatch(new JobBatch(calls.requests, partition, batch)));
         }
         boolean leaseExpired = json.path("lease_expired").asBoolean(false);
+        // A crash does not count for prefetched events.
+        boolean isLastDelivery = !isPrefetched && events.stream().anyMatch(event -> event.claimedJob().isLastDelivery);
         risk = events.isEmpty()
                 ? CrashRisk.NONE
                 : CrashRisk.of(leaseExpired, isLastDelivery, events.get(0).deliveryCount());
@@ -67,7 +72,7 @@ final class Claim {
 
     /** Returns the claim of a thread that has waited for events in vain. */
     static Claim empty(WorkCalls calls) {
-        return new Claim(calls, Answer.NOTHING, List.of(), List.of(), "", false);
+        return new Claim(calls, Answer.NOTHING, List.of(), List.of(), "", Integer.MAX_VALUE);
     }
 
     /** Reports outcomes in the order in which they came about, or tells the listener why it could not. */
@@ -97,10 +102,8 @@ final class Claim {
             } else if (isTooLarge(e) && outcomes.size() > 1) {
                 reportInHalves(outcomes);
             } else if (isTooLarge(e) && outcomes.get(0).result() != null) {
-                Event event = outcomes.get(0).event();
-                RejectException rejection = refusedResult(e.getMessage());
-                reportAlone(Outcome.failed(List.of(event), rejection));
-                listener.onFailure(event, rejection);
+                outcomes.get(0).event().claimedJob().setResultError("The result was refused. " + e.getMessage());
+                reportAlone(outcomes);
             } else {
                 listener.onUnconfirmed(outcomes.stream().map(Outcome::event).toList(), KeptlogException.of(e));
             }
@@ -111,10 +114,6 @@ final class Claim {
     private void reportInHalves(List<Outcome> outcomes) throws InterruptedException {
         reportAlone(outcomes.subList(0, outcomes.size() / 2));
         reportAlone(outcomes.subList(outcomes.size() / 2, outcomes.size()));
-    }
-
-    private static RejectException refusedResult(@Nullable String why) {
-        return new RejectException("The result was refused. " + why);
     }
 
     private static boolean isTooLarge(IOException failure) {
@@ -130,7 +129,7 @@ final class Claim {
                 || (failure instanceof ServerRefused refused && refused.status() == HttpURLConnection.HTTP_BAD_REQUEST);
     }
 
-    /** Tells the listener which of these outcomes the server has refused. */
+    /** Tells the listener which of these outcomes the server has refused, and of results that were not kept. */
     void heed(List<Outcome> outcomes, Verdict verdict) {
         reportWarnings(verdict.answer());
         Map<Long, JsonNode> refused = new HashMap<>();
@@ -141,19 +140,25 @@ final class Claim {
         for (Outcome outcome : outcomes) {
             JsonNode refusal = refused.get(outcome.event().offset());
             if (refusal == null) {
+                warnOfResult(outcome);
                 continue;
             }
             String code = refusal.path("code").asString("");
             String reason = refusal.path("reason").asString("");
-            if (code.equals("invalid_result")) {
-                listener.onFailure(outcome.event(), refusedResult(reason));
-            } else {
-                unconfirmed.add(outcome.event());
-                why = new KeptlogException(code, HttpURLConnection.HTTP_CONFLICT, code + ": " + reason, null);
-            }
+            unconfirmed.add(outcome.event());
+            why = new KeptlogException(code, HttpURLConnection.HTTP_CONFLICT, code + ": " + reason, null);
         }
         if (why != null) {
             listener.onUnconfirmed(unconfirmed, why);
+        }
+    }
+
+    private void warnOfResult(Outcome accepted) {
+        String error = accepted.resultError();
+        if (error != null && calls.requests.mayWarnOfResult()) {
+            Event event = accepted.event();
+            listener.onResultNotKept(
+                    LogText.escaped(error) + " (partition=" + event.partition() + " offset=" + event.offset() + ")");
         }
     }
 
@@ -203,5 +208,13 @@ final class Claim {
 
     void reportCancelled(Event event) {
         listener.onCancelled(event);
+    }
+
+    /** Notes that a shutdown has stopped the handler of this event, and tells the listener if that fails the job. */
+    void reportInterrupted(Event event) {
+        event.claimedJob().markInterrupted();
+        if (event.claimedJob().hasLostLastTry()) {
+            listener.onFailure(event, new TimeoutException(Outcome.STOPPED_IN_LAST_TRY));
+        }
     }
 }

@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.keptlog.client.internal.JsonText;
 import io.keptlog.client.internal.LogText;
 import java.lang.System.Logger.Level;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
@@ -15,14 +16,26 @@ import tools.jackson.databind.json.JsonMapper;
 final class ClaimedJob implements RunningJob {
     private static final int RESULT_MAX_BYTES = 64 << 10;
     private static final int PROGRESS_MAX_BYTES = 1 << 10;
-    /** A chain of causes can be a cycle. */
-    private static final int CAUSES_MAX = 32;
 
+    final boolean isLastDelivery;
+    private final BooleanSupplier isStopping;
+
+    private volatile Stage stage = Stage.UNSTARTED;
+    private volatile @Nullable String resultError;
     private volatile @Nullable Json result;
     private volatile @Nullable Json progress;
     private volatile @Nullable JobBatch batch;
     private volatile boolean cancelled;
+    private volatile boolean hasShownCancellation;
     private volatile boolean hasWarned;
+
+    /** How far the job has got in this delivery, which decides how it is given back. */
+    enum Stage {
+        UNSTARTED,
+        STARTED,
+        /** A shutdown has stopped its handler. */
+        INTERRUPTED
+    }
 
     /** @param bytes the length of the text in UTF-8 */
     record Json(String text, int bytes) {
@@ -32,12 +45,9 @@ final class ClaimedJob implements RunningJob {
         }
     }
 
-    private static final class UnusableResult extends RejectException {
-        private static final long serialVersionUID = 1;
-
-        UnusableResult(String reason) {
-            super(reason);
-        }
+    ClaimedJob(boolean isLastDelivery, BooleanSupplier isStopping) {
+        this.isLastDelivery = isLastDelivery;
+        this.isStopping = isStopping;
     }
 
     void setBatch(JobBatch ofLastJob) {
@@ -60,18 +70,25 @@ final class ClaimedJob implements RunningJob {
     }
 
     private void keepResult(Supplier<String> text) {
-        result = null;
-        Json json;
         try {
-            json = Json.of(text.get());
+            Json json = Json.of(text.get());
+            if (json.bytes() <= RESULT_MAX_BYTES) {
+                resultError = null;
+                result = json;
+            } else {
+                setResultError("The result has " + json.bytes() + " bytes as JSON, but at most " + RESULT_MAX_BYTES
+                        + " can be stored.");
+            }
         } catch (JacksonException e) {
-            throw new UnusableResult("The result cannot be stored as JSON: " + e.getOriginalMessage());
+            setResultError("The result cannot be stored as JSON: " + e.getOriginalMessage());
         }
-        if (json.bytes() > RESULT_MAX_BYTES) {
-            throw new UnusableResult("The result has " + json.bytes() + " bytes as JSON, but at most "
-                    + RESULT_MAX_BYTES + " can be stored.");
-        }
-        result = json;
+    }
+
+    @Override
+    public void setResultError(String why) {
+        Require.that(!why.isBlank(), "The cause must not be empty.");
+        result = null;
+        resultError = FailureText.shortened(why);
     }
 
     @Override
@@ -107,7 +124,25 @@ final class ClaimedJob implements RunningJob {
 
     @Override
     public boolean isCancelled() {
+        boolean answer = cancelled;
+        if (answer) {
+            hasShownCancellation = true;
+        }
+        return answer;
+    }
+
+    /** Works like {@link #isCancelled} for the worker itself, so it does not count as telling the handler. */
+    boolean isMarkedCancelled() {
         return cancelled;
+    }
+
+    boolean hasShownCancellation() {
+        return hasShownCancellation;
+    }
+
+    @Override
+    public boolean isStopping() {
+        return isStopping.getAsBoolean();
     }
 
     void markCancelled() {
@@ -115,8 +150,28 @@ final class ClaimedJob implements RunningJob {
     }
 
     /** Call this before each call of the handler. A batch that has failed is handled again, and must not keep its earlier results. */
-    void clearResult() {
+    void markStarted() {
+        stage = Stage.STARTED;
         result = null;
+        resultError = null;
+    }
+
+    void markInterrupted() {
+        stage = stage == Stage.STARTED ? Stage.INTERRUPTED : stage;
+    }
+
+    Stage stage() {
+        return stage;
+    }
+
+    /** Whether a shutdown has stopped the job's last try, which then counts, as it does after a crash. */
+    boolean hasLostLastTry() {
+        return isLastDelivery && stage == Stage.INTERRUPTED;
+    }
+
+    @Nullable
+    String resultError() {
+        return resultError;
     }
 
     @Nullable
@@ -127,19 +182,5 @@ final class ClaimedJob implements RunningJob {
     @Nullable
     Json progress() {
         return progress;
-    }
-
-    /**
-     * Returns the refusal of a result if that has caused the handler's failure, and otherwise the failure itself. A future or
-     * a proxy may have wrapped the refusal, and the job would then be retried with the same result.
-     */
-    static Throwable unwrapped(Throwable failure) {
-        Throwable cause = failure instanceof BatchFailedException ? null : failure;
-        for (int depth = 0; cause != null && depth < CAUSES_MAX; depth++, cause = cause.getCause()) {
-            if (cause instanceof UnusableResult) {
-                return cause;
-            }
-        }
-        return failure;
     }
 }

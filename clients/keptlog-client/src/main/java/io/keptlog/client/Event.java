@@ -113,8 +113,8 @@ public final class Event {
         return job;
     }
 
-    void markClaimed() {
-        job = new ClaimedJob();
+    void markClaimed(ClaimedJob claimed) {
+        job = claimed;
     }
 
     /** When the server appended the message, to the millisecond. */

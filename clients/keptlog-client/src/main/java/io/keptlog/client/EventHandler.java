@@ -6,8 +6,8 @@ package io.keptlog.client;
 public interface EventHandler {
     /**
      * Returning acknowledges the event. The thread is interrupted when the worker has lost its claim, when the handler's time is up, when the job is
-     * cancelled, and when a shutdown cannot wait any longer. After that, returning acknowledges nothing. To store a result or report progress, use
-     * {@link Event#job}.
+     * cancelled, and when a shutdown cannot wait any longer. After that, returning acknowledges the event only if the handler still has its claim and
+     * cannot have noticed, because it has neither taken the interrupt nor looked at it. To store a result or report progress, use {@link Event#job}.
      *
      * @throws RejectException makes the event a dead letter now
      * @throws RetryException retries it after a pause of your choice

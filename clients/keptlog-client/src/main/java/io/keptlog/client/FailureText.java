@@ -31,6 +31,11 @@ final class FailureText {
         return beginning(root.equals(failure) ? failure.toString() : root + " (in " + failure + ")", REASON_MAX_BYTES);
     }
 
+    /** Cuts a text to the length of a reason. */
+    static String shortened(String text) {
+        return beginning(text, REASON_MAX_BYTES);
+    }
+
     private static boolean isChosen(Throwable failure) {
         return failure instanceof RejectException
                 || failure instanceof RetryException

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
@@ -68,7 +69,7 @@ public final class JobBatch {
      * Asks the server for the results of the other jobs, as JSON and in the order of the send. The element of a job without
      * a result is null.
      *
-     * @throws RejectException if a job is not done, or its result has expired. Unless the handler catches this, the last job
+     * @throws RejectException if a job is not done, or its result is gone. Unless the handler catches this, the last job
      *     becomes a dead letter, which waits for its batch again when an operator retries the dead letters
      */
     public List<@Nullable String> resultsJson() {
@@ -78,7 +79,8 @@ public final class JobBatch {
                 throw new RejectException("A job of the batch is not done: " + job);
             }
             if (job.isResultGone()) {
-                throw new RejectException("The result of a job of the batch has expired or was dropped: " + job);
+                String why = Objects.requireNonNullElse(job.resultError(), "It has expired or was dropped.");
+                throw new RejectException("The result of a job of the batch is gone: " + job + ". " + why);
             }
             results.add(job.resultJson());
         }

@@ -163,9 +163,14 @@ public final class JobReport {
         return json.has("result") ? JsonText.of(json.path("result")) : null;
     }
 
-    /** Whether the job is done, and may have had a result that has expired or was dropped. */
+    /** Whether the job is done, and may have had a result that has expired, was dropped or could not be stored. */
     public boolean isResultGone() {
-        return json.path("result_gone").asBoolean(false);
+        return json.path("result_gone").asBoolean(false) || resultError() != null;
+    }
+
+    /** Why the result of a job that is done could not be stored, or null. It lasts as long as a result would. */
+    public @Nullable String resultError() {
+        return json.path("result_error").stringValue(null);
     }
 
     /** Why the server itself has skipped the job, which is {@code gave_way} or {@code expired}. It is null for any other job. */

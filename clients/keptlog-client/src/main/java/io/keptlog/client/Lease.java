@@ -162,7 +162,7 @@ final class Lease implements AutoCloseable {
     }
 
     private boolean mustStop(List<Event> events) {
-        return !inBatches && events.get(0).claimedJob().isCancelled();
+        return !inBatches && events.get(0).claimedJob().isMarkedCancelled();
     }
 
     private synchronized void interruptCancelled() {
@@ -184,17 +184,30 @@ final class Lease implements AutoCloseable {
         if (call == null) {
             return new Result(State.STOPPING, null);
         }
-        events.forEach(event -> event.claimedJob().clearResult());
         Throwable thrown = null;
         try {
             handler.handle(events);
         } catch (Throwable failure) {
-            thrown = ClaimedJob.unwrapped(failure);
+            thrown = failure;
         }
-        State ended = leave(call);
-        if (call.cancelled) {
+        ClaimedJob first = events.get(0).claimedJob();
+        // A batch handler that knows of a cancelled job still finishes the others.
+        boolean sawCancellation = !inBatches && first.hasShownCancellation();
+        boolean hasMissedStop = leave(call);
+        if (hasMissedStop && thrown == null && !sawCancellation) {
+            // Nothing could stop the handler, so it has done all its work.
+            return new Result(State.HELD, null);
+        }
+        if (call.cancelled || sawCancellation) {
             // The server ends a cancelled job as skipped when it is given back.
             claim.reportCancelled(events.get(0));
+            return new Result(State.STOPPING, null);
+        }
+        State ended = call.state;
+        // An application's own shutdown can interrupt a handler before the worker does.
+        if (ended == State.STOPPING
+                || (ended == State.HELD && thrown instanceof InterruptedException && first.isStopping())) {
+            events.forEach(claim::reportInterrupted);
             return new Result(State.STOPPING, null);
         }
         if (ended == State.TIMED_OUT) {
@@ -209,8 +222,7 @@ final class Lease implements AutoCloseable {
             // A handler that catches its interrupt and returns has not done the work.
             thrown = new InterruptedException("The handler's claim was lost.");
         }
-        // A shutdown is not the event's fault.
-        return new Result(ended, ended == State.STOPPING ? null : thrown);
+        return new Result(ended, thrown);
     }
 
     private synchronized @Nullable Call enter(List<Event> events, Duration limit) {
@@ -218,6 +230,7 @@ final class Lease implements AutoCloseable {
             return null;
         }
         var call = new Call(events, limit);
+        HandlerThread.beginHandler(call.thread);
         calls.add(call);
         if (timeout == null) {
             timeout = timer.schedule(this::timeOut, limit.toNanos(), TimeUnit.NANOSECONDS);
@@ -225,11 +238,12 @@ final class Lease implements AutoCloseable {
         return call;
     }
 
-    /** Also clears an interrupt that was meant for the handler. */
-    private synchronized State leave(Call call) {
+    /** Clears an interrupt that was meant for the handler. Returns whether the handler has missed it, and still has its lease. */
+    private synchronized boolean leave(Call call) {
         calls.remove(call);
+        boolean hasMissedStop = HandlerThread.hasMissedStop(call.thread);
         var unused = Thread.interrupted();
-        return call.state;
+        return hasMissedStop && state != State.LOST && call.state != State.LOST;
     }
 
     /** Interrupts only the calls that are overdue. The others began a moment later, and get the rest of their time. */
@@ -288,7 +302,7 @@ final class Lease implements AutoCloseable {
 
     private void interrupt(Call call, State why) {
         call.state = why;
-        call.thread.interrupt();
+        HandlerThread.tellToStop(call.thread);
         onInterrupt.accept(call.thread);
     }
 

@@ -19,6 +19,12 @@ final class NamedThreads implements ThreadFactory {
         this.factory = factory;
     }
 
+    /** Returns a factory of the threads that call a worker's handler. */
+    static NamedThreads forHandlers(String prefix) {
+        var count = new AtomicInteger();
+        return new NamedThreads(task -> new HandlerThread(task, prefix + "-" + count.incrementAndGet()));
+    }
+
     private static ThreadFactory named(String prefix, boolean daemon) {
         var count = new AtomicInteger();
         return task -> {

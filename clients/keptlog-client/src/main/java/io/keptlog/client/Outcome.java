@@ -20,14 +20,19 @@ record Outcome(Event event, Map<String, Object> members) {
     /** An element of a request's list takes up to this many bytes besides its texts. */
     static final int OVERHEAD_BYTES = 128;
 
+    static final String STOPPED_IN_LAST_TRY = "The worker has shut down during the job's last try.";
+
     private static final String OUTCOME = "outcome";
     private static final String RETURN = "return";
+    private static final String UNSTARTED = "unstarted";
     private static final String REASON = "reason";
     private static final String DETAIL = "detail";
     private static final String DELAY = "delay";
     private static final String MIN_DELAY = "min_delay";
     private static final Map<String, Object> DONE = Map.of(OUTCOME, "done");
     private static final Map<String, Object> RETURNED = Map.of(OUTCOME, RETURN);
+    private static final Map<String, Object> NOT_STARTED = Map.of(OUTCOME, UNSTARTED);
+    private static final Map<String, Object> LAST_TRY_LOST = Map.of(OUTCOME, "retry", REASON, STOPPED_IN_LAST_TRY);
     /** The server refuses a longer delay, and the event would come again when its lease ends. */
     private static final Duration DELAY_MAX = Duration.ofDays(30);
     /** JSON writes a control character with this many bytes. */
@@ -37,16 +42,24 @@ record Outcome(Event event, Map<String, Object> members) {
         return all(events, DONE);
     }
 
-    /** Gives events back without counting their delivery. */
+    /** Gives events back. Their delivery counts only if it was the last one, and a shutdown has stopped its handler. */
     static List<Outcome> returned(List<Event> events) {
-        return all(events, RETURNED);
+        return events.stream()
+                .map(event -> new Outcome(event, givenBack(event.claimedJob())))
+                .toList();
+    }
+
+    private static Map<String, Object> givenBack(ClaimedJob job) {
+        if (job.stage() == ClaimedJob.Stage.UNSTARTED) {
+            return NOT_STARTED;
+        }
+        return job.hasLostLastTry() ? LAST_TRY_LOST : RETURNED;
     }
 
     /** Gives events back without counting their delivery, because they must run alone. */
     static List<Outcome> leftToIdleWorker(List<Event> events, Duration delay) {
-        return all(
-                events,
-                Map.of(OUTCOME, RETURN, DELAY, text(delay), REASON, "waits for an idle worker after an expired lease"));
+        String reason = "waits for an idle worker after an expired lease";
+        return all(events, Map.of(OUTCOME, UNSTARTED, DELAY, text(delay), REASON, reason));
     }
 
     /** Releases the events as the handler's exception asks. */
@@ -87,6 +100,15 @@ record Outcome(Event event, Map<String, Object> members) {
         return isDone() ? event.claimedJob().result() : null;
     }
 
+    @Nullable
+    String resultError() {
+        return isDone() ? event.claimedJob().resultError() : null;
+    }
+
+    private boolean saysNothingOfResult() {
+        return result() == null && resultError() == null;
+    }
+
     boolean hasDetail() {
         return members.containsKey(DETAIL);
     }
@@ -103,7 +125,9 @@ record Outcome(Event event, Map<String, Object> members) {
         Outcome before = null;
         for (Outcome one : outcomes) {
             ClaimedJob.Json result = one.result();
+            String error = one.resultError();
             bytes += OVERHEAD_BYTES + (result == null ? 0 : result.bytes());
+            bytes += error == null ? 0 : (long) BYTES_PER_CHAR_MAX * error.length();
             if (!one.joins(before)) {
                 bytes += one.members.values().stream()
                         .mapToLong(text ->
@@ -116,7 +140,10 @@ record Outcome(Event event, Map<String, Object> members) {
     }
 
     private boolean joins(@Nullable Outcome before) {
-        return before != null && members.equals(before.members) && result() == null && before.result() == null;
+        return before != null
+                && members.equals(before.members)
+                && saysNothingOfResult()
+                && before.saysNothingOfResult();
     }
 
     /** Returns the elements of a request's list. Consecutive outcomes that are alike share one. */
@@ -130,11 +157,15 @@ record Outcome(Event event, Map<String, Object> members) {
                 element.put("claim_id", claimId);
                 offsets = new ArrayList<>();
                 ClaimedJob.Json result = one.result();
-                if (result == null) {
-                    element.put("offsets", offsets);
-                } else {
+                String error = one.resultError();
+                if (result != null) {
                     element.put("offset", one.event.offset());
                     element.put("result", new RawValue(result.text()));
+                } else if (error != null) {
+                    element.put("offset", one.event.offset());
+                    element.put("result_error", error);
+                } else {
+                    element.put("offsets", offsets);
                 }
                 elements.add(element);
             }

@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Thrown by a handler that cannot handle any event right now, for example because its database is away. The event is given back, and the delivery
- * does not count.
+ * does not count. The job has still begun, so it no longer expires.
  */
 public class ReturnException extends RuntimeException {
     private static final long serialVersionUID = 1;

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +36,7 @@ final class WorkCalls {
 
     final GroupRequests requests;
     final WorkerListener listener;
+    final BooleanSupplier isStopping;
 
     private final ClaimFetcher fetcher;
     private final CallMerger merger;
@@ -89,7 +91,13 @@ final class WorkCalls {
     }
 
     /** @param mayStart tells whether a thread may still begin a job */
-    WorkCalls(GroupRequests requests, ClaimFetcher fetcher, WorkerListener listener, Predicate<Thread> mayStart) {
+    WorkCalls(
+            GroupRequests requests,
+            ClaimFetcher fetcher,
+            WorkerListener listener,
+            Predicate<Thread> mayStart,
+            BooleanSupplier isStopping) {
+        this.isStopping = isStopping;
         this.requests = requests;
         this.fetcher = fetcher;
         this.listener = listener;
@@ -231,11 +239,11 @@ final class WorkCalls {
                     byPartition.getOrDefault(json.path("partition_id").asInt(0), List.of());
             List<Gap> gaps = Gap.allOf(json);
             if (events.isEmpty() || json.path("prefetched").asBoolean(false)) {
-                claims.add(new Claim(this, json, events, gaps, order, false));
+                claims.add(new Claim(this, json, events, gaps, order, maxDeliveries));
                 continue;
             }
             for (Event event : events) {
-                claims.add(new Claim(this, json, List.of(event), gaps, order, event.deliveryCount() >= maxDeliveries));
+                claims.add(new Claim(this, json, List.of(event), gaps, order, maxDeliveries));
                 gaps = List.of();
             }
         }

@@ -24,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -75,7 +76,7 @@ public final class Worker implements AutoCloseable {
     private final AtomicReference<@Nullable Throwable> fatal = new AtomicReference<>();
 
     private Worker(Builder settings, BatchHandler handler, boolean inBatches) {
-        this.handler = handler;
+        this.handler = starting(handler, settings.afterFailures);
         this.inBatches = inBatches;
         context = settings.context;
         groupPath = settings.groupPath;
@@ -103,12 +104,12 @@ public final class Worker implements AutoCloseable {
         var requests = new GroupRequests(context, groupPath, settings.topic, settings.group, owners, outage);
         claims = new ClaimFetcher(
                 requests, settings.lease, settings.partition, owners, settings.createsGroup ? createGroup : null);
-        calls = new WorkCalls(requests, claims, listener, gate::admits);
+        calls = new WorkCalls(requests, claims, listener, gate::admits, () -> stopping.getCount() == 0);
         batches = maxMessages == 1 ? null : new BatchClaims(claims, calls, maxMessages);
         sharing = new WorkSharing(claims::isSharing);
         idle = new IdleThreads(context, claims, gate::mayStart, listener::onIdle);
         threads = settings.threadFactory == null
-                ? new NamedThreads("keptlog-worker-" + settings.group, false)
+                ? NamedThreads.forHandlers("keptlog-worker-" + settings.group)
                 : new NamedThreads(settings.threadFactory);
         pool = Executors.newFixedThreadPool(settings.concurrency, threads);
         running = new AtomicInteger(settings.concurrency);
@@ -125,6 +126,22 @@ public final class Worker implements AutoCloseable {
                 new NamedThreads("keptlog-lease-" + settings.group, true),
                 new ThreadPoolExecutor.DiscardPolicy());
         timer.setRemoveOnCancelPolicy(true);
+    }
+
+    /** Returns a handler that rejects a last job whose batch has failed, and otherwise starts the jobs. */
+    private static BatchHandler starting(BatchHandler handler, Predicate<Event> afterFailures) {
+        return events -> {
+            for (Event event : events) {
+                JobBatch batch = event.job().batch();
+                if (batch != null && batch.failed() > 0 && !afterFailures.test(event)) {
+                    String reason = batch.failed() + " of the " + batch.total() + " jobs of its batch "
+                            + (batch.failed() == 1 ? "has" : "have") + " failed.";
+                    throw new BatchFailedException(event, new RejectException(reason));
+                }
+            }
+            events.forEach(event -> event.claimedJob().markStarted());
+            handler.handle(events);
+        };
     }
 
     private void run() {
@@ -366,7 +383,7 @@ public final class Worker implements AutoCloseable {
 
     /**
      * Stops, and waits for the running handlers. After {@link Builder#shutdownTimeout} it interrupts them and gives their events back, which
-     * may take 5 s more. Called by a handler, it only stops.
+     * may take 5 s more. An event in its last delivery then becomes a dead letter, as after a crash. Called by a handler, it only stops.
      */
     @Override
     public void close() {
@@ -414,6 +431,7 @@ public final class Worker implements AutoCloseable {
         private Map<String, String> groupOptions = Map.of();
         private Duration handlerTimeout = Duration.ofHours(1);
         private Duration shutdownTimeout = Duration.ofSeconds(30);
+        private Predicate<Event> afterFailures = last -> false;
         private WorkerListener listener = new WorkerListener() {};
 
         Builder(ClientContext context, String stream, String topic, String group) {
@@ -477,7 +495,8 @@ public final class Worker implements AutoCloseable {
 
         /**
          * How long the handler may take for one call. Then it is interrupted, and the delivery has failed. Its lease is extended until it
-         * ends, but for at most the {@link #shutdownTimeout}. The default is 1 h.
+         * ends, but for at most the {@link #shutdownTimeout}. If it returns in that time, and cannot have noticed the interrupt, its event is
+         * done. The default is 1 h.
          */
         public Builder handlerTimeout(Duration timeout) {
             handlerTimeout = Require.positive(timeout, "handlerTimeout");
@@ -490,7 +509,24 @@ public final class Worker implements AutoCloseable {
             return this;
         }
 
-        /** Makes the threads that call the handler, such as {@code Thread.ofVirtual().factory()}. The worker keeps the JVM alive with any. */
+        /**
+         * Whether the handler also gets a {@linkplain Producer#sendWithLast last job} whose batch has failed. By default, such a job becomes a
+         * dead letter without running, and waits for its batch again when the dead letters are retried.
+         */
+        public Builder afterFailures(boolean enabled) {
+            return afterFailures(last -> enabled);
+        }
+
+        /** Works like {@link #afterFailures(boolean)}, but decides for each such job, for example by its {@link Event#task}. */
+        public Builder afterFailures(Predicate<Event> runs) {
+            afterFailures = Objects.requireNonNull(runs);
+            return this;
+        }
+
+        /**
+         * Makes the threads that call the handler, such as {@code Thread.ofVirtual().factory()}. The worker keeps the JVM alive with any. On
+         * such a thread, a handler that was interrupted always counts as stopped.
+         */
         public Builder threadFactory(ThreadFactory factory) {
             threadFactory = Objects.requireNonNull(factory);
             return this;

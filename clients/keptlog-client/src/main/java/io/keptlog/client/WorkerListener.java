@@ -13,8 +13,8 @@ public interface WorkerListener {
     }
 
     /**
-     * The handler has thrown, it was interrupted other than by a shutdown or a cancellation, or its result was refused. The event comes again or
-     * becomes a dead letter. If a whole batch has failed, this is its first event.
+     * The handler has thrown, it has stopped for a time limit or a lost claim, a shutdown has ended the event's last try, or the event is a last
+     * job whose batch has failed. The event comes again or becomes a dead letter. If a whole batch has failed, this is its first event.
      */
     default void onFailure(Event event, Throwable failure) {
         ClientContext.LOG.log(
@@ -29,7 +29,7 @@ public interface WorkerListener {
     }
 
     /**
-     * A job is done, but the server has not kept its result, for example because its disk is full. This is
+     * A job is done, but its result was not kept, for example because it is too large or the server's disk is full. This is
      * called at most once a minute.
      */
     default void onResultNotKept(String why) {

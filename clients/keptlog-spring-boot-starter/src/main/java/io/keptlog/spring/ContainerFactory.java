@@ -85,6 +85,7 @@ final class ContainerFactory {
         Worker.Builder worker = client.newWorker(first.stream(), first.topic(), first.group())
                 .concurrency(shared(listeners, "concurrency", ListenerEndpoint::concurrency)
                         .orElse(defaults.concurrency()))
+                .afterFailures(router::runsAfterFailures)
                 .handlerTimeout(defaults.handlerTimeout())
                 .shutdownTimeout(properties.shutdownTimeout());
         shared(listeners, "maxMessages", ListenerEndpoint::maxMessages)

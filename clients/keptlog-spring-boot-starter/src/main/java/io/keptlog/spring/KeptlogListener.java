@@ -59,9 +59,15 @@ public @interface KeptlogListener {
 
     /**
      * With "true", the value that the method or its future returns is stored as the job's result, in JSON. If it cannot be JSON or has more
-     * than 64 KiB, the event becomes a dead letter. A batch listener takes a list of {@link io.keptlog.client.RunningJob} instead.
+     * than 64 KiB, the job is done without a result. A batch listener takes a list of {@link io.keptlog.client.RunningJob} instead.
      */
     String storeResult() default "false";
+
+    /**
+     * With "true", this method also gets a {@linkplain io.keptlog.client.Producer#sendWithLast last job} whose batch has failed. Otherwise such
+     * a job becomes a dead letter without running. It does not count for the other methods of the group.
+     */
+    String afterFailures() default "false";
 
     /** The name for {@link KeptlogListenerRegistry}, health and logs. The default is the class and the method, such as {@code Orders.ship}. */
     String id() default "";

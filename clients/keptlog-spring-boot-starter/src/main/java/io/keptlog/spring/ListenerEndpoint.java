@@ -22,6 +22,7 @@ record ListenerEndpoint(
         String group,
         List<String> types,
         boolean isBatch,
+        boolean afterFailures,
         Optional<Integer> concurrency,
         Optional<Integer> maxMessages,
         Optional<Duration> lease,
@@ -57,6 +58,7 @@ record ListenerEndpoint(
                             .distinct()
                             .toList(),
                     isBatch,
+                    flag("afterFailures", resolver.apply(listener.afterFailures())),
                     text(resolver.apply(listener.concurrency())).map(value -> number("concurrency", value)),
                     text(resolver.apply(listener.maxMessages())).map(value -> number("maxMessages", value)),
                     text(resolver.apply(listener.lease())).map(value -> duration("lease", value)),
@@ -76,8 +78,8 @@ record ListenerEndpoint(
                                     && endpoint.lease.isEmpty()),
                     "batch, concurrency, maxMessages and lease need a group.");
             Assert.state(
-                    !endpoint.isBroadcast() || !endpoint.method.usesJob(),
-                    "storeResult and a RunningJob need a group.");
+                    !endpoint.isBroadcast() || !(endpoint.method.usesJob() || endpoint.afterFailures),
+                    "storeResult, afterFailures and a RunningJob need a group.");
             return endpoint;
         } catch (IllegalArgumentException | IllegalStateException e) {
             throw invalid(name, e);

@@ -2,7 +2,6 @@
 package io.keptlog.spring;
 
 import io.keptlog.client.JobBatch;
-import io.keptlog.client.RejectException;
 import io.keptlog.client.RunningJob;
 import io.keptlog.client.internal.LogText;
 import org.apache.commons.logging.Log;
@@ -20,13 +19,18 @@ record MappedJob(RunningJob job, JsonMapper mapper) implements RunningJob {
         try {
             job.setResultJson(mapper.writeValueAsString(value));
         } catch (JacksonException e) {
-            throw new RejectException("The result cannot be stored as JSON: " + e.getOriginalMessage(), e);
+            job.setResultError("The result cannot be stored as JSON: " + e.getOriginalMessage());
         }
     }
 
     @Override
     public void setResultJson(String json) {
         job.setResultJson(json);
+    }
+
+    @Override
+    public void setResultError(String why) {
+        job.setResultError(why);
     }
 
     @Override
@@ -47,6 +51,11 @@ record MappedJob(RunningJob job, JsonMapper mapper) implements RunningJob {
     @Override
     public boolean isCancelled() {
         return job.isCancelled();
+    }
+
+    @Override
+    public boolean isStopping() {
+        return job.isStopping();
     }
 
     @Override

@@ -45,15 +45,23 @@ final class TypeRouter {
     }
 
     Optional<ListenerMethod> find(Event event) {
+        return listenerOf(event).map(ListenerEndpoint::method);
+    }
+
+    boolean runsAfterFailures(Event lastJob) {
+        return listenerOf(lastJob).filter(ListenerEndpoint::afterFailures).isPresent();
+    }
+
+    private Optional<ListenerEndpoint> listenerOf(Event event) {
         List<String> names = TypeNames.in(event);
         for (String name : names) {
             ListenerEndpoint listener = byName.get(name);
             if (listener != null) {
-                return Optional.of(listener.method());
+                return Optional.of(listener);
             }
         }
         ListenerEndpoint other = names.isEmpty() && forUnnamed != null ? forUnnamed : forTheRest;
-        return Optional.ofNullable(other).map(ListenerEndpoint::method);
+        return Optional.ofNullable(other);
     }
 
     /** @throws RejectException if no method takes the event */

@@ -8,6 +8,8 @@ import io.keptlog.client.Job;
 import io.keptlog.client.JobEnding;
 import io.keptlog.client.JobReport;
 import io.keptlog.client.Message;
+import io.keptlog.client.Producer;
+import io.keptlog.client.RejectException;
 import io.keptlog.client.RunningJob;
 import java.util.List;
 import java.util.Map;
@@ -65,9 +67,39 @@ class RunningJobsTest extends WithTopic {
                     assertThat(ended(1).resultJson()).isEqualTo("\"dog\"");
                     assertThat(ended(2).ending()).isEqualTo(JobEnding.DONE);
                     assertThat(ended(2).resultJson()).isNull();
-                    assertThat(ended(3).state()).isEqualTo(Job.State.DEAD);
-                    assertThat(ended(3).deliveries()).hasValue(1);
+                    assertThat(ended(3).ending()).isEqualTo(JobEnding.DONE);
+                    assertThat(ended(3).resultError()).contains("at most 65536");
                 });
+    }
+
+    static class LastJobs {
+        @KeptlogListener(stream = "shop", topic = "${topic}", group = "g")
+        void charge(Photo photo) {
+            throw new RejectException("The card was declined.");
+        }
+
+        @KeptlogListener(stream = "shop", topic = "${topic}", group = "g")
+        void ship(Unasked photo) {}
+
+        @KeptlogListener(stream = "shop", topic = "${topic}", group = "g", afterFailures = "true")
+        void report(Later photo) {}
+    }
+
+    @Test
+    void onlyTheMethodThatAsksForItGetsTheLastJobOfAFailedBatch() {
+        client.admin().createGroup("shop", topic, "g", Map.of("order", "none"));
+        try (Producer producer = client.newProducer().build()) {
+            for (Object last : List.of(new Unasked("ship"), new Later("report"))) {
+                List<Message> batch = List.of(template.toMessage(new Photo("charge")));
+                assertThat(producer.sendWithLast("shop", topic, batch, template.toMessage(last)))
+                        .hasSize(2);
+            }
+        }
+
+        with(new LastJobs()).run(context -> {
+            assertThat(ended(1).state()).isEqualTo(Job.State.DEAD);
+            assertThat(ended(3).ending()).isEqualTo(JobEnding.DONE);
+        });
     }
 
     class Slow {
