@@ -51,6 +51,10 @@ final class JobLimiter {
         executor.run(Caller.READ_ONLY, deadline, machine -> {
             if (machine.intake.isMemoryShort()) {
                 machine.ends.history.shrink();
+                // The last snapshot has the history too. A new one is cheap unless the group has many jobs.
+                if (machine.state().window.count(JobCategory.ALL) <= Page.JOBS_MAX) {
+                    machine.changes.requestSnapshot();
+                }
             }
         });
     }

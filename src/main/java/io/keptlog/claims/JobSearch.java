@@ -100,8 +100,15 @@ final class JobSearch {
                 .iterator();
     }
 
+    /** A job without a key is found by its name, which an earlier release has also stored as its key. */
+    private boolean hasKey(Job job) {
+        return job.key == Job.NO_KEY
+                ? job.name != null && JobName.ownKey(job.name.id(), key) == Job.NO_KEY
+                : job.key == key;
+    }
+
     private boolean matches(Job job) {
-        if ((choice.key() != null && job.key != key)
+        if ((choice.key() != null && !hasKey(job))
                 || (reason != null
                         && !shownReason(job).text().toLowerCase(Locale.ROOT).contains(reason))) {
             return false;

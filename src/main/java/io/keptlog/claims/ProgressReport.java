@@ -98,6 +98,8 @@ final class ProgressReport {
                                 .flatMap(category ->
                                         window.all(category, firstKept).limit(AGED_MAX)))
                 .filter(job -> !window.isHeld(job) && !limited.waitsForLimit(job))
+                // More workers would not help a job that waits for its namesake.
+                .filter(job -> job.before == Job.NONE || !window.isChainedByName(job))
                 .toList();
         long dueMillis = Long.MAX_VALUE;
         long firstOffset = machine.intake.restIsDelayed()

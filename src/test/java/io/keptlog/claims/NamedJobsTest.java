@@ -153,6 +153,15 @@ class NamedJobsTest {
         assertThat(drain()).containsExactly(1L);
     }
 
+    @Test
+    void aJobThatWaitsForItsRunningNamesakeHasNoAge() {
+        send(unique("a"));
+        assertThat(node.claim(1).offsets()).containsExactly(0);
+        send(unique("a"));
+
+        assertThat(node.progress().backlog().firstOffset()).isEqualTo(2);
+    }
+
     @ParameterizedTest
     @EnumSource(GroupOptions.Order.class)
     void noClaimHasTwoJobsOfOneName(GroupOptions.Order order) {

@@ -79,6 +79,11 @@ class FindJobCommandTest {
         assertThat(user.run(cancel + " --task reindex").out()).isEqualTo("Cancelled 1 waiting job.\n");
         assertThat(user.run("job " + id + " --stream " + path[2]).out())
                 .containsSubsequence("0/0: skipped", "gave way to the job 0/1");
+        assertThat(user.run(cancel.replace("cancel", "named") + " --task reindex")
+                        .out())
+                .contains("0/1: skipped");
+        assertThat(user.run("job " + id + " --wait 5s --stream " + path[2]).out())
+                .contains("0/1: skipped");
     }
 
     @Test

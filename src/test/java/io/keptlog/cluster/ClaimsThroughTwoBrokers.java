@@ -123,6 +123,8 @@ final class ClaimsThroughTwoBrokers {
             through.fillWith("replace=a&task=t", 2);
             through.user().get(one.path() + "/jobs/0/" + offset).has("/gave_way_to", offset + 1);
             through.user().get(one.path() + "/jobs?state=skipped").has("/jobs/0/skip_reason", "gave_way");
+            through.user().get(one.path() + "/jobs/0/" + offset + "?follow=true").has("/offset", offset + 1);
+            through.user().get(one.path() + "/jobs/named?task=t&name=a").has("/offset", offset + 1);
             through.post("/jobs/cancel-waiting", "{'name': 'a', 'task': 't'}").has("/count", 1);
             through.claim("").expect(204);
             offset += 2;

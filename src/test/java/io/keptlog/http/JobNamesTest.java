@@ -56,6 +56,8 @@ class JobNamesTest {
 
         get(group, "/0/0").has("/gave_way_to", 1).has("/gave_way_to_id", second);
         get(group, "?state=skipped").has("/jobs/0/gave_way_to_id", second);
+        get(group, "?state=skipped&key=a").has("/jobs/0/message_id", first);
+        get(group, "?state=ready&key=a").has("/jobs/0/message_id", second);
         get(group, "/0/0?follow=true&id=" + first).has("/message_id", second).has("/state", "ready");
         group.post("/jobs/lookup", "{'jobs': [{'id': '" + first + "'}], 'follow': true}")
                 .has("/jobs/0/index", 0)

@@ -66,7 +66,7 @@ public final class FindJobCommand extends ServerCommand {
             paramLabel = "TIME",
             converter = Time.class,
             description =
-                    "Wait at most so long until the job has ended or has become a dead letter. The exit code is then 1"
+                    "Wait at most so long until the job has ended or has become a dead letter. If it gives way, wait for the job that stays. The exit code is then 1"
                             + " unless the job is done.")
     private @Nullable Duration wait;
 
@@ -135,7 +135,7 @@ public final class FindJobCommand extends ServerCommand {
     private void cancelOrAwait(FoundJobCalls calls, JsonNode found) throws IOException, InterruptedException {
         JsonNode job = cancel ? calls.cancel(found) : found;
         if (wait != null) {
-            job = calls.await(job, wait);
+            job = cancel ? calls.await(job, wait) : calls.follow(job, wait);
         }
         output.print(List.of(job), JobText.story(job));
         String state = job.path("state").asString();

@@ -64,6 +64,21 @@ final class FoundJobCalls {
                         this::send));
     }
 
+    /** Works like {@link #await}, but goes on with the survivor of a job that gives way, within the same time. */
+    JsonNode follow(JsonNode found, Duration timeout) throws IOException, InterruptedException {
+        long beganNanos = System.nanoTime();
+        JsonNode job = await(found, timeout);
+        while (job.has("gave_way_to_id")) {
+            JsonNode survivor = job.deepCopy()
+                    .asObject()
+                    .set("offset", job.path("gave_way_to"))
+                    .set("message_id", job.path("gave_way_to_id"));
+            Duration left = timeout.minusNanos(System.nanoTime() - beganNanos);
+            job = await(survivor, left.isNegative() ? Duration.ZERO : left);
+        }
+        return job;
+    }
+
     JsonNode cancel(JsonNode job) throws IOException, InterruptedException {
         return asFound(job, Retry.run(Retry.within(RETRY_TIME), isRetry -> JobCalls.cancel(place(job), this::send)));
     }

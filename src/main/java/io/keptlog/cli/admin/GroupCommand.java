@@ -27,7 +27,7 @@ import tools.jackson.databind.node.ObjectNode;
         description = "Manages consumer groups, and shows their lag and what holds them up.",
         footer = ServerCommand.EXIT_CODES,
         synopsisSubcommandLabel =
-                "(list | show | create | update | pause | resume | reset | jobs | retry | skip | cancel | clear-lost | delete)",
+                "(list | show | create | update | pause | resume | reset | jobs | named | retry | skip | cancel | clear-lost | delete)",
         subcommands = {
             GroupCommand.ListAll.class,
             GroupCommand.Show.class,
@@ -37,6 +37,7 @@ import tools.jackson.databind.node.ObjectNode;
             GroupCommand.Resume.class,
             GroupCommand.Reset.class,
             JobCommands.Jobs.class,
+            GroupCommand.Named.class,
             JobCommands.RetryJobs.class,
             JobCommands.SkipJobs.class,
             GroupCommand.Cancel.class,
@@ -261,9 +262,38 @@ public final class GroupCommand {
     }
 
     @Command(
+            name = "named",
+            description =
+                    "Shows the job of a name from --unique or --replace: the running one, else the waiting one, else the last.",
+            footer = "Example: keptlog group named wiki changes indexer --task reindex --name doc-7")
+    static final class Named extends Subcommand {
+        @Option(names = "--name", required = true, paramLabel = "NAME", description = "The name of the jobs.")
+        private String name = "";
+
+        @Option(
+                names = "--task",
+                paramLabel = "TASK",
+                description = "The whole name of their task. Without it, only jobs that have no task count.")
+        private String task = "";
+
+        @Option(
+                names = "--key",
+                paramLabel = "KEY",
+                description = "Their key. Without it, only jobs that have no key count.")
+        private String key = "";
+
+        @Override
+        protected void run(ServerClient client) throws IOException {
+            JsonNode job = client.get(path() + "/jobs/named?name=" + ServerClient.encoded(name) + "&task="
+                    + ServerClient.encoded(task) + "&key=" + ServerClient.encoded(key));
+            output.print(job, JobText.story("Group " + group + " of " + topic, job));
+        }
+    }
+
+    @Command(
             name = "cancel",
             description =
-                    "Cancels the waiting jobs that were sent with a name, by --unique or --replace. Running jobs and dead letters stay.",
+                    "Cancels the waiting jobs that were sent with a name, by --unique or --replace, whatever their keys are. Running jobs and dead letters stay.",
             footer = "Example: keptlog group cancel wiki changes indexer --task reindex --name doc-7")
     static final class Cancel extends Subcommand {
         @Option(names = "--name", required = true, paramLabel = "NAME", description = "The name of the jobs.")

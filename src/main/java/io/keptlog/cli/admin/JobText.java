@@ -36,6 +36,11 @@ final class JobText {
                 ? "Queue " + safe(job.path("queue")) + " of " + safe(job.path("stream"))
                 : "Group " + safe(job.path("group")) + " of " + safe(job.path("stream")) + "/"
                         + safe(job.path("topic"));
+        return story(owner, job);
+    }
+
+    /** @param owner names the job's group or queue */
+    static String story(String owner, JsonNode job) {
         var lines = new StringJoiner("\n  ")
                 .add(owner + ", message " + GroupText.message(job) + ": "
                         + safe(job.path("state")).replace('_', ' '));
@@ -91,7 +96,7 @@ final class JobText {
 
     private static String held(JsonNode job) {
         if (job.at("/batch/open").asInt(0) == 0) {
-            return "It waits behind an earlier job of its key, which is dead or retrying.";
+            return "It waits behind an earlier job of its key or name, which is dead or retrying.";
         }
         return job.has("held_by")
                 ? "It waits for its batch, which the dead letter " + job.path("partition_id") + "/"

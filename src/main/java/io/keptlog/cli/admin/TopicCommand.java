@@ -339,7 +339,7 @@ public final class TopicCommand {
     @Command(
             name = "add-partitions",
             description =
-                    "Adds partitions to a topic. That moves keys to other partitions, so it is refused while an ordered group has unfinished jobs.",
+                    "Adds partitions to a topic. That moves keys to other partitions, so it is refused while an ordered group or a name has unfinished jobs.",
             footer = "Example: keptlog topic add-partitions shop orders 2")
     void addPartitions(
             @Mixin ServerOptions server,

@@ -214,7 +214,7 @@ public final class EndedJobs {
             return message.isFor(group.entry().id())
                     && !beforeStart.test(message)
                     && !(maybeSkipped.contains(message.offset()) && Skip.canHappenTo(message.jobOptions()))
-                    && (filter.key == null || Arrays.equals(filter.key, message.key()))
+                    && (filter.key == null || Arrays.equals(filter.key, message.routingKey()))
                     && filter.search.matches(message);
         }
 

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param idText the same id as it was written, because a sender can choose a task id of any form
  * @param task a part of the task's name, or its whole id. Case is ignored
  * @param exactTask the whole name of the task, with its case
- * @param key the whole key of the message
+ * @param key the whole key of the message, or the name of a job that has no key
  */
 public record MessageSearch(
         @Nullable UUID id,
@@ -43,7 +43,7 @@ public record MessageSearch(
     }
 
     boolean matches(RecordReader message) {
-        if (key != null && !Arrays.equals(key, message.key())) {
+        if (key != null && !Arrays.equals(key, message.routingKey())) {
             return false;
         }
         boolean hasId = idText == null || isIdOf(message) || (id != null && PublishedId.isIn(message, id));

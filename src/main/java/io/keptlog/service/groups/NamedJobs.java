@@ -68,7 +68,7 @@ public final class NamedJobs {
             return name != null
                     && name.text().equals(text)
                     && Objects.equals(TaskName.of(message), task)
-                    && Arrays.equals(Objects.requireNonNullElseGet(message.key(), name::bytes), routingKey());
+                    && Arrays.equals(message.routingKey(), routingKey());
         }
     }
 
