@@ -113,6 +113,31 @@ final class ClaimsThroughTwoBrokers {
         await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> one.get().has("/paused", true));
         one.claim("").expect(204);
         checkNames(first, second);
+        checkRepeatsAndHooks(first, second);
+    }
+
+    private static void checkRepeatsAndHooks(Client first, Client second) {
+        first.createTopic("work", "repeated", 2, "replicated");
+        String topic = Client.topic("work", "repeated");
+        WorkGroup one = WorkGroup.create(first, topic, "'max_deliveries': 1");
+        for (WorkGroup through : new WorkGroup[] {one, one.as(second)}) {
+            String query = "/work?slots=1&on_dead=true&call_id=" + Client.freshName("call");
+            through.fill("a");
+            Reply tried = one.post(query + "&wait=60s", "");
+            assertThat(through.post(query, "").at("/claims")).hasSize(1).isEqualTo(tried.at("/claims"));
+
+            String outcome = "{'outcomes': [{'claim_id': '%s', 'offset': " + tried.text("/claims/0/events/0/offset")
+                    + ", 'outcome': %s}]}";
+            String work = one.path() + "/work?slots=1&on_dead=true";
+            Reply forHook = through.user()
+                    .post(work, outcome.formatted(tried.text("/claims/0/claim_id"), "'reject', 'on_dead': true"));
+            assertThat(forHook.at("/claims/0/failed_for_good")).hasSize(1);
+            through.user().post(work, outcome.formatted(forHook.text("/claims/0/claim_id"), "'done', 'result_error': 'no'"));
+            through.user()
+                    .get(one.path() + "/jobs/" + tried.text("/claims/0/partition_id") + "/"
+                            + tried.text("/claims/0/events/0/offset"))
+                    .has("/result_error", "no");
+        }
     }
 
     private static void checkNames(Client first, Client second) {
