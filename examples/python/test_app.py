@@ -25,6 +25,12 @@ def test_the_pages_are_counted_after_all_reports(keptlog_server):
     assert "<p>2</p>" in browser.get(page.url).text
 
 
+def test_cancelling_a_batch_cancels_its_reports(keptlog_server):
+    page = browser.post("/batches?pages=1", json=["acme", "globex"])
+    browser.post(f"{page.url}/cancel")
+    assert reports.counts().skipped == 3
+
+
 def test_many_changes_give_one_run(keptlog_server):
     for _ in range(3):
         browser.put("/customers/acme")

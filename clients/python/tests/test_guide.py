@@ -106,7 +106,7 @@ def test_the_guide_quotes_the_example(file):
 
 
 def test_the_example_passes_its_tests(keptlog_url):
-    assert "4 passed" in run("-m", "pytest", "-p", "no:cacheprovider", cwd=EXAMPLE, KEPTLOG_TEST_URL=keptlog_url)
+    assert "5 passed" in run("-m", "pytest", "-p", "no:cacheprovider", cwd=EXAMPLE, KEPTLOG_TEST_URL=keptlog_url)
 
 
 def test_the_user_for_production_can_do_everything(api, keptlog_server, own_clients):

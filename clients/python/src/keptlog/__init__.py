@@ -18,6 +18,7 @@ from ._errors import (
     Snooze,
 )
 from ._job import Job
+from ._named import NamedJob
 from ._options import QueueOptions, SendOptions
 from ._queue import Queue, work
 from ._running import RunningJob, current_job
@@ -39,6 +40,7 @@ __all__ = [
     "JobNotFound",
     "JobStatus",
     "KeptlogError",
+    "NamedJob",
     "PreparedJob",
     "Queue",
     "QueueOptions",

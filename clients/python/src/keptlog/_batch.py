@@ -82,7 +82,7 @@ class SentJobs[R, L]:
         if timeout is None or seconds(timeout):
             # The statuses say which jobs are late.
             with contextlib.suppress(TimeoutError):
-                yield from wait_for(self._remote(), places, timeout)
+                yield from wait_for(self._remote(), places, timeout, follow=False)
         found = yield from self._remote().lookups.statuses(places)
         return [status_of(job, place.id) for job, place in zip(found, places, strict=True)]
 

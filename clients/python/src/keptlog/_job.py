@@ -57,7 +57,7 @@ class Job[R]:
         return run(self._cancel())
 
     def result(self, timeout: Duration | None = None) -> R:
-        """Waits until the job has ended, and returns its result.
+        """Waits until the job has ended, and returns its result. If it gave way, this waits for the job that stayed.
 
         Raises JobFailed, ResultGone or JobNotFound, and TimeoutError if the job is still open after `timeout`.
         A handler gets RuntimeError instead of waiting for a job in one of its own worker's queues.
@@ -97,7 +97,9 @@ def place_of(id: str) -> Place:
         raise JobNotFound(f"{id!r} is not the id of a job, which is a UUID.") from None
 
 
-def wait_for(remote: RemoteQueue, places: Sequence[Place], timeout: Duration | None) -> Steps[list[Any]]:
+def wait_for(
+    remote: RemoteQueue, places: Sequence[Place], timeout: Duration | None, follow: bool = True
+) -> Steps[list[Any]]:
     def refuse(place: Place) -> None:
         raise RuntimeError(
             f"A handler must not wait for the job {place.id or 'of its batch'}, because its own worker serves the "
@@ -108,7 +110,7 @@ def wait_for(remote: RemoteQueue, places: Sequence[Place], timeout: Duration | N
     running = CURRENT.get(None)
     is_own = running is not None and remote.address in running._worker_queues
     return remote.lookups.outcomes(
-        places, math.inf if timeout is None else seconds(timeout), refuse if is_own else None
+        places, math.inf if timeout is None else seconds(timeout), refuse if is_own else None, follow
     )
 
 
@@ -129,6 +131,6 @@ def _skip_text(job: Any) -> str | None:
     if job.get("skip_reason") == "expired":
         return "It expired before it began."
     if job.get("skip_reason") == "gave_way":
-        other = f"the job {job['partition_id']}/{job['gave_way_to']}" if "gave_way_to" in job else "another job"
+        other = f"the job {job['gave_way_to_id']}" if "gave_way_to_id" in job else "another job"
         return f"It gave way to {other}, which has the same name."
     return None

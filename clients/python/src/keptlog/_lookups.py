@@ -54,10 +54,14 @@ class Lookups:
     def __init__(self, remote: RemoteQueue) -> None:
         self._remote = remote
         self._statuses = self._batcher("lookup", {}, _LOOKUPS_MAX)
-        self._outcomes = self._batcher("lookup", _OUTCOME_ONLY, _LOOKUPS_MAX)
         self._cancels = self._batcher("cancel", {"batch": True}, _CANCELLATIONS_MAX)
-        self._waits = Batcher(self._wait, len(_WAIT_SECONDS), _LOOKUPS_MAX, polls=True)
-        self._open_waits: set[object] = set()
+        self._outcomes: dict[bool, Batcher[Place]] = {}
+        self._waits: dict[bool, Batcher[Place]] = {}
+        for follow in (False, True):
+            members = {**_OUTCOME_ONLY, "follow": follow}
+            self._outcomes[follow] = self._batcher("lookup", members, _LOOKUPS_MAX)
+            wait = functools.partial(self._wait, members, set())
+            self._waits[follow] = Batcher(wait, len(_WAIT_SECONDS), _LOOKUPS_MAX, polls=True)
 
     def statuses(self, places: Sequence[Place]) -> Steps[list[Any]]:
         answers = yield from retrying(self._remote.transport, self._statuses, places)
@@ -68,10 +72,11 @@ class Lookups:
         return self._job_in(answer, place)
 
     def outcomes(
-        self, places: Sequence[Place], timeout: float, before_waiting: Callable[[Place], None] | None
+        self, places: Sequence[Place], timeout: float, before_waiting: Callable[[Place], None] | None, follow: bool
     ) -> Steps[list[Any]]:
         """Waits until the jobs have ended, also through an outage. The jobs that it returns have no details.
 
+        With `follow`, the job that has stayed stands for one that gave way to it.
         It raises TimeoutError, and calls `before_waiting` with an open job before it waits for any.
         """
         deadline = time.monotonic() + timeout
@@ -83,10 +88,10 @@ class Lookups:
             left = deadline - time.monotonic()
             asked = [places[index] for index in pending]
             if waits := may_wait and left > 0:
-                answers = yield Ask(self._waits, asked, left)
+                answers = yield Ask(self._waits[follow], asked, left)
             else:
                 # The last look finds a job that has ended in time, but whose shared request is still under way.
-                answers = yield Ask(self._outcomes, asked, max(_LATE_SECONDS, min(_REPLY_SECONDS, left)))
+                answers = yield Ask(self._outcomes[follow], asked, max(_LATE_SECONDS, min(_REPLY_SECONDS, left)))
             error = None
             for index, answer in zip(pending, answers, strict=True):
                 if answer is None:
@@ -120,18 +125,20 @@ class Lookups:
             raise JobNotFound(f"The queue {self._remote.name} has no job {place.id}. {answer}")
         return checked(answer)
 
-    def _wait(self, questions: list[Question[Place]], seconds: float) -> float:
+    def _wait(
+        self, asked: Mapping[str, object], open_waits: set[object], questions: list[Question[Place]], seconds: float
+    ) -> float:
         began, request = time.monotonic(), object()
-        period = _WAIT_SECONDS[min(len(self._open_waits), len(_WAIT_SECONDS) - 1)]
+        period = _WAIT_SECONDS[min(len(open_waits), len(_WAIT_SECONDS) - 1)]
         wait = max(0, min(period - began % period, seconds))
         is_one_call = all(question.call is questions[0].call for question in questions)
-        members = {**_OUTCOME_ONLY, "wait": to_wire(math.ceil(wait * 1000) / 1000)}
+        members = {**asked, "wait": to_wire(math.ceil(wait * 1000) / 1000)}
         members["until"] = "all" if is_one_call else "any"
-        self._open_waits.add(request)
+        open_waits.add(request)
         try:
             self._exchange("lookup", members, questions, wait + max(_LATE_SECONDS, min(_REPLY_SECONDS, seconds)))
         finally:
-            self._open_waits.remove(request)
+            open_waits.remove(request)
         if any(question.answer is not None for question in questions):
             return 0
         return _STOPPING_SECONDS if time.monotonic() < began + wait / 2 else _MERGE_SECONDS
@@ -148,7 +155,10 @@ class Lookups:
                 message = f"The server answers {error['status']} {error['code']}: {error['reason']}"
                 question.answer = RequestFailed(message, error["status"], error["code"])
             else:
-                question.subject.position = (job["partition_id"], job["offset"])
+                place = question.subject
+                # With `follow`, the answer may be another job's.
+                if place.position is None and (not members.get("follow") or job.get("message_id") == place.id):
+                    place.position = (job["partition_id"], job["offset"])
                 question.answer = job
 
 

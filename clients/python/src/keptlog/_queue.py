@@ -17,6 +17,7 @@ from ._client import Client, variable
 from ._durations import Duration
 from ._job import Job
 from ._latest import Latest
+from ._named import NamedJob
 from ._options import QueueOptions, SendOptions, check_names, option_text
 from ._remote import RemoteQueue
 from ._running import RunningJob
@@ -162,6 +163,10 @@ class Queue:
     def job(self, id: str | uuid.UUID) -> Job[Any]:
         """Returns the job with this id. That makes no request, so an unknown id shows only when you use the job."""
         return Job(str(id), self._remote, self._decode_result)
+
+    def named(self, task: str, name: str, *, key: str | None = None) -> NamedJob[Any]:
+        """Like `Task.named`, for a task whose code this program need not have."""
+        return NamedJob(self._remote, self._decode_result, task, name, key)
 
     def jobs(
         self, *, state: State | None = None, task: str | None = None, key: str | None = None, limit: int | None = None

@@ -71,6 +71,8 @@ class JobStatus:
     """Whether `result` is None only because the result could not be stored, has expired or was lost."""
     result_error: str | None = None
     """Why the result of a job that is done could not be stored."""
+    gave_way_to: str | None = None
+    """The id of the job of the same name that has stayed in place of this one."""
 
 
 def status_of(job: Any, id: str | None = None) -> JobStatus:
@@ -104,6 +106,7 @@ def status_of(job: Any, id: str | None = None) -> JobStatus:
         batch=BatchProgress(batch["total"], batch["done"], batch["failed"], batch["open"]) if "open" in batch else None,
         result_gone=is_result_gone(job),
         result_error=job.get("result_error"),
+        gave_way_to=job.get("gave_way_to_id"),
     )
 
 

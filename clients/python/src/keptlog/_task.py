@@ -12,6 +12,7 @@ from ._batch import PreparedJob
 from ._durations import Duration
 from ._errors import RequestFailed
 from ._job import Job
+from ._named import NamedJob
 from ._options import SendOptions, check_names, job_name
 from ._signature import Signature, check_parameters
 from ._steps import Steps, run, run_async
@@ -78,8 +79,13 @@ class Task[**P, R, C]:
         """Like `Queue.job`, but a type checker knows the result."""
         return Job(str(id), self._destination()._remote, self.queue._decode_result)
 
+    def named(self, name: str, *, key: str | None = None) -> NamedJob[R]:
+        """Returns a handle for the job that was sent with this name and key, without a request."""
+        key = self._options.get("key") if key is None else key
+        return NamedJob(self._destination()._remote, self.queue._decode_result, self.name, name, key)
+
     def cancel_waiting(self, name: str) -> int:
-        """Skips this task's waiting jobs that were sent with this name, and returns their number."""
+        """Skips this task's waiting jobs that were sent with this name, under any key, and returns their number."""
         return run(_admin.cancel_waiting(self._destination()._remote(), self.name, job_name(name)))
 
     async def cancel_waiting_async(self, name: str) -> int:
