@@ -138,6 +138,7 @@ final class ChangeCodec {
     private static final int FAILED_FOR_GOOD = 71;
     private static final int BEGUN_BEFORE_RESET = 72;
     private static final int CUT_SHORT = 64;
+    private static final int RESULTS_LOGGED_LABELLED = 80;
     private static final int BUFFER_BYTES = 128;
     private static final List<Order> ORDERS = List.of(Order.KEY, Order.PARTITION, Order.NONE);
     private static final List<Status> STATUSES = List.of(Status.ENDED, Status.OPEN, Status.PREFETCHED);
@@ -416,24 +417,29 @@ final class ChangeCodec {
     private static void write(CodedOutputStream out, Change.ResultsLogged change) throws IOException {
         ResultIndex index = change.index();
         boolean trusts = index.trustedFrom() != Long.MAX_VALUE;
-        out.writeUInt32NoTag(trusts ? RESULTS_LOGGED_TRUSTED : RESULTS_LOGGED);
+        int type = index.hasLabels() ? RESULTS_LOGGED_LABELLED : trusts ? RESULTS_LOGGED_TRUSTED : RESULTS_LOGGED;
+        out.writeUInt32NoTag(type);
         write(out, change.offsets());
         out.writeUInt64NoTag(index.root() + 1);
         out.writeUInt32NoTag(index.height());
         out.writeUInt64NoTag(index.endOffset());
-        if (trusts) {
+        if (type != RESULTS_LOGGED) {
             out.writeUInt64NoTag(index.trustedFrom());
+        }
+        if (type == RESULTS_LOGGED_LABELLED) {
+            out.writeUInt64NoTag(index.labelledFrom());
         }
     }
 
-    private static Change resultsLogged(CodedInputStream in, boolean trusts) throws IOException {
+    private static Change resultsLogged(CodedInputStream in, int type) throws IOException {
         return new Change.ResultsLogged(
                 offsets(in),
                 new ResultIndex(
                         in.readUInt64() - 1,
                         in.readUInt32(),
                         in.readUInt64(),
-                        trusts ? in.readUInt64() : Long.MAX_VALUE));
+                        type != RESULTS_LOGGED ? in.readUInt64() : Long.MAX_VALUE,
+                        type == RESULTS_LOGGED_LABELLED ? in.readUInt64() : Long.MAX_VALUE));
     }
 
     private static void write(CodedOutputStream out, Change.ResultsDropped change) throws IOException {
@@ -605,7 +611,7 @@ final class ChangeCodec {
             case OUTCOMES -> new Change.Outcomes(spans(in));
             case FORGOTTEN -> new Change.Forgotten(in.readUInt64());
             case RESULTS -> results(in);
-            case RESULTS_LOGGED, RESULTS_LOGGED_TRUSTED -> resultsLogged(in, type == RESULTS_LOGGED_TRUSTED);
+            case RESULTS_LOGGED, RESULTS_LOGGED_TRUSTED, RESULTS_LOGGED_LABELLED -> resultsLogged(in, type);
             case RESULTS_DROPPED -> new Change.ResultsDropped(OffsetRanges.range(0, in.readUInt64()));
             case RESULTS_DROPPED_RANGES -> new Change.ResultsDropped(offsets(in));
             case RESULTS_LOST -> new Change.ResultsLost(new ResultLoss(in.readUInt64(), CAUSES.get(in.readUInt32())));

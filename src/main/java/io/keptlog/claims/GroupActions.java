@@ -9,6 +9,7 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.DeadLetterCopy;
+import io.keptlog.domain.claims.JobLabel;
 import io.keptlog.domain.claims.StartOffset;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.PartitionLog;
@@ -79,6 +80,13 @@ public interface GroupActions {
      * @param offsets the offsets of the jobs, in ascending order
      */
     List<Gap> missing(PartitionLog log, long[] offsets, Map<Long, DeadLetterCopy> copies);
+
+    /**
+     * Reads the labels of these jobs from the log or the carry log, and leaves out the jobs whose messages are gone.
+     *
+     * @param offsets in ascending order
+     */
+    Map<Long, JobLabel> labels(PartitionLog log, long[] offsets);
 
     void pause(TopicEntry topic, GroupEntry group, String reason);
 }

@@ -84,7 +84,7 @@ final class HistoryCalls {
         for (int i = 0; i < jobs.size() && bytes < RESULTS_MAX_BYTES; i++) {
             JobStatus status = withResult(
                     step.result().get(i),
-                    Boolean.TRUE.equals(jobs.get(i).withResult()),
+                    jobs.get(i),
                     step.group().entry().claimed(),
                     deadline);
             statuses.add(status);
@@ -93,15 +93,20 @@ final class HistoryCalls {
         return new JobStatuses(statuses);
     }
 
-    private JobStatus withResult(Found found, boolean withResult, boolean hasClaimed, Deadline deadline) {
+    private JobStatus withResult(Found found, ClaimCall.FindJob call, boolean hasClaimed, Deadline deadline) {
+        boolean withResult = Boolean.TRUE.equals(call.withResult());
         JobStatus status = found.status;
-        JobResult result = withResult || status.end() == JobEnd.FINISHED ? resultOf(found, hasClaimed, deadline) : null;
+        JobResult result = withResult || status.end() == JobEnd.FINISHED || call.message() == null
+                ? resultOf(found, hasClaimed, deadline)
+                : null;
         if (result == null) {
             return status;
         }
         // Only a job that is done has a result, so a result also shows how a job has ended that the history has
         // forgotten.
-        return status.withResult(result.wasKept() ? JobEnd.DONE : status.end(), withResult ? result : null);
+        JobEnd end = result.wasKept() || result.label() != null ? JobEnd.DONE : status.end();
+        return status.withResult(end, withResult ? result.withLabel(null) : null)
+                .withLabel(call.message() == null ? result.label() : null);
     }
 
     private static boolean isSkippable(ClaimCall.FindJob call) {

@@ -147,6 +147,7 @@ final class PartitionClaims {
                     case ClaimCall.ListUnfinished c -> operators.listUnfinished(c, deadline);
                     case ClaimCall.ListResults c -> results.list(c, deadline);
                     case ClaimCall.KeepResults c -> batchResults.keep(c, deadline);
+                    case ClaimCall.FindLabels c -> results.findLabels(c, deadline);
                     case ClaimCall.NoteResultLoss c -> results.noteLoss(c.cause(), deadline);
                     case ClaimCall.Repeat c when c.dryRun() -> operators.checkRewind(c, deadline);
                     case ClaimCall.Repeat c ->

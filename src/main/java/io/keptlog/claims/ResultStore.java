@@ -9,6 +9,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.FoundLabels;
 import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.ResultLoss;
 import io.keptlog.domain.claims.ResultOffsets;
@@ -61,6 +62,7 @@ final class ResultStore {
             ErrorCode.SYNC_FAILED, ResultLoss.Cause.DAMAGE);
 
     private static final int LISTED_MAX = 10_000;
+    private static final int SEARCH_MAX_MILLIS = 1_000;
 
     /** Says why results cannot be kept until an operator acts. The reason is a sentence for the worker. */
     record NotKept(ResultLoss.Cause cause, String reason) {}
@@ -71,6 +73,7 @@ final class ResultStore {
     private final StepExecutor executor;
     private final ClaimEnvironment environment;
     private final UnreadBatch unread;
+    private final ResultLabels labels;
     private final ReentrantLock moving = new ReentrantLock();
 
     /** The monotonic time of the last move, or of the last check that found nothing to move. */
@@ -81,6 +84,7 @@ final class ResultStore {
 
     ResultStore(GroupPartition partition, StepExecutor executor, ClaimEnvironment environment, UnreadBatch unread) {
         this.unread = unread;
+        this.labels = new ResultLabels(partition, environment);
         this.partition = partition;
         this.executor = executor;
         this.environment = environment;
@@ -145,7 +149,7 @@ final class ResultStore {
                 1);
     }
 
-    /** Moves all pending results to the result log. If that fails, they stay pending. */
+    /** Moves the pending results to the result log, or the first ones if their messages take long to read. If that fails, they stay pending. */
     void move(Deadline deadline) {
         move(1, deadline);
     }
@@ -155,8 +159,9 @@ final class ResultStore {
         try {
             Step<Pending> taken =
                     executor.step(Caller.READ_ONLY, deadline, machine -> Pending.of(machine.state().results, minBytes));
-            Pending pending = taken.result();
-            if (!pending.results.isEmpty()) {
+            Pending all = taken.result();
+            if (!all.results.isEmpty()) {
+                var pending = new Pending(all.base, labels.add(all.results, all.base));
                 TopicOptions options = taken.group().topic().options();
                 try {
                     ResultIndex index = write(log -> log.add(pending.base, pending.results, options, deadline));
@@ -290,7 +295,7 @@ final class ResultStore {
         if (found == null || found.isNothing()) {
             return lookup.mayBeDropped ? JobResult.GONE : null;
         }
-        return hasExpired(found, lookup) ? JobResult.GONE : found;
+        return hasExpired(found, lookup) ? found.expired() : found;
     }
 
     private boolean hasExpired(JobResult result, Lookup lookup) {
@@ -355,8 +360,9 @@ final class ResultStore {
      * its index is no longer {@code base}. Call it inside {@link #withoutMoves}.
      */
     void writeAgain(ResultIndex base, NavigableMap<Long, JobResult> results, TopicOptions options, Deadline deadline) {
+        NavigableMap<Long, JobResult> labelled = labels.add(results, base);
         try {
-            ResultIndex index = write(log -> log.add(base, results, options, deadline));
+            ResultIndex index = write(log -> log.add(base, labelled, options, deadline));
             executor.run(Caller.READ_ONLY, deadline, machine -> {
                 if (machine.state().results.index().equals(base)) {
                     machine.ends.results.logged(OffsetRanges.NONE, index);
@@ -383,7 +389,7 @@ final class ResultStore {
 
     ResultOffsets list(ClaimCall.ListResults call, Deadline deadline) {
         record Known(ResultIndex index, List<Long> pending) {}
-        Known known = executor.step(Caller.READ_ONLY, deadline, machine -> {
+        Step<Known> step = executor.step(Caller.READ_ONLY, deadline, machine -> {
                     ResultTable table = machine.state().results;
                     long expiredUpToMillis =
                             machine.now().wallMillis() - machine.options().resultExpiryMillis();
@@ -394,8 +400,10 @@ final class ResultStore {
                                             && one.getValue().endedMillis() > expiredUpToMillis)
                                     .map(Map.Entry::getKey)
                                     .toList());
-                })
-                .result();
+                });
+        // Retention is going to delete the messages of labelled results, so a crash must not take those labels back.
+        executor.awaitLasting(step, deadline);
+        Known known = step.result();
         List<Long> logged = listLogged(known.index, call, deadline);
         long end = logged.size() == LISTED_MAX ? logged.getLast() + 1 : call.toOffset();
         return new ResultOffsets(
@@ -413,9 +421,27 @@ final class ResultStore {
             return List.of();
         }
         try {
-            return log.list(index, call.fromOffset(), call.toOffset(), LISTED_MAX);
+            return log.listUnlabelled(index, call.fromOffset(), call.toOffset(), LISTED_MAX);
         } catch (LostNodeException e) {
-            return log.list(repaired(index, deadline), call.fromOffset(), call.toOffset(), LISTED_MAX);
+            return log.listUnlabelled(repaired(index, deadline), call.fromOffset(), call.toOffset(), LISTED_MAX);
+        }
+    }
+
+    /** Looks only among the jobs whose segments retention has deleted. */
+    FoundLabels findLabels(ClaimCall.FindLabels call, Deadline deadline) {
+        ResultIndex index = executor.step(Caller.READ_ONLY, deadline, machine -> machine.state()
+                        .results
+                        .index())
+                .result();
+        ResultLog log = index.hasLabels() ? findLog() : null;
+        if (log == null) {
+            return FoundLabels.NONE;
+        }
+        long endOffset = partition.log().status().firstOffset();
+        try {
+            return log.findLabels(index, call, endOffset, Deadline.inMillis(SEARCH_MAX_MILLIS));
+        } catch (LostNodeException e) {
+            return log.findLabels(repaired(index, deadline), call, endOffset, Deadline.inMillis(SEARCH_MAX_MILLIS));
         }
     }
 

@@ -24,6 +24,7 @@ import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.JobChoice;
 import io.keptlog.domain.claims.JobCounts;
+import io.keptlog.domain.claims.JobLabel;
 import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.Progress;
@@ -63,7 +64,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
+import java.util.UUID;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 
 /**
@@ -450,6 +453,13 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
             }
         }
         return gaps;
+    }
+
+    @Override
+    public Map<Long, JobLabel> labels(PartitionLog partition, long[] offsets) {
+        return Arrays.stream(offsets)
+                .boxed()
+                .collect(Collectors.toMap(offset -> offset, offset -> new JobLabel(new UUID(0, offset), 0, "task")));
     }
 
     @Override

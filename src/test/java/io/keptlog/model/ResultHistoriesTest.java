@@ -9,12 +9,14 @@ import io.keptlog.model.server.Server;
 import io.keptlog.model.server.SimulatedServer;
 import io.keptlog.system.harness.Reply;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** When the results of jobs leave the disk, and what a job shows afterwards. */
 class ResultHistoriesTest extends WrittenHistory {
@@ -103,11 +105,11 @@ class ResultHistoriesTest extends WrittenHistory {
     }
 
     @Test
-    void aResultOutlastsTheRetentionOfItsQueueButOtherPayloadsDoNot() {
+    void aResultOutlastsTheRetentionOfItsQueueButItsPayloadDoesNot() {
         Group queue = queue("q0");
         set(queue, "result_expiry", "30d");
         runWithResults(queue, 1);
-        Message plain = send(queue.topic);
+        send(queue.topic);
         work(queue);
         String id = model.api.get(queue.path + "/jobs/0/0").path("message_id").asString();
 
@@ -122,12 +124,12 @@ class ResultHistoriesTest extends WrittenHistory {
                         .at("/jobs/0/state")
                         .asString())
                 .isEqualTo("done");
-        assertThat(payloads(queue.topic)).hasSize(1).doesNotContain(plain.name);
+        assertThat(payloads(queue.topic)).isEmpty();
         assertThat(findings(queue)).isEmpty();
 
         idle("2d");
-        idle("1d");
-        assertThat(payloads(queue.topic)).isEmpty();
+        idle("8d");
+        assertThat(filesWithResults(queue.topic)).isEmpty();
         delete(queue);
     }
 
@@ -189,7 +191,7 @@ class ResultHistoriesTest extends WrittenHistory {
     /** The model knows nothing of these jobs. */
     private void runLargeJobsWithSmallResults(Group group, int jobs) {
         for (int i = 0; i < jobs; i++) {
-            model.api.http("POST", group.topic.path + "/events", LARGE).insist();
+            model.api.http("POST", group.topic.path + "/events?task=resize", LARGE).insist();
             JsonNode claim =
                     model.api.http("POST", group.path + "/claims", "").insist().json();
             model.api
@@ -208,64 +210,77 @@ class ResultHistoriesTest extends WrittenHistory {
     }
 
     @Test
-    void jobsThatAFullDiskCannotCarryDoNotStopRetention() {
+    void retentionNeedsNoRoomForTheJobsOfResults() {
         Group group = group(topic("t0", "message_expiry", "20m"), "g", "order", "none");
         runLargeJobsWithSmallResults(group, 40);
         idle("10m");
+
         model.node().machine.leaveFree(0);
         model.disturbed = true;
-
         idle("20m");
 
         assertThat(filesWithResults(group.topic)).isEmpty();
-        assertThat(findings(group)).contains("results_lost", "disk");
+        assertThat(findings(group)).doesNotContain("results_lost");
+        assertThat(model.api.get(group.path + "/jobs/0/0").has("result")).isTrue();
         model.calm();
         delete(group);
     }
 
     @Test
-    void aShortageCostsNoMoreCarriedJobsThanEndIt() {
-        Group group = group(topic("t0", "max_topic_size", "1MiB", "segment_size", "1MiB"), "g", "order", "none");
-        for (int round = 0; round < 3; round++) {
-            runLargeJobsWithSmallResults(group, 60);
-            idle("1m");
-            idle("370m");
-        }
-        model.node().machine.leaveShortBy(1 << 20);
-        model.disturbed = true;
-
-        for (int i = 0; i < 4; i++) {
-            idle("20m");
-        }
-
-        assertThat(LongStream.of(59, 60).mapToObj(offset -> model.api
-                        .http("GET", group.path + "/jobs/0/" + offset, "")
-                        .insist(404)
-                        .json()
-                        .has("result")))
-                .containsExactly(false, true);
-        model.calm();
-        model.api.http("DELETE", group.topic.path, "").insist();
-        group.topic.deleted();
-    }
-
-    @Test
-    void theMessagesThatStayForResultsCountAsTheirSpace() {
+    void aResultKeepsOnlyTheIdAndTheTaskOfItsJob() {
         Group group = group(topic("t0", "message_expiry", "60s"), "g", "order", "none");
         runLargeJobsWithSmallResults(group, 40);
+        var before = new ArrayList<ObjectNode>();
+        for (int offset = 0; offset < 40; offset++) {
+            before.add(((ObjectNode) model.api.get(group.path + "/jobs/0/" + offset))
+                    .retain("partition_id", "offset", "id", "message_id", "time", "task", "state", "result"));
+        }
         idle("10m");
-        assertThat(model.api.get(group.path + "/jobs/0/0").has("result")).isTrue();
-        assertThat(findings(group)).isEmpty();
-        model.node().machine.leaveShortBy(1 << 20);
-        model.disturbed = true;
-
-        idle("2h");
-        idle("10m");
+        model.server.restart();
 
         assertThat(filesWithResults(group.topic)).isEmpty();
-        assertThat(findings(group)).contains("results_lost");
-        model.calm();
+        List<Map<String, JsonNode>> ids = before.stream()
+                .map(job -> Map.of("id", job.path("message_id")))
+                .toList();
+        assertThat(model.api
+                        .http("POST", group.path + "/jobs/lookup", Map.of("jobs", ids, "details", false))
+                        .insist()
+                        .at("/jobs"))
+                .map(job -> ((ObjectNode) job).<ObjectNode>without("index"))
+                .containsExactlyElementsOf(before);
+        String first = group.path + "/jobs/0/0?id=";
+        assertThat(model.api
+                        .get(first + before.getFirst().path("message_id").asString())
+                        .path("task")
+                        .asString())
+                .isEqualTo("resize");
+        assertThat(model.api
+                        .http("GET", first + before.getLast().path("message_id").asString(), "")
+                        .insist(404)
+                        .text())
+                .contains("has another id");
         delete(group);
+    }
+
+    @Test
+    void aTopicAboveItsLimitLosesItsResultsBeforeOlderOnesOfAnotherTopic() {
+        Group modest = group(topic("t0"), "g", "order", "none", "result_expiry", "8h");
+        runWithResults(modest, 20);
+        idle("10m");
+        Group greedy = group(
+                topic("t1", "max_topic_size", "1MiB", "segment_size", "1MiB"), "g", "order", "none", "result_expiry", "8h");
+        runWithResults(greedy, 20);
+        idle("4h");
+
+        model.node().machine.leaveShortBy(100_000);
+        model.disturbed = true;
+        idle("5s");
+
+        assertThat(hasResult(modest, 0)).isTrue();
+        assertThat(hasResult(greedy, 0)).isFalse();
+        model.calm();
+        delete(modest);
+        delete(greedy);
     }
 
     @Test

@@ -135,7 +135,11 @@ final class Space {
         Rule.HOLDER_PAYS.require(kept.isEmpty(), "%s keeps the finished %s while %s fails", topic, kept, failing);
     }
 
+    /** A result keeps its message only if an earlier release has stored it, or if its log has had no room. */
     private static boolean mayStayForItsResult(Job job) {
+        if (!job.group.topic.inherited && !job.group.topic.model.diskWasShort) {
+            return false;
+        }
         // The model does not know when a last job has ended, and until then its batch keeps its results.
         if (job.message.lastJob != null) {
             return job.results.mayHaveOneSince(0);

@@ -5,6 +5,7 @@ import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.RecordReader;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -454,7 +455,7 @@ public sealed interface ClaimCall<R> {
     }
 
     /**
-     * Lists the jobs in the first part of a range whose results are still kept, because retention must keep their
+     * Lists the jobs in the first part of a range whose results are kept without a label, because retention must keep their
      * messages too.
      */
     record ListResults(long fromOffset, long toOffset) implements ClaimCall<ResultOffsets> {
@@ -475,6 +476,20 @@ public sealed interface ClaimCall<R> {
         @Override
         public Class<NeededResults> replyType() {
             return NeededResults.class;
+        }
+    }
+
+    /**
+     * Looks for the results of jobs whose segments retention has deleted. Brokers know this call from the format {@code
+     * BEGUN_JOBS} on.
+     *
+     * @param ids that the server has made, in the order of their times
+     * @param beforeMicros with {@code afterMicros}, how far from the time in its id a message may have been appended
+     */
+    record FindLabels(List<UUID> ids, long beforeMicros, long afterMicros) implements ClaimCall<FoundLabels> {
+        @Override
+        public Class<FoundLabels> replyType() {
+            return FoundLabels.class;
         }
     }
 

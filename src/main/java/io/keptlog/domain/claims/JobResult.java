@@ -10,10 +10,24 @@ import org.jspecify.annotations.Nullable;
  * @param endedMillis the Unix time of the acknowledgement; 0 if the result is gone
  * @param json one JSON value in UTF-8, or the bytes of {@link #encodeError}; empty if the result is gone, or if there
  *     was none
+ * @param label null while the result is pending, and if it was logged without one
  */
-public record JobResult(long endedMillis, byte[] json) {
+public record JobResult(long endedMillis, byte[] json, @Nullable JobLabel label) {
     /** Stands for a result that may have expired or been dropped. The job may also never have had one. */
     public static final JobResult GONE = new JobResult(0, new byte[0]);
+
+    public JobResult(long endedMillis, byte[] json) {
+        this(endedMillis, json, null);
+    }
+
+    public JobResult withLabel(@Nullable JobLabel ofJob) {
+        return new JobResult(endedMillis, json, ofJob);
+    }
+
+    /** Returns a result that is gone, but still says whose it was. */
+    public JobResult expired() {
+        return label == null ? GONE : GONE.withLabel(label);
+    }
 
     /** Returns the note that a job has ended without a result. A lookup never returns it. */
     public static JobResult nothing(long endedMillis) {

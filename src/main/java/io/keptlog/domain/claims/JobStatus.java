@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param awaited true if the job is finished, and the last job of its batch is not. Its end then holds even without its
  *     message
  * @param skip null unless the server itself has skipped the job
+ * @param label null unless the job's message is gone, and its result says whose it is
  */
 public record JobStatus(
         JobPage.@Nullable Listed open,
@@ -25,32 +26,37 @@ public record JobStatus(
         @Nullable JobResult result,
         @Nullable BatchCounts batch,
         @Nullable Boolean awaited,
-        @Nullable Skip skip) {
+        @Nullable Skip skip,
+        @Nullable JobLabel label) {
     public static final JobStatus NO_JOB = new JobStatus(null, null, false, 0);
 
     public JobStatus(JobPage.@Nullable Listed open, @Nullable JobEnd end, boolean wasMoved, long historyMillis) {
-        this(open, end, wasMoved, historyMillis, null, null, null, null);
+        this(open, end, wasMoved, historyMillis, null, null, null, null, null);
     }
 
     public JobStatus withResult(@Nullable JobEnd knownEnd, @Nullable JobResult found) {
-        return new JobStatus(open, knownEnd, wasMoved, historyMillis, found, batch, awaited, skip);
+        return new JobStatus(open, knownEnd, wasMoved, historyMillis, found, batch, awaited, skip, label);
     }
 
     public JobStatus withBatch(@Nullable BatchCounts counts) {
-        return new JobStatus(open, end, wasMoved, historyMillis, result, counts, awaited, skip);
+        return new JobStatus(open, end, wasMoved, historyMillis, result, counts, awaited, skip, label);
     }
 
     public JobStatus asAwaited() {
-        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, true, skip);
+        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, true, skip, label);
     }
 
     public JobStatus withSkip(@Nullable Skip why) {
-        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, awaited, why);
+        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, awaited, why, label);
+    }
+
+    public JobStatus withLabel(@Nullable JobLabel ofResult) {
+        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, awaited, skip, ofResult);
     }
 
     /** Returns whether the status holds even if the job's message is gone, which alone names the message's group. */
     public boolean holdsWithoutMessage() {
-        return open != null || end == JobEnd.LOST || Boolean.TRUE.equals(awaited);
+        return open != null || end == JobEnd.LOST || Boolean.TRUE.equals(awaited) || label != null;
     }
 
     /** Returns whether the job is running, and is cancelled. */

@@ -5,6 +5,7 @@ import com.google.common.base.Strings;
 import io.keptlog.domain.claims.BatchCounts;
 import io.keptlog.domain.claims.DeadLetterHeaders;
 import io.keptlog.domain.claims.ExpiredLease;
+import io.keptlog.domain.claims.JobLabel;
 import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobPage.Listed;
 import io.keptlog.domain.claims.JobResult;
@@ -35,7 +36,7 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * Writes jobs as events with further members. A job whose message is gone has only its position beside those members.
+ * Writes jobs as events with further members. A job whose message is gone has only its position and, if it has a result, its id, time and task beside those members.
  * Thread-safe. All methods leave the stream open, and fail as those of {@link PollWriter} do.
  */
 public final class JobWriter {
@@ -133,7 +134,7 @@ public final class JobWriter {
         List<Gap> gone = job.messages()
                 .forEach((index, message, attributes) -> begin(job, message, attributes, view, json, buffer));
         if (!gone.isEmpty()) {
-            json.position(job.partitionId(), job.offset());
+            beginWithoutMessage(job, json);
         }
         end(report, view, json, buffer);
     }
@@ -194,7 +195,7 @@ public final class JobWriter {
             throws IOException {
         for (int index = from; index < to; index++) {
             FoundJob job = run.get(index).report.job();
-            json.position(job.partitionId(), job.offset());
+            beginWithoutMessage(job, json);
             endAnswer(run, index, view, json, buffer);
         }
     }
@@ -220,6 +221,16 @@ public final class JobWriter {
             json.describe(job.partitionId(), job.offset(), message, attributes);
         }
         describeMessage(message, attributes, job.sourceQueue().apply(attributes), json, buffer);
+    }
+
+    private static void beginWithoutMessage(FoundJob job, EventJson json) throws IOException {
+        json.position(job.partitionId(), job.offset());
+        JobLabel label = job.status().label();
+        if (label != null) {
+            json.identify(label.id().getMostSignificantBits(), label.id().getLeastSignificantBits(), label.appendMicros());
+            json.text("message_id", label.id().toString());
+            optional("task", label.task(), json);
+        }
     }
 
     private static void end(JobDetails.Report report, View view, EventJson json, ReplyBuffer buffer)

@@ -49,8 +49,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A job can be looked up only while its message exists, so a finished job's message stays for a {@link JobGrace grace period}. The
  * cleaner notes which messages are finished, and drops those only when that note is as old as the period. Then it takes
- * the next note, so a message stays for one to two periods. A job with a result counts as finished only once retention
- * has deleted that result. A restart loses the notes, which only keeps messages longer.
+ * the next note, so a message stays for one to two periods. A job with a result counts as finished only once that
+ * result has a label or is deleted. A restart loses the notes, which only keeps messages longer.
  *
  * <p>It also carries the dead letters whose originals an earlier release has deleted, from their copies. It searches each partition for them only once.
  */

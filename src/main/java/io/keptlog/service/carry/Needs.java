@@ -28,7 +28,7 @@ import java.util.stream.LongStream;
 
 /**
  * Finds out which messages of a partition must outlive their segments: the unfinished jobs of its groups, the jobs whose
- * results are still kept, and the events that have not had their time. Thread-safe.
+ * results have no label yet, and the events that have not had their time. Thread-safe.
  */
 public final class Needs {
     private static final int ASKING_MAX_MILLIS = 5_000;
@@ -76,7 +76,7 @@ public final class Needs {
     /**
      * What all groups together need in the first part of a range; see {@link Unfinished}.
      *
-     * @param withResults the jobs whose results are kept, in ascending order. A job is found only through its message
+     * @param withResults the jobs whose results are kept without a label, in ascending order. Only its message identifies such a job
      * @param dueAfterMillis an event whose time is later is needed too, for the groups that have not begun
      */
     record Page(

@@ -16,6 +16,7 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.DeadLetterCopy;
+import io.keptlog.domain.claims.JobLabel;
 import io.keptlog.domain.claims.StartOffset;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.Slice.Gap;
@@ -29,8 +30,10 @@ import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.carry.CarryLog;
 import io.keptlog.storage.results.ResultLog;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -145,6 +148,22 @@ public final class GroupServices implements GroupActions {
     @Override
     public List<Gap> missing(PartitionLog log, long[] offsets, Map<Long, DeadLetterCopy> copies) {
         return new JobMessages(catalog, openLogs, log, offsets, copies).missing();
+    }
+
+    @Override
+    public Map<Long, JobLabel> labels(PartitionLog log, long[] offsets) {
+        Map<Long, JobLabel> labels = new HashMap<>();
+        List<Gap> unused = new JobMessages(catalog, openLogs, log, offsets, Map.of())
+                .forEach((index, message, attributes) -> {
+                    FrameworkTask task = FrameworkTask.of(message);
+                    labels.put(
+                            offsets[index],
+                            new JobLabel(
+                                    new UUID(message.idHigh(), message.idLow()),
+                                    message.timestampMicros(),
+                                    task == null ? null : task.name()));
+                });
+        return labels;
     }
 
     @Override

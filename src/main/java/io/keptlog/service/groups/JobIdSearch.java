@@ -10,9 +10,12 @@ import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.DeadLetterCopy;
+import io.keptlog.domain.claims.FoundLabels;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.JobEnd;
+import io.keptlog.domain.claims.JobLabel;
 import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobStatus;
 import io.keptlog.service.CatalogLookup;
@@ -20,6 +23,7 @@ import io.keptlog.service.Micros;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.groups.OriginalSearch.Original;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.time.Instant;
@@ -28,10 +32,12 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
@@ -141,8 +147,27 @@ public final class JobIdSearch {
 
     private OriginalSearch.Result findOriginals(List<TopicPartition> partitions, Collection<UUID> ids, long nowMicros) {
         try (var questions = new PartitionQuestions(openCalls, isRemote(partitions))) {
-            return new OriginalSearch(ids, nowMicros, questions, this::open).run(partitions);
+            return new OriginalSearch(ids, nowMicros, questions, this::open, this::findLabels).run(partitions);
         }
+    }
+
+    /** Asks each group that has results in this partition, unless retention has deleted no message there. */
+    private FoundLabels findLabels(TopicPartition where, ClaimCall.FindLabels call) {
+        if (!catalog.uses(Format.BEGUN_JOBS)
+                || lookup.open(where.partition()).status().firstOffset() == 0) {
+            return FoundLabels.NONE;
+        }
+        Map<Long, JobLabel> labels = new HashMap<>();
+        boolean complete = true;
+        for (var log : where.topic().partitions().get(where.partitionId()).resultLogs()) {
+            FoundLabels ofGroup = lookup.call(
+                    where.partition(),
+                    Objects.requireNonNull(where.topic().groups().get(log.groupId())),
+                    call);
+            labels.putAll(ofGroup.byOffset());
+            complete &= ofGroup.complete();
+        }
+        return new FoundLabels(labels, complete);
     }
 
     /** Returns whether the partitions may be on other machines. */

@@ -15,6 +15,7 @@ import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.JobEnd;
+import io.keptlog.domain.claims.JobLabel;
 import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobStatus;
 import io.keptlog.domain.message.RecordReader;
@@ -173,6 +174,10 @@ public final class JobLookup {
         ClaimCall.FindJob.@Nullable Message message;
         boolean isBeforeStart;
 
+        /** The id that the job must have, or null if any will do. */
+        @Nullable
+        UUID wantedId;
+
         @Nullable
         Answer answer;
     }
@@ -216,6 +221,7 @@ public final class JobLookup {
         ListMultimap<Long, Integer> byOffset = LinkedListMultimap.create();
         for (int i = 0; i < jobs.size(); i++) {
             long offset = jobs.get(i).offset;
+            seen.get(i).wantedId = jobs.get(i).id.id();
             if (offset >= 0 && offset < end.visibleEnd()) {
                 byOffset.put(offset, i);
             } else {
@@ -258,6 +264,10 @@ public final class JobLookup {
             List<Gap> gaps,
             Map<Long, UUID> survivorIds) {
         ClaimCall.FindJob.Message message = seen.message;
+        JobLabel label = status.label();
+        if (label != null && seen.wantedId != null && !seen.wantedId.equals(label.id())) {
+            return Answer.no(offset, ANOTHER_ID);
+        }
         if (message == null && !status.holdsWithoutMessage()) {
             Gap gap = gaps.stream()
                     .filter(one -> offset < one.toOffset())

@@ -6,6 +6,8 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.FoundLabels;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Routing;
 import io.keptlog.domain.message.TimedIds;
@@ -23,6 +25,7 @@ import java.util.SequencedMap;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -30,7 +33,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Finds the messages whose ids the server has made, by reading ever wider ranges around the times in those ids. It
  * finds only an <i>original</i>, which is the message as it was sent, and not a copy in a dead letter topic. Ids that
- * were made at about the same time share their reads. For one search, on one thread.
+ * were made at about the same time share their reads. If no log has an id, it asks the groups, whose results outlast
+ * their messages. For one search, on one thread.
  */
 final class OriginalSearch {
     /**
@@ -62,6 +66,7 @@ final class OriginalSearch {
 
     private final PartitionQuestions questions;
     private final Function<TopicPartition, MessageScan> scans;
+    private final BiFunction<TopicPartition, ClaimCall.FindLabels, FoundLabels> labels;
     private final long endNanos = Deadline.inMillis(SEARCH_MAX_MILLIS).atNanos();
 
     /** The ids in the order of their times. */
@@ -82,7 +87,9 @@ final class OriginalSearch {
             Collection<UUID> wanted,
             long nowMicros,
             PartitionQuestions questions,
-            Function<TopicPartition, MessageScan> scans) {
+            Function<TopicPartition, MessageScan> scans,
+            BiFunction<TopicPartition, ClaimCall.FindLabels, FoundLabels> labels) {
+        this.labels = labels;
         this.questions = questions;
         this.scans = scans;
         ids = wanted.stream()
@@ -149,6 +156,41 @@ final class OriginalSearch {
                 exhaustedMicros = -1;
                 askNext();
             } else {
+                askGroups(0);
+            }
+        }
+
+        /** @param distance an index of {@link #DISTANCES} */
+        private void askGroups(int distance) {
+            if (distance == DISTANCES.size()
+                    || where.topic().partitions().get(where.partitionId()).resultLogs().isEmpty()) {
+                unfinished.remove(where.partition());
+                return;
+            }
+            long distanceMicros = micros(DISTANCES.get(distance));
+            var call = new ClaimCall.FindLabels(
+                    ids.stream().filter(missing::contains).toList(), distance == 0 ? 0 : distanceMicros, distanceMicros);
+            questions.add(
+                    where.partition(),
+                    2 * DISTANCES.size() + distance,
+                    () -> labels.apply(where, call),
+                    reply -> handleLabels(distance, reply));
+        }
+
+        private void handleLabels(int distance, Supplier<FoundLabels> reply) {
+            LongComputation.awaitTimeSlice();
+            try {
+                FoundLabels results = reply.get();
+                results.byOffset().forEach((offset, label) -> {
+                    if (missing.remove(label.id())) {
+                        found.put(label.id(), new Original(where, offset, label.appendMicros()));
+                    }
+                });
+                if (results.complete()) {
+                    askGroups(distance + 1);
+                }
+            } catch (KeptlogException e) {
+                failures.add(new Failure(where, e));
                 unfinished.remove(where.partition());
             }
         }

@@ -21,12 +21,13 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Deletes the oldest results before their expiry, but only if that ends a shortage of the disk, or if acknowledgements
+ * Deletes the oldest results before their expiry, first in the topics that exceed their size limit, but only if that ends a shortage of the disk, or if acknowledgements
  * need the space. Each group records its loss. In a cluster, every broker weighs the results of all brokers, and deletes
  * its own part. For one thread.
  */
@@ -140,7 +141,7 @@ public final class ResultEviction {
         return segments.stream().mapToLong(Weighed::bytes).sum();
     }
 
-    /** Returns the segments of all result logs, oldest first. */
+    /** Returns the segments of all result logs in the order in which they go. */
     private List<Weighed> weigh(List<Results> all) {
         var found = new LinkedHashMap<Results, List<AgedSegment>>();
         var deletableEnds = new HashMap<Results, Long>();
@@ -156,7 +157,9 @@ public final class ResultEviction {
         var weighed = new ArrayList<Weighed>();
         found.forEach((results, segments) -> weighed.addAll(weigh(
                 results, segments, factor(results.partition(), resultBytes), deletableEnds.getOrDefault(results, 0L))));
-        weighed.sort(Comparator.comparingLong(one -> -one.segment.ageMicros()));
+        Set<Results> aboveLimit = logs.inTopicsAboveTheirLimit(all);
+        weighed.sort(Comparator.<Weighed, Boolean>comparing(one -> !aboveLimit.contains(one.results))
+                .thenComparingLong(one -> -one.segment.ageMicros()));
         return weighed;
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.retention;
 
+import com.google.common.collect.Streams;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.StreamEntry;
@@ -16,10 +17,15 @@ import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.SealedSegment;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -69,6 +75,30 @@ public final class ResultLogs {
             }
         }
         return all;
+    }
+
+    /** Returns those of the logs whose topics exceed {@code max_topic_size}, with their results and carried messages. */
+    Set<Results> inTopicsAboveTheirLimit(List<Results> all) {
+        Map<List<Integer>, List<Results>> byTopic = all.stream()
+                .collect(Collectors.groupingBy(results ->
+                        List.of(results.spec.ref().streamId(), results.spec.ref().topicId())));
+        Set<Results> above = new HashSet<>();
+        byTopic.forEach((ids, logs) -> {
+            TopicEntry topic = catalog.state().findTopic(ids.getFirst(), ids.getLast());
+            if (topic != null
+                    && topic.options().maxTopicSizeBytes() != TopicEntry.TopicOptions.UNLIMITED
+                    && Long.compareUnsigned(bytes(topic, logs), topic.options().maxTopicSizeBytes()) > 0) {
+                above.addAll(logs);
+            }
+        });
+        return above;
+    }
+
+    private long bytes(TopicEntry topic, List<Results> logs) {
+        return Streams.concat(topic.specs().stream(), topic.carrySpecs().stream(), logs.stream().map(Results::spec))
+                .flatMap(spec -> Stream.ofNullable(openLogs.statusNow(spec)))
+                .mapToLong(PartitionLog.LogStatus::sizeBytes)
+                .sum();
     }
 
     /** A log that is damaged or out of reach must not keep the others from being cleaned up. */

@@ -34,7 +34,8 @@ final class IndexRepair {
 
     ResultIndex run(ResultLog tree, ResultIndex base) {
         long root = withoutLostNodes(tree, base.root(), base.height(), 0);
-        var index = new ResultIndex(root, base.height(), base.endOffset(), Math.min(base.trustedFrom(), endPosition));
+        var index = new ResultIndex(
+                root, base.height(), base.endOffset(), Math.min(base.trustedFrom(), endPosition), base.labelledFrom());
         var found = new TreeMap<Long, LongUnaryOperator>();
         for (long at = Math.max(base.trustedFrom(), log.status().firstOffset()); at < endPosition; ) {
             at = collect(at, base.endOffset(), found);

@@ -7,6 +7,8 @@ import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.FoundLabels;
 import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.RecordReader;
@@ -17,6 +19,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -56,10 +59,25 @@ public final class ResultLog {
         if (position == IndexNode.NONE) {
             return null;
         }
+        return Objects.requireNonNullElse(readResult(position, offset), JobResult.GONE);
+    }
+
+    /** Returns null if the result is deleted or damaged. */
+    @Nullable
+    JobResult readResult(long position, long offset) {
         Stored result = read(position, 0, offset);
         return result == null
-                ? JobResult.GONE
-                : new JobResult(TimeUnit.MICROSECONDS.toMillis(result.timeMicros), result.payload);
+                ? null
+                : ResultCodec.decode(TimeUnit.MICROSECONDS.toMillis(result.timeMicros), result.payload);
+    }
+
+    /**
+     * Looks for the results of these ids among the jobs before {@code endOffset}.
+     *
+     * @throws LostNodeException if the index needs a repair
+     */
+    public FoundLabels findLabels(ResultIndex index, ClaimCall.FindLabels call, long endOffset, Deadline enough) {
+        return new LabelSearch(this, index, log.status().firstOffset(), endOffset).run(call, enough);
     }
 
     /**
@@ -81,12 +99,15 @@ public final class ResultLog {
     }
 
     /**
-     * Returns the first offsets in a range whose jobs have a result that is not deleted, in ascending order. It reads
-     * only nodes.
+     * Returns the first offsets in a range whose jobs have a result that is not deleted and has no label, in ascending
+     * order. It reads only nodes.
      *
      * @throws LostNodeException if the index needs a repair
      */
-    public List<Long> list(ResultIndex index, long fromOffset, long toOffset, int max) {
+    public List<Long> listUnlabelled(ResultIndex index, long fromOffset, long toOffset, int max) {
+        if (index.labelledFrom() <= log.status().firstOffset()) {
+            return List.of();
+        }
         var listing = new Listing(index, fromOffset, Math.min(toOffset, index.endOffset()), max);
         listing.visit(index.root(), index.height(), 0);
         return listing.found;
@@ -157,7 +178,9 @@ public final class ResultLog {
                 return;
             }
             if (level == 0) {
-                found.add(firstOffset);
+                if (position < index.labelledFrom()) {
+                    found.add(firstOffset);
+                }
                 return;
             }
             long[] slots = slots(index, position, level, firstOffset);

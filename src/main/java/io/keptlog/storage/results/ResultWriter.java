@@ -42,7 +42,8 @@ final class ResultWriter implements AutoCloseable {
         var updates = new TreeMap<Long, LongUnaryOperator>();
         results.forEach((offset, result) ->
                 updates.put(offset, slot -> result.isNothing() ? IndexNode.NONE : addResult(offset, result)));
-        return update(base, updates);
+        boolean hasLabels = results.values().stream().anyMatch(result -> result.label() != null);
+        return update(hasLabels ? base.withLabelsFrom(batchPosition) : base, updates);
     }
 
     /** @param updates by the offsets of jobs, the function that turns the job's slot into its new one; not empty */
@@ -68,7 +69,7 @@ final class ResultWriter implements AutoCloseable {
         }
         root = rewrite(base, root, height, 0, updates);
         appendBatch();
-        return new ResultIndex(root, height, endOffset, trustedFrom);
+        return new ResultIndex(root, height, endOffset, trustedFrom, base.labelledFrom());
     }
 
     /**
@@ -113,7 +114,7 @@ final class ResultWriter implements AutoCloseable {
     }
 
     private long addResult(long offset, JobResult result) {
-        return add(0, offset, result.json(), TimeUnit.MILLISECONDS.toMicros(result.endedMillis()));
+        return add(0, offset, ResultCodec.encode(result), TimeUnit.MILLISECONDS.toMicros(result.endedMillis()));
     }
 
     private long addNode(int level, long firstOffset, long[] slots) {

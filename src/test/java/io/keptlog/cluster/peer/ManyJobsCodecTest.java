@@ -6,11 +6,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.cluster.peer.proto.Partition;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Decided;
+import io.keptlog.domain.claims.FoundLabels;
 import io.keptlog.domain.claims.JobEnd;
+import io.keptlog.domain.claims.JobLabel;
 import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.JobStatus;
 import io.keptlog.domain.claims.JobStatuses;
+import io.keptlog.domain.claims.NeededResults;
 import java.util.List;
+import java.util.Map;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 /** The calls about many jobs, and their replies, on their way between brokers. */
@@ -27,9 +32,13 @@ class ManyJobsCodecTest {
     @Test
     void theyArriveAsTheyWereSent() {
         long[] offsets = {3, 1L << 40};
-        var done = new JobStatus(null, JobEnd.DONE, false, 5, new JobResult(7, new byte[] {'1'}), null, null, null);
+        var label = new JobLabel(new UUID(-1, 2), 3, "resize");
+        var done = new JobStatus(
+                null, JobEnd.DONE, false, 5, new JobResult(7, new byte[] {'1'}), null, null, null, label);
 
         assertArrives(new ClaimCall.AwaitEnds(offsets, 500, -9), offsets);
+        assertArrives(new ClaimCall.KeepResults(1, 2, true), new NeededResults(2, null));
+        assertArrives(new ClaimCall.FindLabels(List.of(label.id()), 0, 50), new FoundLabels(Map.of(3L, label), true));
         assertArrives(new ClaimCall.CancelJobs(offsets), new Decided(2, 4L, null, offsets));
         assertArrives(
                 new ClaimCall.FindJobs(List.of(new ClaimCall.FindJob(3, null, true))),

@@ -21,6 +21,7 @@ import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLogs;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicLong;
@@ -29,7 +30,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.mockito.Mockito;
 
-/** Finished jobs that retention has carried, because they have results. */
+/** Finished jobs whose results outlast their segments. */
 class CarriedResultsTest {
     private static final String GROUP = "g";
     private static final String RESULT = '"' + "r".repeat(10_000) + '"';
@@ -57,6 +58,7 @@ class CarriedResultsTest {
     @Test
     void theSearchForAnIdReadsOnlyTheCarriedMessagesOfItsTime() {
         node = new CarryNode(1, 60_000_000, TopicOptions.UNLIMITED);
+        node.labelsResults = false;
         node.group(GROUP);
         List<UUID> ids = run(400);
         node.passes(Duration.ofMinutes(5));
@@ -75,6 +77,60 @@ class CarriedResultsTest {
                     .containsExactly((long) offset);
             assertThat(readMessages).hasValueLessThan(50);
         }
+    }
+
+    @Test
+    void onlyResultsWithoutALabelKeepTheirMessagesAndEveryIdIsFoundAfterAPowerCut() {
+        node = new CarryNode(1, 60_000_000, TopicOptions.UNLIMITED);
+        node.group(GROUP);
+        node.labelsResults = false;
+        var ids = new ArrayList<>(run(20));
+        node.passes(Duration.ofSeconds(10));
+        node.labelsResults = true;
+        ids.addAll(run(300));
+        node.passes(Duration.ofMinutes(5));
+        node.cleanUp();
+        node.cleanUp();
+        node.cutPower();
+
+        assertThat(node.first()).isEqualTo(320);
+        assertThat(node.openLogs.carryLog(node.store.catalog, node.log().spec()).list(0, 320))
+                .hasSize(20);
+        JobIdSearch search = searchThatCounts(new AtomicLong());
+        for (int offset : new int[] {0, 19, 20, 21, 127, 128, 200, 319}) {
+            var wanted = new MessageSearch(ids.get(offset), null, null);
+            assertThat(search.findWithoutScan(id(0), wanted, topic -> true).jobs())
+                    .map(job -> job.offset() + " " + job.stateName())
+                    .containsExactly(offset + " done");
+        }
+        var unknown = new MessageSearch(new UUID(ids.get(100).getMostSignificantBits(), Long.MIN_VALUE), null, null);
+        JobIdSearch.Page none = search.findWithoutScan(id(0), unknown, topic -> true);
+        assertThat(none.jobs()).isEmpty();
+        assertThat(none.unsearched()).isEmpty();
+    }
+
+    /** Returns how many messages the carry log has got by the time when five reminders have ended one after another. */
+    private long carriedBeside(int results) {
+        node = new CarryNode(1, 60_000_000, TopicOptions.UNLIMITED);
+        node.group(GROUP, "order", "none");
+        IntStream.rangeClosed(1, 5)
+                .forEach(hour -> node.send("r", node.wallMillis + Duration.ofHours(hour).toMillis()));
+        run(results);
+        node.passes(Duration.ofMinutes(5));
+        node.cleanUp();
+        for (int hour = 1; hour <= 5; hour++) {
+            node.passes(Duration.ofHours(1));
+            assertThat(node.work(GROUP)).hasSize(1);
+            node.cleanUpAfter(Duration.ofMinutes(1));
+        }
+        return node.carryLog().status().endOffset();
+    }
+
+    @Test
+    void theEndOfAReminderRewritesNoResults() {
+        long besideFew = carriedBeside(20);
+        node.close();
+        assertThat(carriedBeside(200)).isEqualTo(besideFew);
     }
 
     /** Returns a search that counts the messages that it reads from the carry log, including directories. */
@@ -104,6 +160,7 @@ class CarriedResultsTest {
     @Test
     void onlyWaitingJobsCountAgainstTheSizeLimitAlsoBeforeTheCleanerHasCounted() {
         node = new CarryNode(1, TopicOptions.NEVER, 16 << 10);
+        node.labelsResults = false;
         node.group(GROUP, "order", "none");
         long nextWeekMillis = node.wallMillis + Duration.ofDays(7).toMillis();
         node.send("reminder", nextWeekMillis);

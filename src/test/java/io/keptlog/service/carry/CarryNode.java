@@ -8,6 +8,7 @@ import com.google.common.reflect.Reflection;
 import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimEnvironment;
 import io.keptlog.claims.ClaimRouter;
+import io.keptlog.claims.GroupActions;
 import io.keptlog.claims.Now;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
@@ -105,6 +106,8 @@ final class CarryNode implements AutoCloseable {
     ArchiveService archive = ArchiveService.NONE;
     DiskSpace space = DiskSpace.AMPLE;
     long memoryBytes = 1L << 30;
+    /** If false, results are logged as 0.9.0 did, so that retention must carry their messages. */
+    boolean labelsResults = true;
 
     /** Runs once, when retention or the cleaner has next been told which jobs a group needs. */
     Runnable afterAsking = () -> {};
@@ -128,7 +131,7 @@ final class CarryNode implements AutoCloseable {
     private ClaimService claims;
     private JobService jobs;
     DeadLetterService deadLetters;
-    private GroupServices actions;
+    private GroupActions actions;
     private long millis = 1;
     private int boots;
 
@@ -200,8 +203,13 @@ final class CarryNode implements AutoCloseable {
                 new ProduceService(
                         store.catalog, openLogs, ArchiveService.NONE, strategies, ServiceObserver.NONE, PATIENCE),
                 POOL);
-        actions = new GroupServices(
+        var services = new GroupServices(
                 store.catalog, openLogs, router, store.reports, deadLetters, creator, POOL, DiskSpace.AMPLE);
+        actions = Reflection.newProxy(
+                GroupActions.class,
+                (proxy, method, arguments) -> !labelsResults && method.getName().equals("labels")
+                        ? Map.of()
+                        : AopUtils.invokeJoinpointUsingReflection(services, method, arguments));
         claims = new ClaimService(store.catalog, openLogs, router, starts, new WaitingClients(10, 10), PATIENCE);
         jobs = new JobService(store.catalog, openLogs, router, claims, PATIENCE);
         var offsets = new OffsetService(store.catalog, openLogs, store.offsets, strategies, PATIENCE);

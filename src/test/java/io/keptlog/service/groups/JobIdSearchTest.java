@@ -16,6 +16,7 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobStatus;
+import io.keptlog.domain.claims.JobStatuses;
 import io.keptlog.domain.message.PastedId;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.storage.PartitionLog;
@@ -41,7 +42,7 @@ class JobIdSearchTest {
     private final ClaimRouter allDone = new ClaimRouter() {
         @Override
         public <R> R call(PartitionSpec partition, int groupId, ClaimCall<R> call, Deadline deadline) {
-            return call.replyType().cast(new JobStatus(null, JobEnd.DONE, false, 0));
+            return call.replyType().cast(new JobStatuses(List.of(new JobStatus(null, JobEnd.DONE, false, 0))));
         }
     };
     private final JobLookup lookup = Mockito.spy(new JobLookup(server.catalogStore, server.openLogs, allDone, null));

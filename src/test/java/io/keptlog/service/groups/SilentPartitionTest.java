@@ -16,6 +16,7 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobStatus;
+import io.keptlog.domain.claims.JobStatuses;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.TimedIds;
@@ -24,6 +25,7 @@ import io.keptlog.service.ServiceFixture;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLogs;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -57,7 +59,7 @@ class SilentPartitionTest {
         var allDone = new ClaimRouter() {
             @Override
             public <R> R call(PartitionSpec partition, int groupId, ClaimCall<R> call, Deadline deadline) {
-                return call.replyType().cast(new JobStatus(null, JobEnd.DONE, false, 0));
+                return call.replyType().cast(new JobStatuses(List.of(new JobStatus(null, JobEnd.DONE, false, 0))));
             }
         };
         search = new JobIdSearch(
