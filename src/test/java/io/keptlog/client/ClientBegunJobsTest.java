@@ -17,8 +17,11 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Tag;
@@ -97,7 +100,13 @@ class ClientBegunJobsTest extends ClientFixture implements WorkerListener {
     private void blockUntilInterrupted(Event event) throws IOException {
         seen.add(event.text());
         blockUntil(() -> HandlerThread.hasMissedStop(Thread.currentThread()));
-        event.job().setResult("charged");
+        // These waits begin after the interrupt, so the JDK takes it and sets it again.
+        var reads = new AtomicInteger();
+        blockUntil(() -> reads.getAndIncrement() > 0);
+        event.job()
+                .setResult(new CompletableFuture<>()
+                        .completeOnTimeout("charged", 10, TimeUnit.MILLISECONDS)
+                        .join());
     }
 
     @ParameterizedTest

@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import java.util.List;
+
 /**
  * A worker's thread that can tell whether its handler has missed an interrupt, as one does that is blocked in a socket.
  * The interrupt status alone cannot tell that, because a handler that stops often only reads the status, or sets it again.
  * A worker cannot watch the threads of an application's own factory, so it assumes that their handlers have noticed.
  */
 final class HandlerThread extends Thread {
+    /** These classes of the JDK take an interrupt only to go on waiting, and then set the status again. Their caller learns nothing. */
+    private static final List<String> UNINTERRUPTIBLE_WAITS = List.of(
+            "sun.nio.ch.NioSocketImpl", "java.util.concurrent.locks.", "java.util.concurrent.CompletableFuture");
+
     /** Whether the current handler has read or set the status. A channel reads it before each operation that an interrupt would end. */
     private volatile boolean usesInterrupts;
 
@@ -55,7 +61,13 @@ final class HandlerThread extends Thread {
 
     @Override
     public void interrupt() {
-        usesInterrupts = true;
+        String caller = StackWalker.getInstance()
+                .walk(frames -> frames.skip(1).findFirst())
+                .map(StackWalker.StackFrame::getClassName)
+                .orElse("");
+        if (UNINTERRUPTIBLE_WAITS.stream().noneMatch(caller::startsWith)) {
+            usesInterrupts = true;
+        }
         super.interrupt();
     }
 
