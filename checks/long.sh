@@ -116,6 +116,8 @@ part_frameworks() {
     $short && return
     step python-kills checks/python.sh kills --nodes 3
     step typescript-kills checks/typescript.sh kills --nodes 3
+    step python-install checks/python.sh install
+    step worker-histories checks/workers/histories.py --seconds $((minutes * 60))
 }
 part_identity() {
     for check in keycloak provider $(size "$(draw 1 server nodes)" 'server nodes'); do

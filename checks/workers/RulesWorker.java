@@ -6,9 +6,11 @@ import io.keptlog.client.Producer;
 import io.keptlog.client.RejectException;
 import io.keptlog.client.ReturnException;
 import io.keptlog.client.Worker;
+import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -28,6 +30,7 @@ public final class RulesWorker {
                 .concurrency(4)
                 .handlerTimeout(seconds("TIME_LIMIT"))
                 .shutdownTimeout(seconds("SHUTDOWN_TIMEOUT"))
+                .afterFailures(System.getenv("AFTER_FAILURES") != null)
                 .start(event -> act(client, event));
         Runtime.getRuntime().addShutdownHook(new Thread(client::close));
         worker.termination().join();
@@ -57,6 +60,18 @@ public final class RulesWorker {
                 event.job().setProgress(name);
                 boolean lingers = input.path("action").asString().equals("linger");
                 work(name, event.deliveryCount(), value.asInt(), lingers);
+            }
+            case "deaf" -> {
+                while (!new File(value.asString()).exists()) {
+                    // This pause neither takes an interrupt nor looks at it.
+                    LockSupport.parkNanos(100_000_000);
+                }
+            }
+            case "save" -> {
+                while (!event.job().isStopping()) {
+                    Thread.sleep(100);
+                }
+                throw new ReturnException("saved");
             }
             case "send" -> send(client, value);
             default -> {}

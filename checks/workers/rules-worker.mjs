@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The TypeScript library's worker of scenarios.py, which describes its task. The argument is the URL of the library's module.
+import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const { Queue, Reject, Snooze } = await import(process.argv[2]);
@@ -12,7 +13,19 @@ const schema = {
   },
 };
 
-queue.task("act", { schema, timeLimit: `${process.env.TIME_LIMIT}s` }, async ({ name, action, value }, job) => {
+async function onDead({ name }, job) {
+  console.log(`@hook ${name}`);
+  while (process.env.HOOK === "waits" && !job.signal.aborted) await sleep(100);
+}
+
+const options = {
+  schema,
+  timeLimit: `${process.env.TIME_LIMIT}s`,
+  afterFailures: "AFTER_FAILURES" in process.env,
+  ...(process.env.HOOK && { onDead }),
+};
+
+queue.task("act", options, async ({ name, action, value }, job) => {
   console.log(`@began ${name} ${job.deliveryCount}`);
   switch (action) {
     case "throw":
@@ -36,13 +49,19 @@ queue.task("act", { schema, timeLimit: `${process.env.TIME_LIMIT}s` }, async ({ 
         }
       }
       break;
+    case "deaf":
+      while (!existsSync(value)) await sleep(100);
+      break;
+    case "save":
+      while (!job.stopping) await sleep(100);
+      throw new Snooze(0);
     case "send": {
       const queues = new Map(value.map((one) => [one, new Queue(one)]));
       await Promise.all(value.map((one) => queues.get(one).send("other", {})));
       break;
     }
     case "await":
-      await queue.job(value).result();
+      return queue.job(value).result();
   }
   return value;
 });

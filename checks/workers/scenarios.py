@@ -10,21 +10,25 @@ action and a value. It prints "@began NAME DELIVERY", does the action, and retur
     work            reports its name as progress. It prints "@runs NAME DELIVERY" for as many seconds as the value says, or three times in a later
                     delivery. If it is told to stop, it prints "@told NAME" and returns
     linger          does the same, but does not stop
+    deaf            waits until the file in the value exists, and cannot notice that it should stop
+    save            waits until its worker is stopping, and then snoozes for no time
     send            sends a job to each queue in the value, all at once
-    await           waits for the result of the job whose id is the value
+    await           returns the result of the job whose id is the value
+
+With the variable AFTER_FAILURES, the task also runs as the last job of a batch that has failed. With HOOK, it has an on_dead that prints
+"@hook NAME". If that variable is "waits", the hook then waits until it is told to stop.
 """
-import signal
 import ssl
 import subprocess
 import time
 from collections.abc import Callable
 
 from proxy import Reply, Request, page
+from rig import LANGUAGES
 from stage import PASSWORD, PATIENCE_SECONDS, USER, Stage, wait
 
 # Each scenario has its languages. The slowest come first, so that the others run while those wait.
 SCENARIOS: dict[Callable[[Stage], None], tuple[str, ...]] = {}
-LANGUAGES = ("java", "python", "typescript")
 
 
 def scenario(languages: tuple[str, ...] = LANGUAGES) -> Callable[[Callable[[Stage], None]], None]:
@@ -129,11 +133,82 @@ def a_shutdown_finishes_jobs_and_gives_back_the_slow_ones(stage: Stage) -> None:
     stage.says("runs slow 1")
     quick = stage.send("quick", "work", 2)
     stage.says("runs quick 1")
-    stage.worker.terminate()
-    # The JVM reports the signal in its exit code.
-    assert stage.worker.wait(PATIENCE_SECONDS) in (0, 128 + signal.SIGTERM), stage.worker.returncode
+    outcomes = stage.record_outcomes()
+    stage.stop()
     quick.becomes("done", result=2)
     assert not slow.becomes("ready").get("delivery_count"), "The try has counted."
+    assert "return" in outcomes and "unstarted" not in outcomes, f"The job that has begun could still expire: {outcomes}"
+
+
+@scenario()
+def a_shutdown_ends_a_last_try_unless_its_handler_saves_its_place(stage: Stage) -> None:
+    stage.queue(lease="1h", max_deliveries="1")
+    slow, saves = stage.send("slow", "work", 3_600), stage.send("saves", "save")
+    stage.start(shutdown_timeout=4)
+    stage.says("runs slow 1")
+    stage.says("began saves 1")
+    stage.stop()
+    slow.becomes("dead", "shut down", delivery_count=1)
+    assert not saves.becomes("ready").get("delivery_count"), "The snooze has counted."
+
+
+@scenario(("python", "typescript"))
+def after_a_shutdown_only_the_hook_runs_again(stage: Stage) -> None:
+    stage.queue(lease="1h")
+    jobs = [stage.send("slow", "work", 3_600), stage.send("rejects", "reject", "no such user")]
+    stage.start(shutdown_timeout=1, HOOK="waits")
+    stage.says("runs slow 1")
+    stage.says("hook rejects")
+    stage.stop()
+    before = len(stage.said())
+    stage.start(HOOK="returns")
+    for job, reason in zip(jobs, ("shut down", "no such user"), strict=True):
+        job.becomes("dead", reason)
+    assert sorted(stage.said()[before:]) == ["hook rejects", "hook slow"], stage.said()[before:]
+
+
+@scenario()
+def a_handler_that_cannot_notice_its_cancellation_is_done(stage: Stage) -> None:
+    stage.queue(lease="1h")
+    gate = stage.home / "gate"
+    job = stage.send("deaf", "deaf", str(gate))
+    stage.start()
+    stage.says("began deaf 1")
+    job.cancel()
+    extensions = []
+    stage.proxy.fault = lambda request: extensions.append(request.path) if request.extends() else None
+    wait("the worker to hear of the cancellation", lambda: len(extensions) > 1)
+    gate.touch()
+    job.becomes("done", result=str(gate), delivery_count=1)
+
+
+@scenario()
+def a_last_job_runs_after_failures_only_if_it_asks(stage: Stage) -> None:
+    stage.queue(max_deliveries="3")
+    charge, ship = stage.send_batch(("charge", "reject"), ("ship", "return"))
+    stage.start(HOOK="returns")
+    charge.becomes("dead")
+    ship.becomes("dead", "1 of the 1 jobs of its batch has failed.")
+    assert "began ship 1" not in stage.said(), "The unpaid order was shipped."
+    assert stage.language == "java" or "hook ship" in stage.said(), "The last job's on_dead has not run."
+    stage.stop()
+    stage.start(AFTER_FAILURES="true")
+    stage.send_batch(("count", "reject"), ("report", "return"))[-1].becomes("done", result="report")
+
+
+@scenario()
+def a_proxy_may_repeat_every_call(stage: Stage) -> None:
+    def fault(request: Request) -> None:
+        if request.is_work():
+            request.forward()
+
+    stage.proxy.fault = fault
+    stage.queue(lease="1h", max_deliveries="1")
+    jobs = [stage.send(name) for name in "abcdef"]
+    stage.start()
+    for job in jobs:
+        job.becomes("done", delivery_count=1)
+    assert sorted(stage.said()) == [f"began {name} 1" for name in "abcdef"], stage.said()
 
 
 @scenario()
@@ -181,8 +256,8 @@ def the_handler_decides_how_a_try_ends(stage: Stage) -> None:
     stage.send("returns", value={"a": [1, "ö"]}).becomes("done", result={"a": [1, "ö"]}, delivery_count=1)
     stage.send("throws", "throw", "out of paper").becomes("dead", "out of paper", delivery_count=2)
     stage.send("rejects", "reject", "no such user").becomes("dead", "no such user", delivery_count=1)
-    stage.send("large", value="x" * (64 << 10)).becomes("dead", "result", delivery_count=1)
-    stage.send("bad-result", "no-json", True).becomes("dead", "result", delivery_count=1)
+    for job in (stage.send("large", value="x" * (64 << 10)), stage.send("bad-result", "no-json", True)):
+        assert job.becomes("done", delivery_count=1).get("result_error"), f"The status of {job.name} does not say why it has no result."
     stage.send("bad-progress", "no-json", False).becomes("done", delivery_count=1)
     stage.logs("progress ")
     snoozed = stage.send("snoozes", "snooze")
@@ -190,13 +265,10 @@ def the_handler_decides_how_a_try_ends(stage: Stage) -> None:
 
 
 @scenario()
-def a_refused_result_makes_a_dead_letter(stage: Stage) -> None:
+def a_refused_result_leaves_its_job_done(stage: Stage) -> None:
     def fault(request: Request) -> Reply | None:
         if b"INVALID" in request.body:
             request.body = request.body.replace(b'"INVALID"', b"[" * 101 + b"]" * 101)
-        if b"DROPPED" in request.body:
-            reply = request.forward()
-            return reply._replace(headers=(*reply.headers, ("Keptlog-Warning", "result_not_kept; The disk is full.")))
         return page(413) if b"LARGE" in request.body else None
 
     stage.proxy.fault = fault
@@ -206,10 +278,24 @@ def a_refused_result_makes_a_dead_letter(stage: Stage) -> None:
     stage.start()
     for n, job in enumerate(jobs):
         if n in (25, 30):
-            job.becomes("dead", "101 levels" if n == 25 else "413", delivery_count=1)
+            status = job.becomes("done", delivery_count=1)
+            assert ("101 levels" if n == 25 else "413") in status.get("result_error", ""), status
         else:
             job.becomes("done", result=n, delivery_count=1)
-    stage.send("dropped", value="DROPPED").becomes("done")
+
+
+@scenario()
+def the_worker_warns_of_a_result_that_the_server_has_not_kept(stage: Stage) -> None:
+    def fault(request: Request) -> Reply | None:
+        if not request.acknowledges():
+            return None
+        reply = request.forward()
+        return reply._replace(headers=(*reply.headers, ("Keptlog-Warning", "result_not_kept; The disk is full.")))
+
+    stage.proxy.fault = fault
+    stage.queue()
+    stage.start()
+    stage.send("dropped").becomes("done")
     stage.logs("The disk is full.")
 
 
@@ -301,6 +387,7 @@ def a_password_without_a_name_is_that_of_the_first_user(stage: Stage) -> None:
 
 @scenario(("python", "typescript"))
 def jobs_for_newer_code_are_put_off(stage: Stage) -> None:
+    outcomes = stage.record_outcomes()
     stage.queue()
     stage.start()
     stage.send("nameless", query="").becomes("dead", delivery_count=1)
@@ -309,6 +396,16 @@ def jobs_for_newer_code_are_put_off(stage: Stage) -> None:
         assert status["state"] != "dead" and not status.get("delivery_count"), status
     stage.logs("newer")
     assert not stage.said()
+    assert set(outcomes) == {"reject", "unstarted"}, f"A job that has not begun could no longer expire: {outcomes}"
+
+
+@scenario(("python", "typescript"))
+def the_result_of_a_job_that_gave_way_is_that_of_the_run(stage: Stage) -> None:
+    stage.queue()
+    first, _, last = (stage.send(f"version-{n}", value=n, query="task=act&replace=doc") for n in (1, 2, 3))
+    stage.start()
+    last.becomes("done")
+    stage.send("asks", "await", first.id).becomes("done", result=3)
 
 
 @scenario(("python", "typescript"))

@@ -25,13 +25,21 @@ def wait(what: str, find: Callable[[], Any], seconds: float = PATIENCE_SECONDS) 
     return found
 
 
+def start_worker(command: list[str], variables: dict[str, str], log: Path) -> subprocess.Popen[bytes]:
+    """Starts a process in a group of its own. An empty variable is left out."""
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith("KEPTLOG_")}
+    with log.open("a") as output:
+        return subprocess.Popen(command, env=inherited | {name: value for name, value in variables.items() if value},
+                                cwd=Path(__file__).parent, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
+
+
 class Server:
     def __init__(self, port: int) -> None:
         self.port, self.token = port, ""
         self.token = self.call("POST", "/users/login", {"username": USER, "password": PASSWORD})["access_token"]["token"]
 
-    def call(self, method: str, path: str, body: Any = None) -> Any:
-        headers = {"Content-Type": "application/json"} | ({"Authorization": f"Bearer {self.token}"} if self.token else {})
+    def call(self, method: str, path: str, body: Any = None, headers: dict[str, str] | None = None) -> Any:
+        headers = {"Content-Type": "application/json"} | (headers or {}) | ({"Authorization": f"Bearer {self.token}"} if self.token else {})
         reply = exchange(self.port, method, path, b"" if body is None else json.dumps(body).encode(), headers)
         assert reply.status < 300, f"{method} {path} answers {reply.status}: {reply.body}"
         return json.loads(reply.body or "null")
@@ -59,10 +67,10 @@ class Job:
 
 
 class Stage(contextlib.ExitStack):
-    def __init__(self, server: Server, command: Callable[[int], list[str]], home: Path, token: str) -> None:
-        """The command gets the shutdown timeout in seconds. The name of the new directory `home` is also that of the stream."""
+    def __init__(self, server: Server, language: str, command: list[str], home: Path, token: str) -> None:
+        """The name of the new directory `home` is also that of the stream."""
         super().__init__()
-        self.server, self.command, self.home, self.stream = server, command, home, home.name
+        self.server, self.language, self.command, self.home, self.stream = server, language, command, home, home.name
         self.log, self.token_file = home / "log", home / "token"
         home.mkdir()
         self.log.touch()
@@ -81,14 +89,31 @@ class Stage(contextlib.ExitStack):
         stored = self.server.call("POST", f"{topic}/events?{query}", {"name": name, "action": action, "value": value} | more)["confirmations"][0]
         return Job(self.server, name, stored["message_id"], f"{topic}/consumer-groups/rules/jobs/{stored['partition_id']}/{stored['base_offset']}")
 
+    def send_batch(self, *jobs: tuple[str, str]) -> list[Job]:
+        """Sends jobs with these names and actions, of which the last is the last job of the others."""
+        topic = f"/streams/{self.stream}/topics/rules"
+        events = [{"task": "act", "data": {"name": name, "action": action, "value": name}} for name, action in jobs]
+        headers = {"Content-Type": "application/vnd.keptlog.events+json", "Idempotency-Key": jobs[-1][0]}
+        first = self.server.call("POST", f"{topic}/events?last=true", {"events": events}, headers)["confirmations"][0]["base_offset"]
+        return [Job(self.server, name, "", f"{topic}/consumer-groups/rules/jobs/0/{first + n}") for n, (name, _) in enumerate(jobs)]
+
+    def record_outcomes(self) -> list[str]:
+        """Returns a list that gets the word of each outcome that the worker sends from now on."""
+        words: list[str] = []
+        self.proxy.fault = lambda request: words.extend(one["outcome"] for one in request.listed("outcomes"))
+        return words
+
+    def stop(self) -> None:
+        self.worker.terminate()
+        # The JVM reports the signal in its exit code.
+        assert self.worker.wait(PATIENCE_SECONDS) in (0, 128 + signal.SIGTERM), self.worker.returncode
+
     def start(self, time_limit: int = 3_600, shutdown_timeout: int = 30, **variables: str) -> None:
         """Starts a worker. An empty variable is left out."""
         own = {"KEPTLOG_CLIENT_URL": self.proxy.url, "KEPTLOG_CLIENT_STREAM": self.stream, "KEPTLOG_CLIENT_TOKEN_FILE": str(self.token_file),
                "TIME_LIMIT": str(time_limit), "SHUTDOWN_TIMEOUT": str(shutdown_timeout)} | variables
-        inherited = {name: value for name, value in os.environ.items() if not name.startswith("KEPTLOG_")}
-        with self.log.open("a") as log:
-            self.worker = subprocess.Popen(self.command(shutdown_timeout), env=inherited | {name: value for name, value in own.items() if value},
-                                           cwd=Path(__file__).parent, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+        arguments = ["rules_worker:queue", "--concurrency=4", f"--shutdown-timeout={shutdown_timeout}s"] if self.language == "python" else []
+        self.worker = start_worker([*self.command, *arguments], own, self.log)
         self.callback(self.kill)
 
     def kill(self) -> None:
