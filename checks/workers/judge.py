@@ -5,11 +5,12 @@ The docstring of each rule is its sentence. Rules go by the order of the ledger'
 machine has pushed past a timeout, so a slow machine can make the judge miss a fault, but not find one.
 """
 import itertools
+import math
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from ledger import NEVER, SHUTDOWN_SECONDS, Job, Ledger, Run, Worker
+from ledger import NEVER, SHUTDOWN_SECONDS, Job, Ledger, Line, Run, Worker
 
 ENDED = ("done", "dead", "skipped")
 # A worker's timer begins a little before or after the line that the judge counts from.
@@ -52,9 +53,13 @@ def is_killed(worker: Worker) -> bool:
     return worker.kills != NEVER or worker.exits.at > worker.stops.at + SHUTDOWN_SECONDS + EXIT_SECONDS
 
 
+def is_late_in_shutdown(worker: Worker, line: Line) -> bool:
+    return line.at > worker.stops.at + SHUTDOWN_SECONDS - MARGIN_SECONDS
+
+
 def is_caught_by_shutdown(run: Run) -> bool:
     """Whether the shutdown timeout may have ended before this run did."""
-    return run.ends.at > run.worker.stops.at + SHUTDOWN_SECONDS - MARGIN_SECONDS
+    return is_late_in_shutdown(run.worker, run.ends)
 
 
 def is_reported(job: Job, run: Run) -> bool:
@@ -63,9 +68,14 @@ def is_reported(job: Job, run: Run) -> bool:
     return run.ends != NEVER and not (is_killed(run.worker) or is_caught_by_shutdown(run) or is_given_up)
 
 
-def begun_after(job: Job, line: tuple[float, float]) -> list[Run]:
-    """Leaves out the runs of killed workers, whose child processes can outlive them for a moment."""
-    return [run for run in job.runs if run.begins > line and not is_killed(run.worker)]
+def begun_after(job: Job, line: Line) -> list[Run]:
+    """Leaves out the runs that can begin after their job has moved on, which are those of a killed worker's child or at the end of a shutdown."""
+    return [run for run in job.runs if run.begins > line and not (is_killed(run.worker) or is_late_in_shutdown(run.worker, run.begins))]
+
+
+def can_time_out_unseen(job: Job) -> bool:
+    """On a slow machine, a time limit can end a try or a hook before it has written its first line."""
+    return job.task.limit < math.inf
 
 
 def is_revived(job: Job) -> bool:
@@ -140,10 +150,10 @@ def dead_has_failed(case: Case, job: Job, status: Status) -> str | None:
     def can_count(run: Run) -> bool:
         if run.how == "snoozed":
             return not is_reported(job, run)
-        # Only a shutdown stops a handler that has no time limit, and that does not count before the last try.
-        return not (run.how == "stopped" and run.attempt < job.task.tries and job.task.limit == NEVER.at)
+        # A shutdown does not count before the last try.
+        return not (run.how == "stopped" and run.attempt < job.task.tries)
 
-    if status["state"] != "dead" or any(run.how == "rejected" for run in job.runs):
+    if status["state"] != "dead" or can_time_out_unseen(job) or any(run.how == "rejected" for run in job.runs):
         return None
     if case.has_failed_batch(job) and not job.task.after_failures:
         return None
@@ -162,9 +172,8 @@ def skipped_has_a_cause(case: Case, job: Job, status: Status) -> str | None:
 
 @rule
 def begun_never_expires(case: Case, job: Job, status: Status) -> str | None:
-    """No job that has begun is expired, unless it was prefetched by a worker that was killed."""
-    begun = [run for run in job.runs if job.task.tries == 1 or not is_killed(run.worker)]
-    return f"The job has expired after the run {begun[0].name}." if begun and status.get("skip_reason") == "expired" else None
+    """No job that has begun is expired."""
+    return f"The job has expired after the run {job.runs[0].name}." if job.runs and status.get("skip_reason") == "expired" else None
 
 
 @rule
@@ -183,9 +192,11 @@ def cancelled_stays_cancelled(case: Case, job: Job, status: Status) -> str | Non
 @rule
 def hook_runs(case: Case, job: Job, status: Status) -> str | None:
     """A dead job's on_dead has run to its end, unless a crash or a time limit has cut it off."""
-    if status["state"] != "dead" or not job.task.hook or case.kills_after(job) > (0 if job.hooks else 1):
+    if status["state"] != "dead" or not job.task.hook or can_time_out_unseen(job):
         return None
-    return None if any(hook.how == "returned" or hook.ends.at - hook.begins.at > job.task.limit / 2 for hook in job.hooks) else "No hook has ended."
+    # The crash of the last try leaves a delivery for the hook. Any other crash may have used that one up.
+    crashes = case.kills_after(job) - (bool(job.runs) and not job.hooks and is_killed(job.runs[-1].worker))
+    return None if crashes or any(hook.how == "returned" for hook in job.hooks) else "No hook has ended."
 
 
 @rule

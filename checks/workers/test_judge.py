@@ -83,7 +83,7 @@ CASES: list[tuple[judge.JobRule, Lines, dict[str, Any], Lines, dict[str, Any]]] 
     (judge.dead_has_failed, send("call") + INTERRUPTED + run("failed", worker=2), DEAD, send("call") + run("failed", name="f") + run("failed"), DEAD),
     (judge.skipped_has_a_cause, send("once"), SKIPPED, send("once") + cancel("skipped"), SKIPPED),
     (judge.skipped_has_a_cause, send("once"), EXPIRED, send("once", expires="1s"), EXPIRED),
-    (judge.begun_never_expires, send("call", expires="1s") + INTERRUPTED, EXPIRED, send("call", expires="1s") + begin() + KILL, EXPIRED),
+    (judge.begun_never_expires, send("call", expires="1s") + INTERRUPTED, EXPIRED, send("call", expires="1s") + INTERRUPTED + AGAIN, DONE),
     (judge.cancelled_stays_cancelled, send("once") + cancel("skipped") + AGAIN, DONE, send("once") + cancel("running", True) + AGAIN, DONE),
     (judge.cancelled_stays_cancelled, send("once") + cancel("running") + AGAIN, DONE, send("once") + AGAIN + cancel("done"), DONE),
     (judge.hook_runs, send("mail") + run("failed"), DEAD, send("mail") + run("failed") + HOOK, DEAD),
