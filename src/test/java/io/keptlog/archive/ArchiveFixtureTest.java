@@ -44,7 +44,7 @@ class ArchiveFixtureTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8})
+    @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8, 9})
     void theArchiveOfEachFormatIsRestoredWhole(int format) throws IOException {
         Path fixture = Path.of("src/test/resources/archives/format-" + format);
         try (ObjectStore store = new ArchiveUrl.Directory(fixture.resolve("archive")).open()) {

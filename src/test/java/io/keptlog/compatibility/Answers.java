@@ -40,6 +40,21 @@ record Answers(Instant time, List<Exchange> exchanges) {
     private static final Pattern SYNCED_NOW = Pattern.compile("POST /inboxes/\\S+ /confirmations/\\d+/"
             + "(durability is \"persisted\"|stored_in is \"stable_storage\") instead of .*");
 
+    /** Since 0.10.0, a queue remembers an idempotency key for at least an hour. */
+    private static final Pattern LONGER_REACH =
+            Pattern.compile("GET /streams/\\d+/topics/\\d+ /idempotency_reach is 3600000000 instead of 300000000");
+
+    /**
+     * Since 0.10.0, a replaced job gets no further try. {@link SampleTasks} has three that 0.9.0 would have retried, so
+     * they and the counts of their groups differ.
+     */
+    private static final Pattern NO_FURTHER_TRY =
+            Pattern.compile("GET /streams/\\w+-tasks/topics/replace/consumer-groups/worker/jobs"
+                    + "(/0/(0|5|10) /(state is \"skipped\"|(delivery_count|due|reason) is missing)|\\?state=retrying) .*"
+                    + "|GET /streams/(5|12)/topics/1/consumer-groups\\S* \\S*/(lag_messages is 5 instead of 8"
+                    + "|retrying is 3 instead of 6|skipped is 7 instead of 4|open is 13 instead of 16"
+                    + "|stored_offset is 0 instead of null)");
+
     void write(Path file) throws IOException {
         Files.writeString(
                 file,
@@ -51,7 +66,9 @@ record Answers(Instant time, List<Exchange> exchanges) {
         assertThat(exchanges).isNotEmpty();
         var found = new ArrayList<String>();
         exchanges.forEach(exchange -> found.addAll(exchange.differences(server, client)));
-        found.removeIf(SYNCED_NOW.asMatchPredicate());
+        for (Pattern wanted : List.of(SYNCED_NOW, LONGER_REACH, NO_FURTHER_TRY)) {
+            found.removeIf(wanted.asMatchPredicate());
+        }
         return found;
     }
 

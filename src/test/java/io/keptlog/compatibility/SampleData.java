@@ -89,6 +89,8 @@ final class SampleData {
         String cancelWaiting = first + "/topics/defaults/consumer-groups/accounts/jobs/cancel-waiting";
         if (client.get(cancelWaiting).status() != 404) {
             new SampleJobOptions(this, name + "-jobs").write();
+            call("POST", "/streams", "{'name':'%s-tasks','options':%s}".formatted(name, streamOptions()));
+            new SampleTasks(this, name + "-tasks").write();
         }
         if (client.get(first + "/sns-topics").status() != 404) {
             call("POST", "/streams", "{'name':'%s-sns','options':%s}".formatted(name, streamOptions()));

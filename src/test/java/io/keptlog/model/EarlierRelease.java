@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -25,9 +26,14 @@ import tools.jackson.databind.json.JsonMapper;
 /** A history that begins with what an earlier release has stored. The jobs that this release listed are owed if their group protects them. */
 record EarlierRelease(Path answers, String stream) {
     private static final Path SETS = Path.of("src/test/resources/compatibility");
-    private static final List<String> STREAMS = List.of("first", "first-letters");
+    private static final List<String> STREAMS = List.of("first", "first-letters", "first-tasks");
     private static final Pattern LIST_OF_JOBS =
             Pattern.compile("/streams/([^/]+)/topics/([^/]+)/consumer-groups/([^/]+)/jobs\\?");
+
+    /** Finds the status of a job that has given way, or that will if its try fails, because a later send replaces it. */
+    private static final Pattern GIVES_WAY =
+            Pattern.compile("/streams/([^/]+)/topics/([^/]+)/consumer-groups/([^/]+)/jobs/\\d+/"
+                    + ".*(\"skip_reason\":\"gave_way\"|\"replace\":.*\"state\":\"running\")");
 
     /** No job of a set has had more. */
     static final int DELIVERIES_MAX = 3;
@@ -79,19 +85,28 @@ record EarlierRelease(Path answers, String stream) {
     Model adopt(Swarm swarm, Server server, Trace trace) throws IOException {
         var model = new Model(swarm, server, trace, stream);
         model.api.createKey(stream);
+        var replacing = new HashSet<List<Object>>();
         for (String line : Files.readAllLines(answers)) {
             Matcher path = LIST_OF_JOBS.matcher(line);
             if (path.find() && path.group(1).equals(stream)) {
-                Group group = topic(model, path.group(2)).groups.stream()
-                        .filter(one -> one.name.equals(path.group(3)))
-                        .findAny()
-                        .orElseThrow();
+                Group group = group(model, path);
                 for (JsonNode event : JsonMapper.shared().readTree(line).at("/answer/jobs")) {
                     Job job = group.job(message(group.topic, event));
                     if (group.protects) {
                         job.owe(true);
                     }
+                    // A set lists its scheduled jobs first, so a later one of such a name is one that they replace.
+                    String name = event.at("/job_options/replace").asString("");
+                    if (!name.isEmpty() && !replacing.add(List.of(group, name))) {
+                        job.names.mayHaveGivenWayEarlier();
+                    }
                 }
+            }
+            Matcher status = GIVES_WAY.matcher(line);
+            if (status.find() && status.group(1).equals(stream)) {
+                Group group = group(model, status);
+                JsonNode event = JsonMapper.shared().readTree(line).path("answer");
+                group.job(message(group.topic, event)).names.mayHaveGivenWayEarlier();
             }
         }
         for (Job job : model.jobs()) {
@@ -104,6 +119,13 @@ record EarlierRelease(Path answers, String stream) {
         deleteOthers(model, "/streams", Set.of(stream));
         deleteOthers(model, model.stream + "/topics", model.topics.keySet());
         return model;
+    }
+
+    private static Group group(Model model, Matcher path) {
+        return topic(model, path.group(2)).groups.stream()
+                .filter(one -> one.name.equals(path.group(3)))
+                .findAny()
+                .orElseThrow();
     }
 
     private static void deleteOthers(Model model, String path, Set<String> kept) {

@@ -227,6 +227,12 @@ final class Names {
         review();
     }
 
+    /** For a job that an earlier release has stored together with a namesake that takes its place. */
+    void mayHaveGivenWayEarlier() {
+        mayHaveGivenWay = true;
+        job.mayGiveWay();
+    }
+
     void requireReason(JsonNode shown) {
         Rule.STATE_IS_NO_GUESS.require(
                 mayHaveGivenWay || !shown.path("skip_reason").asString("").equals("gave_way"),
