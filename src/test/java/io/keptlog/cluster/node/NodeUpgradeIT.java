@@ -30,10 +30,10 @@ class NodeUpgradeIT {
     private static final int PARTITIONS = 6;
     private static final String TOPIC = Client.topic("shop", "orders");
 
-    /** The bodies, by their paths, of requests that the last release does not know. They must wait for the last node. */
-    private static final Map<String, String> NEW_FEATURES = Map.of(
-            "/users",
-            "{'username': 'operator', 'password': 'a word', 'permissions': {'global': {'manage_jobs': true}}}");
+    private static final String TASKS = Client.topic("shop", "tasks");
+
+    /** A request that the last release does not know. It must wait for the last node. */
+    private static final String NEW_FEATURE = TASKS + "/consumer-groups/worker/jobs/named?task=index&name=doc-7";
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     Path directory;
@@ -109,6 +109,10 @@ class NodeUpgradeIT {
                             "{'name': 'shop', 'options': {'ensemble_size': '2', 'write_quorum': '2', 'ack_quorum': '2'}}")
                     .expect(200);
             first.createTopic("shop", "orders", PARTITIONS, "persisted");
+            first.createTopic("shop", "tasks", 1, "persisted");
+            first.post(TASKS + "/consumer-groups", "{'name': 'worker', 'options': {'order': 'none'}}")
+                    .expect(200, 201);
+            first.post(TASKS + "/events?task=index&unique=doc-7", "{}").expect(201);
             List<Future<?>> sending = senders.stream()
                     .<Future<?>>map(sender -> threads.submit(() -> sender.run(clients)))
                     .toList();
@@ -117,9 +121,7 @@ class NodeUpgradeIT {
                     nodes.awaitGreen();
                     awaitProgress(senders);
                     if (node > 0) {
-                        NEW_FEATURES.forEach((path, body) -> assertThat(
-                                        first.post(path, body).expect(503).text())
-                                .contains("upgrade_in_progress"));
+                        assertThat(first.get(NEW_FEATURE).expect(503).text()).contains("upgrade_in_progress");
                     }
                     nodes.stop(node);
                     awaitProgress(senders);
@@ -127,8 +129,7 @@ class NodeUpgradeIT {
                 }
                 nodes.awaitGreen();
                 awaitProgress(senders);
-                NEW_FEATURES.forEach(
-                        (path, body) -> eventually(() -> first.post(path, body).expect(200, 201)));
+                eventually(() -> first.get(NEW_FEATURE).expect(200).has("/state", "ready"));
                 first.get(TOPIC + "/partitions/0/replication").has("/policy/write_quorum", 2);
 
                 first.put("/streams/shop", "{'name': 'shop', 'options': {'ensemble_size': '3', 'write_quorum': '3'}}")
