@@ -7,6 +7,7 @@ import io.keptlog.http.ServerTest;
 import io.keptlog.system.harness.Client;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.beans.factory.annotation.Autowired;
@@ -42,9 +43,18 @@ class ScheduleCommandTest {
                 .has("/key", "k")
                 .has("/headers/a", "b")
                 .has("/content_type", "text/csv");
-        assertThat(user.run("schedule set " + names + " report --cron @yearly --payload go")
+        assertThat(user.run("schedule set " + names + " report --cron @monthly --header c=d")
                         .out())
-                .contains("paused");
+                .contains("@monthly (Asia/Tokyo)", "Task:     export", "unique, expire after 10m", "paused");
+        root.get(topic + "/schedules/report").has("/payload", "go").has("/headers/a", "b").has("/headers/c", "d");
+        assertThat(user.run("schedule set " + names + " report --every 3650d --no-unique --expires= --header a=")
+                        .out())
+                .contains("every 3650d", "Task:     export", "Jobs:     never expire");
+        root.get(topic + "/schedules/report").has("/key", "k").has("/headers", Map.of("c", "d"));
+        assertThat(user.run("schedule set " + names + " report --cron @yearly").exitCode())
+                .isZero();
+        assertThat(user.run("schedule set " + names + " new --cron @yearly").err())
+                .contains("needs a 'payload'");
         assertThat(user.run("schedule run " + names + " report").out()).contains("offset 0");
         assertThat(user.run("schedule resume " + names + " report").out()).contains("active");
         assertThat(user.run("schedule list " + names).out()).containsPattern("report +@yearly .* 0 +active");

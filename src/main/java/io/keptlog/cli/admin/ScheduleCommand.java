@@ -9,7 +9,9 @@ import io.keptlog.cli.client.TopicName;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.Table;
+import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
+import java.net.HttpURLConnection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -122,10 +124,13 @@ public final class ScheduleCommand {
 
     @Command(
             name = "set",
-            description = "Creates a schedule, or replaces its settings. A paused schedule stays paused.",
+            description = "Creates a schedule, or changes the settings that you name. An empty text removes a setting.",
             footer =
                     "Example: keptlog schedule set office reports daily --cron '0 6 * * MON-FRI' --zone Europe/Berlin --payload '{}'")
     static final class SetOne extends OfOne {
+        private static final List<String> SETTINGS = List.of(
+                "cron", "every", "zone", "task", "payload", "key", "headers", "content_type", "expires", "unique");
+
         @Option(
                 names = "--cron",
                 paramLabel = "EXPRESSION",
@@ -141,13 +146,16 @@ public final class ScheduleCommand {
         @Option(names = "--task", paramLabel = "NAME", description = "The task that each job calls.")
         private @Nullable String task;
 
-        @Option(names = "--payload", paramLabel = "TEXT", required = true, description = "The text of each job.")
-        private String payload = "";
+        @Option(names = "--payload", paramLabel = "TEXT", description = "The text of each job. A new schedule needs it.")
+        private @Nullable String payload;
 
         @Option(names = "--key", paramLabel = "KEY", description = "The key of each job.")
         private @Nullable String key;
 
-        @Option(names = "--header", paramLabel = "NAME=VALUE", description = "A header of each job. Can be repeated.")
+        @Option(
+                names = "--header",
+                paramLabel = "NAME=VALUE",
+                description = "A header of each job. An empty value removes it. Can be repeated.")
         private Map<String, String> headers = new LinkedHashMap<>();
 
         @Option(
@@ -162,28 +170,60 @@ public final class ScheduleCommand {
                 description = "Skips a job that has not begun this long after it was made.")
         private @Nullable String expires;
 
-        @Option(names = "--unique", description = "Skips a job while an earlier one of this schedule still waits.")
-        private boolean unique;
+        @Option(
+                names = "--unique",
+                negatable = true,
+                description = "Skips a job while an earlier one of this schedule still waits.")
+        private @Nullable Boolean unique;
 
         @Option(names = "--paused", description = "Makes no jobs until the schedule is resumed.")
         private boolean paused;
 
         @Override
         protected void run(ServerClient client) throws IOException, InterruptedException {
-            ObjectNode body = Output.JSON
-                    .createObjectNode()
-                    .put("cron", cron)
-                    .put("every", every)
-                    .put("zone", zone)
-                    .put("payload", payload)
-                    .put("task", task)
-                    .put("key", key)
-                    .put("content_type", contentType)
-                    .put("expires", expires)
-                    .put("unique", unique)
-                    .put("paused", paused ? Boolean.TRUE : null);
-            headers.forEach(body.putObject("headers")::put);
+            ObjectNode body = presentSettings(client);
+            if (cron != null) {
+                body.remove("every");
+            }
+            if (every != null) {
+                body.remove(List.of("cron", "zone"));
+            }
+            change(body, "cron", cron);
+            change(body, "every", every);
+            change(body, "zone", zone);
+            change(body, "payload", payload);
+            change(body, "task", task);
+            change(body, "key", key);
+            change(body, "content_type", contentType);
+            change(body, "expires", expires);
+            headers.forEach((header, value) -> change(body.withObjectProperty("headers"), header, value));
+            if (unique != null) {
+                body.put("unique", unique);
+            }
+            if (paused) {
+                body.put("paused", true);
+            }
             put(client, body);
+        }
+
+        /** Leaves out the pause, which the server keeps by itself. A new schedule has no settings. */
+        private ObjectNode presentSettings(ServerClient client) throws IOException {
+            try {
+                return ((ObjectNode) client.get(path())).retain(SETTINGS);
+            } catch (ServerRefused e) {
+                if (e.status() != HttpURLConnection.HTTP_NOT_FOUND) {
+                    throw e;
+                }
+                return Output.JSON.createObjectNode();
+            }
+        }
+
+        private static void change(ObjectNode settings, String member, @Nullable String text) {
+            if ("".equals(text)) {
+                settings.remove(member);
+            } else if (text != null) {
+                settings.put(member, text);
+            }
         }
     }
 
