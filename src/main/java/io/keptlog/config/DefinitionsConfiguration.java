@@ -88,10 +88,11 @@ class DefinitionsConfiguration {
     private static DefinitionsFile read(Path file, boolean forDevelopment) {
         try (InputStream in = Files.newInputStream(file)) {
             return DefinitionsFile.read(
-                    in,
-                    ProcessVariables.all()::get,
-                    secret -> Files.newInputStream(file.resolveSibling(secret)),
-                    forDevelopment);
+                            in,
+                            ProcessVariables.all()::get,
+                            secret -> Files.newInputStream(file.resolveSibling(secret)),
+                            forDevelopment)
+                    .at(file.toString());
         } catch (IOException e) {
             throw DefinitionsFile.unreadable(file.toString(), e);
         }

@@ -70,7 +70,7 @@ public final class Senders {
                 BiConsumer<String, String> add = (kind, name) -> found.add(
                         new Stopped(stream.id(), topic.id(), kind, stream.name() + "/" + topic.name() + "/" + name));
                 topic.inboxes().values().stream()
-                        .filter(inbox -> !maySend(state, topic, inbox))
+                        .filter(inbox -> !inbox.dropped() && !maySend(state, topic, inbox))
                         .forEach(inbox -> add.accept("inbox", inbox.name()));
                 topic.schedules().values().stream()
                         .filter(schedule -> !schedule.settings().paused() && !maySend(state, topic, schedule))

@@ -25,7 +25,7 @@ export async function inboxesPage({params, signal, again}) {
   const create = button('Create inbox', () => createInbox(at, again), {kind: 'primary', picture: ICONS.plus});
   const columns = [
     ['Name', (inbox) => h('span', {class: 'strong'}, withVisibleSpaces(inbox.name))],
-    ['Settings', settings],
+    ['Settings', (inbox) => (inbox.dropped ? pill('switched off by its file', 'warn') : settings(inbox))],
     ['Sends as', (inbox) => inbox.created_by ?? pill('deleted user', 'bad')],
     ['Last called (UTC)', (inbox) => (inbox.last_called_at === null ? 'never' : seconds(inbox.last_called_at))],
     [

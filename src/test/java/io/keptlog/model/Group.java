@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
@@ -24,6 +25,9 @@ final class Group {
     final String name;
     final String path;
     final Map<String, String> options;
+
+    /** The options that the lasting definitions file has set last. */
+    final Set<String> setByFile = new TreeSet<>();
     private final Map<Message, Job> jobs = new HashMap<>();
 
     /** Whether retention must keep its jobs. */
@@ -161,6 +165,7 @@ final class Group {
         }
         String target = options.get("dead_letter_topic");
         options.putAll(changes);
+        setByFile.removeAll(changes.keySet());
         options.values().removeIf(Objects::isNull);
         topic.model.searchMayMissCopies |= target != null && !target.equals(options.get("dead_letter_topic"));
         if (!isQueue() || (changes.containsKey("dead_letter_topic") && deadLetterQueue() == null)) {

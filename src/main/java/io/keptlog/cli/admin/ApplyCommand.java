@@ -29,9 +29,11 @@ import tools.jackson.databind.JsonNode;
 @Command(
         name = "apply",
         description =
-                "Creates and updates what a definitions file declares, and prints each change. It deletes only the declared tokens and keys that a list has dropped.",
+                "Creates and updates what a definitions file declares, and prints each change. What the file has dropped is reset or switched off. Only tokens and keys are deleted.",
         footer = ServerCommand.EXIT_CODES)
 public final class ApplyCommand extends ServerCommand {
+    private static final Path HOST_NAME = Path.of("/proc/sys/kernel/hostname");
+
     @Parameters(paramLabel = "FILE", description = "The definitions in YAML or JSON, or - for standard input.")
     private Path file = Path.of("");
 
@@ -47,9 +49,22 @@ public final class ApplyCommand extends ServerCommand {
         JsonNode outcome = client.json(
                 "POST",
                 "/definitions",
-                Map.of("text", definitions.text(), "variables", definitions.variables(), "dry_run", dryRun));
+                Map.of(
+                        "text", definitions.text(),
+                        "variables", definitions.variables(),
+                        "location", location(),
+                        "dry_run", dryRun));
         outcome.path("warnings").forEach(warning -> Output.warn(warning.asString()));
         output.print(outcome, text(outcome));
+    }
+
+    /** Includes the machine's name, because the containers of different projects often have their files at one path. */
+    private String location() throws IOException {
+        if (file.toString().equals("-") || !Files.isRegularFile(file)) {
+            return "";
+        }
+        String machine = Files.isReadable(HOST_NAME) ? Files.readString(HOST_NAME).strip() : "";
+        return machine + ":" + file.toRealPath();
     }
 
     private DefinitionsFile read() throws IOException {

@@ -104,7 +104,7 @@ public final class InboxCommand {
             JsonNode called = inbox.path("last_called_at");
             JsonNode refusal = inbox.path("last_refusal");
             return List.of(
-                    inbox.path("name").asString(),
+                    inbox.path("name").asString() + (inbox.path("dropped").asBoolean(false) ? " (switched off)" : ""),
                     inbox.path("created_by").isString()
                             ? inbox.path("created_by").asString()
                             : "(deleted user)",

@@ -285,7 +285,7 @@ public final class SnsCommand {
 
     private static List<String> subscriptionRow(JsonNode subscription) {
         return List.of(
-                queueOf(subscription),
+                queueOf(subscription) + (subscription.path("dropped").asBoolean(false) ? " (switched off)" : ""),
                 GroupText.safe(subscription.path("delivered")),
                 GroupText.safe(subscription.path("filtered")),
                 GroupText.safe(subscription.path("missing")),

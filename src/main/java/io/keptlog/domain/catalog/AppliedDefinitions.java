@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 
 /**
  * The catalog's memory of definitions files, which keeps an old file from undoing later changes. Each list has its newest entry last, and forgets the
@@ -13,9 +14,11 @@ import java.util.List;
  * @param files the fingerprints of the files that nodes have applied at their start
  * @param nodes the file with which each node last started
  * @param secrets the notes of {@link DeclaredSecrets}
+ * @param knownFiles what each file has declared, whoever has applied it
  */
-public record AppliedDefinitions(List<String> files, List<NodeFile> nodes, List<String> secrets) {
-    public static final AppliedDefinitions NONE = new AppliedDefinitions(List.of(), List.of(), List.of());
+public record AppliedDefinitions(
+        List<String> files, List<NodeFile> nodes, List<String> secrets, List<KnownFile> knownFiles) {
+    public static final AppliedDefinitions NONE = new AppliedDefinitions(List.of(), List.of(), List.of(), List.of());
 
     private static final int FILES_MAX = 100;
     private static final int NODES_MAX = 100;
@@ -26,6 +29,7 @@ public record AppliedDefinitions(List<String> files, List<NodeFile> nodes, List<
         files = newest(files, FILES_MAX);
         nodes = newest(nodes, NODES_MAX);
         secrets = newest(secrets, DeclaredSecrets.NOTES_MAX);
+        knownFiles = List.copyOf(knownFiles);
     }
 
     private static <T> List<T> newest(List<T> all, int max) {
@@ -54,10 +58,22 @@ public record AppliedDefinitions(List<String> files, List<NodeFile> nodes, List<
         var newNodes = new ArrayList<>(nodes);
         newNodes.removeIf(known -> known.node.equals(start.node));
         newNodes.add(start);
-        return new AppliedDefinitions(List.copyOf(newFiles), newNodes, secrets);
+        return new AppliedDefinitions(List.copyOf(newFiles), newNodes, secrets, knownFiles);
     }
 
     public AppliedDefinitions withSecrets(Collection<String> marks) {
-        return new AppliedDefinitions(files, nodes, List.copyOf(marks));
+        return new AppliedDefinitions(files, nodes, List.copyOf(marks), knownFiles);
+    }
+
+    public AppliedDefinitions withKnownFiles(List<KnownFile> known) {
+        return new AppliedDefinitions(files, nodes, secrets, known);
+    }
+
+    /** Once somebody has activated a user whom a file has dropped, a later deactivation is theirs, and no file undoes it. */
+    AppliedDefinitions afterActivating(UserEntry user) {
+        Map.Entry<String, String> dropped = Map.entry(KnownFile.keyOf(user), KnownFile.DROPPED);
+        return withKnownFiles(knownFiles.stream()
+                .map(file -> file.withoutNotes(dropped::equals))
+                .toList());
     }
 }

@@ -154,8 +154,11 @@ public final class DeclaredSecrets {
                                 .map(one -> identityOf(user, one))
                                 .toArray(String[]::new));
             }
-            case CatalogChange.UserUpdated c ->
-                rename(before, user(before.user(c.userId()).username()), user(c.username()));
+            case CatalogChange.UserUpdated c -> {
+                UserEntry user = before.user(c.userId());
+                AppliedDefinitions renamed = rename(before, user(user.username()), user(c.username()));
+                yield c.active() ? renamed.afterActivating(user) : renamed;
+            }
             case CatalogChange.StreamUpdated c ->
                 rename(before, stream(before.stream(c.streamId()).name()), stream(c.name()));
             case CatalogChange.TopicUpdated c -> {

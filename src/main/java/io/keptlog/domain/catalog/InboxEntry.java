@@ -9,14 +9,30 @@ import org.jspecify.annotations.Nullable;
  *
  * @param sha256Hex digest of the secret, which is not stored
  * @param creatorId the user with whose rights it sends; that user may have been deleted
+ * @param dropped whether it is switched off, because its definitions file no longer declares it
  */
 public record InboxEntry(
-        String name, String sha256Hex, long createdAtMicros, int creatorId, Settings settings, Activity activity) {
-    InboxEntry with(Activity newActivity) {
-        return new InboxEntry(name, sha256Hex, createdAtMicros, creatorId, settings, newActivity);
+        String name,
+        String sha256Hex,
+        long createdAtMicros,
+        int creatorId,
+        Settings settings,
+        Activity activity,
+        boolean dropped) {
+    public InboxEntry(
+            String name, String sha256Hex, long createdAtMicros, int creatorId, Settings settings, Activity activity) {
+        this(name, sha256Hex, createdAtMicros, creatorId, settings, activity, false);
     }
 
-    /** The same URL with its history. */
+    public InboxEntry asDropped() {
+        return new InboxEntry(name, sha256Hex, createdAtMicros, creatorId, settings, activity, true);
+    }
+
+    InboxEntry with(Activity newActivity) {
+        return new InboxEntry(name, sha256Hex, createdAtMicros, creatorId, settings, newActivity, dropped);
+    }
+
+    /** The same URL with its history. It is switched on. */
     public InboxEntry with(int newCreatorId, Settings newSettings) {
         return new InboxEntry(name, sha256Hex, createdAtMicros, newCreatorId, newSettings, activity);
     }

@@ -32,8 +32,18 @@ public record SnsTopicEntry(
      * @param raw whether the queue gets the message itself instead of an envelope
      * @param filterPolicy empty if it has none
      * @param filtersBody whether the policy looks at the body instead of the attributes
+     * @param dropped whether it takes no message, because its definitions file no longer declares it
      */
-    public record Subscription(String id, String queue, boolean raw, String filterPolicy, boolean filtersBody) {}
+    public record Subscription(
+            String id, String queue, boolean raw, String filterPolicy, boolean filtersBody, boolean dropped) {
+        public Subscription(String id, String queue, boolean raw, String filterPolicy, boolean filtersBody) {
+            this(id, queue, raw, filterPolicy, filtersBody, false);
+        }
+
+        public Subscription asDropped() {
+            return new Subscription(id, queue, raw, filterPolicy, filtersBody, true);
+        }
+    }
 
     public boolean fifo() {
         return QueueEntry.isFifo(name);

@@ -78,7 +78,7 @@ class DefinitionsController {
     @Operation(
             summary = "Apply a definitions file",
             description =
-                    "Needs the permissions for each change. Makes all changes or none. It deletes only the declared tokens and keys that a list has dropped. An error names the line.",
+                    "Needs the permissions for each change. Makes all changes or none. What an earlier version of the file has declared and this one drops is reset or switched off. Only tokens and keys are deleted. An error names the line.",
             requestBody =
                     @RequestBody(
                             required = true,
@@ -91,7 +91,8 @@ class DefinitionsController {
     DefinitionsOutcome applyDefinitions(HttpServletRequest http, HttpServletResponse response) throws IOException {
         // A dry run that is misspelled or misplaced must not become a real one.
         ApplyDefinitions request =
-                StrictBody.readLarge(http, mapper, ApplyDefinitions.class, List.of("text", "variables", "dry_run"));
+                StrictBody.readLarge(
+                        http, mapper, ApplyDefinitions.class, List.of("text", "variables", "location", "dry_run"));
         Extras.refuseAll(http, NO_PARAMETERS);
         if (request.text() == null) {
             throw new KeptlogException(ErrorCode.BAD_REQUEST, "'text' is missing.", "text");
@@ -99,7 +100,10 @@ class DefinitionsController {
         Caller caller = access.caller();
         boolean dryRun = Boolean.TRUE.equals(request.dryRun());
         Outcome outcome = definitions.apply(
-                new DefinitionsFile(request.text(), Objects.requireNonNullElse(request.variables(), Map.of())),
+                new DefinitionsFile(
+                        request.text(),
+                        Objects.requireNonNullElse(request.variables(), Map.of()),
+                        Objects.requireNonNullElse(request.location(), "")),
                 new Applicant(access.actingFor(caller.userId()), access::changing, access::granting),
                 dryRun);
         if (!dryRun) {
@@ -137,6 +141,12 @@ class DefinitionsController {
                             description =
                                     "The value of each reference in the file, by the text between its braces without a default. The server looks up none itself.")
                     Map<String, String> variables,
+            @Nullable
+                    @Schema(
+                            description =
+                                    "The machine and the path of the file, which help to recognise one that has no name. The server reads nothing from there.",
+                            example = "laptop:/srv/shop/keptlog.yaml")
+                    String location,
             @Nullable @Schema(description = "Only reports the changes.") Boolean dryRun) {
         @Override
         public String toString() {

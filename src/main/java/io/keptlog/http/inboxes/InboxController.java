@@ -152,7 +152,8 @@ public class InboxController {
                 creator == null ? null : creator.username(),
                 latest.calledAtMicros() == 0 ? null : latest.calledAtMicros(),
                 refusal == null ? null : new InboxRefusal(refusal.atMicros(), refusal.code(), refusal.reason()),
-                activity.eventsWithoutKey(inbox));
+                activity.eventsWithoutKey(inbox),
+                entry.dropped());
     }
 
     @Schema(
@@ -198,7 +199,9 @@ public class InboxController {
             @Schema(
                             description =
                                     "The events in which key_from found no key, and which this server has stored since its start.")
-                    long eventsWithoutKey) {
+                    long eventsWithoutKey,
+            @Schema(description = "Whether its URL is switched off, because its definitions file has dropped it.")
+                    boolean dropped) {
         @Override
         public String toString() {
             return "InboxInfo[" + name + "]";

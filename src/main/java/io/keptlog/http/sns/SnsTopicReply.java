@@ -64,7 +64,9 @@ record SnsTopicReply(
             @Schema(description = "Those that differ from their defaults.") Map<String, String> attributes,
             @Schema(description = "The copies that the queue has stored.") long delivered,
             @Schema(description = "The messages that did not match the filter.") long filtered,
-            @Schema(description = "The copies that were dropped because the queue was missing.") long missing) {
+            @Schema(description = "The copies that were dropped because the queue was missing.") long missing,
+            @Schema(description = "Whether it filters out every message, because its definitions file has dropped it.")
+                    boolean dropped) {
         static SubscriptionReply of(Subscription subscription, @Nullable Queue queue, SnsCounts.Copies copies) {
             return new SubscriptionReply(
                     subscription.queue(),
@@ -73,7 +75,8 @@ record SnsTopicReply(
                     SnsRules.attributesOf(subscription),
                     copies.delivered(),
                     copies.filtered(),
-                    copies.missing());
+                    copies.missing(),
+                    subscription.dropped());
         }
     }
 }

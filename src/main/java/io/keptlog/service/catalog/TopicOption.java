@@ -246,6 +246,37 @@ public enum TopicOption {
         return changed.isEmpty() ? current : forUpdate(current, new TopicSettings(Map.of(), changed));
     }
 
+    /**
+     * Returns the options with these keys as a new topic with these settings has them. An option that cannot change
+     * stays as it is, and so does one for which {@link #wouldShorten} is true.
+     */
+    public static TopicOptions withDefaults(TopicOptions current, Set<String> keys, TopicSettings defaults) {
+        var texts = new TreeMap<String, String>();
+        var reset = new TreeSet<String>();
+        for (TopicOption option : values()) {
+            if (keys.contains(option.key) && option.updatable && !wouldShorten(option.key, current, defaults)) {
+                String text = defaults.options().get(option.key);
+                if (text == null) {
+                    reset.add(option.key);
+                } else {
+                    texts.put(option.key, text);
+                }
+            }
+        }
+        var settings = new TopicSettings(Map.of(), texts, reset);
+        return settings.isEmpty() ? current : forUpdate(current, settings);
+    }
+
+    /** Whether this option is a duration, and a new topic with these settings has a shorter one. */
+    public static boolean wouldShorten(String key, TopicOptions current, TopicSettings defaults) {
+        TopicOption option = valueOf(key.toUpperCase(Locale.ROOT));
+        return option.isDuration() && Long.compareUnsigned(option.micros(forCreation(defaults, 0)), option.micros(current)) < 0;
+    }
+
+    private long micros(TopicOptions options) {
+        return Long.parseUnsignedLong(reader.apply(options));
+    }
+
     /** The options that differ from their defaults, as people write them. */
     public static Map<String, String> written(TopicOptions options) {
         return written(options, TopicOptions.DEFAULT);

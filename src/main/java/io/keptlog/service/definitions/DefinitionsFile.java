@@ -19,11 +19,21 @@ import org.jspecify.annotations.Nullable;
  * make a server read its own.
  *
  * @param variables by the text between the braces without a default, such as {@code WEB_SECRET} or {@code file:/run/secrets/web}
+ * @param location the machine and the path at which the file lies, such as {@code laptop:/srv/shop/keptlog.yaml}; empty if
+ *     they are not known. It only tells files apart, and nothing is read from there
  */
-public record DefinitionsFile(String text, Map<String, String> variables) {
+public record DefinitionsFile(String text, Map<String, String> variables, String location) {
     public static final int MAX_BYTES = 1 << 20;
 
     static final String FILE_PREFIX = "file:";
+
+    public DefinitionsFile(String text, Map<String, String> variables) {
+        this(text, variables, "");
+    }
+
+    public DefinitionsFile at(String newLocation) {
+        return new DefinitionsFile(text, variables, newLocation);
+    }
 
     /** Opens the file with a secret. */
     public interface SecretFiles {

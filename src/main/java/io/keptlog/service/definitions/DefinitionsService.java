@@ -17,6 +17,7 @@ import io.keptlog.service.groups.GroupStarts;
 import io.keptlog.service.groups.UnfinishedJobs;
 import io.keptlog.service.users.UserService.PasswordHashing;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -32,6 +33,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import tools.jackson.databind.json.JsonMapper;
@@ -97,8 +99,10 @@ public final class DefinitionsService {
             Entry file = source.parse(leniency);
             var passwords = new Passwords(hashing);
             GroupStarts.Lookup starts = groups.lookUpStarts();
+            FileIdentity identity = identify(file, source, false);
             return run(
-                    (state, incarnations) -> draft(file, leniency, state, applicant, passwords, starts, incarnations),
+                    (state, incarnations) ->
+                            plan(file, new Draft(state, applicant, leniency, identity), passwords, starts, incarnations),
                     CatalogState::definitions,
                     dryRun);
         });
@@ -110,34 +114,44 @@ public final class DefinitionsService {
         Entry file = source.parse(leniency);
         var passwords = new Passwords(hashing);
         GroupStarts.Lookup starts = groups.lookUpStarts();
+        FileIdentity identity = identify(file, source, true);
+        Function<CatalogState, Draft> begin = state -> new Draft(state, Applicant.SERVER, leniency, identity);
         var fingerprint = new Fingerprint(file);
         Function<CatalogState, AppliedDefinitions.NodeFile> start =
                 state -> new AppliedDefinitions.NodeFile(node, fingerprint.in(state.definitions(), passwords));
         return run(
                 (state, incarnations) -> state.definitions().isDue(start.apply(state))
-                        ? draft(file, leniency, state, Applicant.SERVER, passwords, starts, incarnations)
-                        : review(file, leniency, state, passwords, starts),
+                        ? plan(file, begin.apply(state), passwords, starts, incarnations)
+                        : review(file, begin.apply(state), passwords, starts),
                 state -> state.definitions().after(start.apply(state)),
                 false);
+    }
+
+    private @Nullable FileIdentity identify(Entry file, DefinitionsFile source, boolean ofServer) {
+        return canRemember() ? new FileIdentity(file, source.location(), ofServer) : null;
+    }
+
+    /** Whether all brokers can read what a file has declared. */
+    boolean canRemember() {
+        return catalog.uses(Format.BEGUN_JOBS);
     }
 
     boolean isForDevelopment() {
         return isForDevelopment;
     }
 
-    private Draft review(
-            Entry file, Leniency leniency, CatalogState state, Passwords passwords, GroupStarts.Lookup starts) {
+    private Draft review(Entry file, Draft empty, Passwords passwords, GroupStarts.Lookup starts) {
         try {
-            Draft reviewed = draft(
-                    file, leniency, state, Applicant.SERVER, passwords.forReview(), starts, Incarnations.forDryRun());
+            Draft reviewed = plan(file, empty, passwords.forReview(), starts, Incarnations.forDryRun());
             Draft kept = reviewed.withoutChanges();
             GroupPlanner.keepProtection(reviewed, kept);
+            GroupSetters.keep(reviewed, kept);
             SchedulePlanner.keepDeclarers(reviewed, kept);
             return kept;
         } catch (KeptlogException e) {
             // A newer file may have added partitions, for example. That is no problem, because this one is not applied.
             LOG.debug("The definitions file no longer fits the catalog: {}", e.reason());
-            return new Draft(state, Applicant.SERVER);
+            return new Draft(empty.before, Applicant.SERVER);
         }
     }
 
@@ -172,15 +186,8 @@ public final class DefinitionsService {
         return Objects.requireNonNull(recorded.get()).outcome();
     }
 
-    private Draft draft(
-            Entry file,
-            Leniency leniency,
-            CatalogState state,
-            Applicant applicant,
-            Passwords passwords,
-            GroupStarts.Lookup starts,
-            Incarnations incarnations) {
-        var draft = new Draft(state, applicant, leniency);
+    private Draft plan(
+            Entry file, Draft draft, Passwords passwords, GroupStarts.Lookup starts, Incarnations incarnations) {
         warnOfPlaceholders(file, draft);
         topics.plan(file, draft, incarnations);
         groups.plan(file, draft, starts);
@@ -189,7 +196,7 @@ public final class DefinitionsService {
         snsTopics.plan(file, draft);
         users.plan(file, draft, passwords);
         draft.takeover.plan(draft);
-        leniency.warnings().forEach(draft::warn);
+        draft.leniency.warnings().forEach(draft::warn);
         return draft;
     }
 

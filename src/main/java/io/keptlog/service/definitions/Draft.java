@@ -22,6 +22,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Collects the entries that a file changes in one state of the catalog, and the report about them. Nothing here is stored yet. */
 final class Draft {
@@ -30,6 +31,7 @@ final class Draft {
     final Permissions held;
     final ChosenSecrets secrets;
     final Leniency leniency;
+    final FileNotes notes;
     final Takeover takeover = new Takeover();
 
     private final List<CatalogChange.StreamCreated> streams = new ArrayList<>();
@@ -44,10 +46,23 @@ final class Draft {
     private boolean hasUnreportedChanges;
 
     Draft(CatalogState before, Applicant applicant) {
-        this(before, applicant, Leniency.NONE);
+        this(before, applicant, Leniency.NONE, null);
     }
 
-    Draft(CatalogState before, Applicant applicant, Leniency leniency) {
+    /** @param identity null if the draft neither notes what its file declares, nor drops anything */
+    Draft(CatalogState before, Applicant applicant, Leniency leniency, @Nullable FileIdentity identity) {
+        this(
+                new FileNotes(
+                        before.definitions().knownFiles(),
+                        identity,
+                        applicant.actor().userId()),
+                before,
+                applicant,
+                leniency);
+    }
+
+    private Draft(FileNotes notes, CatalogState before, Applicant applicant, Leniency leniency) {
+        this.notes = notes;
         this.leniency = leniency;
         this.before = before;
         this.applicant = applicant;
@@ -96,7 +111,7 @@ final class Draft {
                 List.copyOf(streams),
                 List.copyOf(topics.values()),
                 List.copyOf(users),
-                applied.withSecrets(secrets.texts()),
+                applied.withSecrets(secrets.texts()).withKnownFiles(notes.files()),
                 List.copyOf(snsTopics));
     }
 
@@ -163,13 +178,23 @@ final class Draft {
         warningsOfChanges.add(texts);
     }
 
+    void warnOfKeptExpiry(Resource resource, String option) {
+        warnOfChange(
+                resource,
+                () -> Stream.of("It keeps the '" + option
+                        + "' that the file has dropped, because the default is shorter. To shorten it, declare it."));
+    }
+
     private static List<String> about(Resource resource, Stream<String> texts) {
         return texts.map(text -> resource + ": " + text).toList();
     }
 
-    /** For a file that is not applied again: it keeps the lasting warnings, and the notes of the secrets in use. */
+    /**
+     * For a file that is not applied again: it keeps the lasting warnings, and the notes of the secrets in use. If the
+     * catalog does not know what the file declares, because an earlier release has applied it, it learns that too.
+     */
     Draft withoutChanges() {
-        var unchanged = new Draft(before, applicant);
+        var unchanged = notes.isNew() ? new Draft(notes, before, applicant, Leniency.NONE) : new Draft(before, applicant);
         unchanged.warnings.addAll(warnings);
         unchanged.declared.addAll(declared);
         unchanged.secrets.keepObserved(secrets);
@@ -178,7 +203,11 @@ final class Draft {
 
     /** Whether there is nothing to store. */
     boolean isEmpty() {
-        return changes.isEmpty() && users.isEmpty() && !hasUnreportedChanges && !secrets.hasNewNotes();
+        return changes.isEmpty()
+                && users.isEmpty()
+                && !hasUnreportedChanges
+                && !secrets.hasNewNotes()
+                && notes.files().equals(before.definitions().knownFiles());
     }
 
     Outcome outcome() {

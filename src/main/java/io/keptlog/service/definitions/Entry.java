@@ -8,6 +8,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.Secrets;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -56,6 +57,13 @@ record Entry(String name, int line, @Nullable String text, String written, Map<S
             }
         });
         return texts;
+    }
+
+    /** A copy in which these members have an empty text, which removes a setting. */
+    Entry withEmpty(Collection<String> keys) {
+        var more = new LinkedHashMap<>(members);
+        keys.forEach(key -> more.put(key, new Entry(key, line, "", "", Map.of())));
+        return new Entry(name, line, text, written, more);
     }
 
     KeptlogException invalid(String reason) {

@@ -135,8 +135,9 @@ final class Exporter {
         var inboxes = new Tree();
         if (!topic.inboxes().isEmpty()
                 && includes(held.on(topic.streamId(), topic.id()).manageTopic(), "inboxes")) {
-            topic.inboxes()
-                    .forEach((name, inbox) -> inboxes.entry(name, Tree.of(InboxPlanner.written(inbox.settings()))));
+            topic.inboxes().values().stream()
+                    .filter(inbox -> !inbox.dropped())
+                    .forEach(inbox -> inboxes.entry(inbox.name(), Tree.of(InboxPlanner.written(inbox.settings()))));
         }
         int partitions = topic.partitions().size();
         Tree written = new Tree()

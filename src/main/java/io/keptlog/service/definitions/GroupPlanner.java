@@ -103,6 +103,7 @@ public final class GroupPlanner {
         redirected.forEach(one -> connect(one, connected, draft));
         reconnectSources(all, draft);
         all.forEach(one -> protect(one, starts, draft));
+        all.forEach(one -> note(one, draft));
         CatalogState after = draft.state();
         redirected.forEach(one -> warnOfPolicy(one, after, draft));
         for (Declared one : all) {
@@ -123,6 +124,26 @@ public final class GroupPlanner {
                 draft.put(topic.with(group));
             }
         }
+    }
+
+    /** Notes what the file sets, so that a later version of it can drop that. */
+    private static void note(Declared one, Draft draft) {
+        TopicEntry topic = draft.latest(one.topic);
+        if (!draft.held.on(topic.streamId(), topic.id()).manageTopic()) {
+            return;
+        }
+        GroupEntry group = one.drafted(draft);
+        draft.notes
+                .useAsSetter()
+                .map(setter -> GroupSetters.declared(one.entry, group, setter))
+                .filter(noted -> !noted.equals(group))
+                .ifPresent(noted -> draft.putUnreported(topic.with(noted)));
+        draft.notes.declareSettings(
+                keyOf(topic, group), GroupTexts.details(group), GroupTexts.namedDetails(one.entry));
+    }
+
+    private static String keyOf(TopicEntry topic, GroupEntry group) {
+        return FileNotes.keyOf(topic, "group/" + group.id() + "/" + group.createdAtMicros());
     }
 
     /** An earlier release has applied the file without protecting such groups, and the file is not applied again. */
@@ -207,10 +228,13 @@ public final class GroupPlanner {
             // Its default depends on the target.
             options.put(GroupOption.MAX_DELIVERIES.key(), limit);
         }
-        Set<String> reset = redirects ? Set.of(TARGET_TOPIC) : Set.of();
+        Set<String> reset = GroupSetters.dropped(entry, one.resource, base.options(), draft);
+        if (redirects) {
+            reset.add(TARGET_TOPIC);
+        }
         StreamEntry stream = Objects.requireNonNull(state.streams().get(topic.streamId()));
         var account = new Account(stream.id(), stream.accountId(), "", draft.userId());
-        GroupEntry group = withAttributes(
+        GroupEntry named = withAttributes(
                 entry,
                 account,
                 base.options().queue() == null
@@ -219,10 +243,14 @@ public final class GroupPlanner {
                                 state,
                                 topic,
                                 Objects.requireNonNull(base.options().queue())),
-                options.isEmpty() && !redirects
+                options.isEmpty() && reset.isEmpty()
                         ? base
                         : entry.located(() -> groups.withOptions(state, topic, base, options, reset, draft.userId())));
-        if (!group.equals(old)) {
+        GroupEntry group = withoutDroppedDetails(entry, keyOf(topic, named), named, draft);
+        // Another spelling of a value changes only its setter, which needs no permission and is noted later.
+        if (old == null
+                || !old.equals(
+                        group.with(group.options().with("setBy", old.options().setBy())))) {
             requireManager(one, group.options().explicit().isEmpty() && old == null, draft);
             draft.put(topic.with(group));
         }
@@ -267,6 +295,19 @@ public final class GroupPlanner {
         Entry tags = entry.get(Shape.TAGS);
         return group.with(
                 group.options().withQueue(tags.located(() -> QueueAdmin.withTags(untagged, tags.texts(), List.of()))));
+    }
+
+    private GroupEntry withoutDroppedDetails(Entry entry, String key, GroupEntry group, Draft draft) {
+        QueueEntry queue = group.options().queue();
+        if (queue == null) {
+            return group;
+        }
+        for (String detail : draft.notes.dropSettings(key, GroupTexts.details(group), GroupTexts.namedDetails(entry))) {
+            queue = detail.startsWith(GroupTexts.TAG)
+                    ? QueueAdmin.withTags(queue, Map.of(), List.of(detail.substring(GroupTexts.TAG.length())))
+                    : queues.withoutAttribute(queue, detail);
+        }
+        return group.with(group.options().withQueue(queue));
     }
 
     private QueueEntry withAttribute(Account account, QueueEntry queue, Entry attribute, String text) {

@@ -25,6 +25,9 @@ final class GroupTexts {
     static final String TARGET_TOPIC = GroupOption.DEAD_LETTER_TOPIC.key();
     static final String TARGET_QUEUE = GroupOption.DEAD_LETTER_QUEUE.key();
 
+    /** The prefix that tells a tag from an option or an attribute. */
+    static final String TAG = Shape.TAGS + ".";
+
     private GroupTexts() {}
 
     /** The options, attributes and tags. */
@@ -33,7 +36,7 @@ final class GroupTexts {
         QueueEntry queue = group.options().queue();
         if (queue != null) {
             values.putAll(attributes(state, topic, queue));
-            queue.tags().forEach((key, value) -> values.put(Shape.TAGS + "." + key, value));
+            queue.tags().forEach((key, value) -> values.put(TAG + key, value));
         }
         return values;
     }
@@ -41,11 +44,28 @@ final class GroupTexts {
     /** The keys of {@link #values} that an entry of a file names. */
     static Set<String> named(Entry declared) {
         var keys = new HashSet<>(declared.members().keySet());
-        keys.addAll(declared.get(Shape.ATTRIBUTES).members().keySet());
-        declared.each(Shape.TAGS).forEach(tag -> keys.add(Shape.TAGS + "." + tag.name()));
+        keys.addAll(namedDetails(declared));
         if (declared.has(TARGET_TOPIC) || declared.has(TARGET_QUEUE)) {
             keys.addAll(List.of(TARGET_TOPIC, TARGET_QUEUE));
         }
+        return keys;
+    }
+
+    /** The attributes and tags of a queue as they are stored. Another group has none. */
+    static Map<String, String> details(GroupEntry group) {
+        QueueEntry queue = group.options().queue();
+        var details = new TreeMap<String, String>();
+        if (queue != null) {
+            details.putAll(queue.attributes());
+            queue.tags().forEach((key, value) -> details.put(TAG + key, value));
+        }
+        return details;
+    }
+
+    /** The attributes and tags that an entry of a file names. */
+    static Set<String> namedDetails(Entry declared) {
+        var keys = new HashSet<>(declared.get(Shape.ATTRIBUTES).members().keySet());
+        declared.each(Shape.TAGS).forEach(tag -> keys.add(TAG + tag.name()));
         return keys;
     }
 

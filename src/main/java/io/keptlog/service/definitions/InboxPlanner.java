@@ -11,6 +11,7 @@ import io.keptlog.service.definitions.Outcome.Resource;
 import io.keptlog.service.inboxes.InboxService;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 
@@ -37,15 +38,37 @@ public final class InboxPlanner {
                 declared.each(Shape.INBOXES)
                         .forEach(inbox -> inbox(
                                 inbox, draft.declare(parent.inbox(inbox.name())), draft.latest(topic), state, draft));
+                dropUnnamed(declared, parent, topic, draft);
             }
         }
+    }
+
+    private static void dropUnnamed(Entry declared, Resource parent, TopicEntry topic, Draft draft) {
+        boolean manages = draft.held.on(topic.streamId(), topic.id()).manageTopic();
+        for (InboxEntry old : topic.inboxes().values()) {
+            var inbox = new DroppedThings.Unnamed(parent.inbox(old.name()), keyOf(topic, old.name()), old.sha256Hex());
+            if (manages
+                    && !old.dropped()
+                    && !declared.get(Shape.INBOXES).has(old.name())
+                    && DroppedThings.drops(inbox, declared, Shape.INBOXES, draft)) {
+                draft.put(draft.latest(topic).with(old.asDropped()));
+            }
+        }
+    }
+
+    private static String keyOf(TopicEntry topic, String name) {
+        return FileNotes.keyOf(topic, "inbox/" + name);
     }
 
     private void inbox(Entry declared, Resource resource, TopicEntry topic, CatalogState state, Draft draft) {
         declared.requirePermission(draft.held.on(topic.streamId(), topic.id()).manageTopic(), "manage_topic");
         InboxEntry old = topic.inboxes().get(declared.name());
         InboxEntry.Settings present = old == null ? DEFAULTS : old.settings();
-        InboxEntry.Settings settings = settings(declared, present);
+        String key = keyOf(topic, declared.name());
+        Set<String> named = declared.members().keySet();
+        Map<String, String> texts = written(present);
+        texts.keySet().removeAll(draft.notes.dropSettings(key, texts, named));
+        InboxEntry.Settings settings = settings(declared, texts);
         List<String> differences = Draft.differences(written(present), written(settings));
         String oldDigest = old == null ? null : old.sha256Hex();
         // An inbox's URL with a short secret is never looked up, so even a server for development refuses one.
@@ -77,6 +100,11 @@ public final class InboxPlanner {
             draft.secrets.confirm(wanted);
         }
         String kept = old == null || hasSecret ? digest : old.sha256Hex();
+        if (old != null && old.dropped()) {
+            differences.add(DroppedThings.DECLARED_AGAIN);
+        }
+        draft.notes.declare(key, kept);
+        draft.notes.declareSettings(key, written(settings), named);
         if (draft.report(resource, old == null, differences)) {
             if (hasSecret) {
                 declared.check(() -> draft.applicant.actor().requireMayCreateCredential(draft.before));
@@ -94,8 +122,8 @@ public final class InboxPlanner {
     }
 
     /** An empty text removes a setting. */
-    private InboxEntry.Settings settings(Entry declared, InboxEntry.Settings present) {
-        Map<String, String> texts = written(present);
+    private InboxEntry.Settings settings(Entry declared, Map<String, String> kept) {
+        var texts = new TreeMap<>(kept);
         texts.putAll(declared.texts());
         texts.values().removeIf(String::isEmpty);
         return declared.located(() -> checked.apply(new InboxEntry.Settings(

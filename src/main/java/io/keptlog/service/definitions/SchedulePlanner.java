@@ -125,10 +125,16 @@ public final class SchedulePlanner {
         ScheduleEntry old = topic.schedules().get(declared.name());
         Map<String, String> present = old == null ? Map.of() : texts(old.settings());
         Map<String, String> headers = old == null ? Map.of() : old.settings().headers();
-        ScheduleRules.Written written = written(declared, present, headers);
+        String key = FileNotes.keyOf(topic, "schedule/" + declared.name());
+        Set<String> dropped = old == null
+                ? Set.of()
+                : draft.notes.dropSettings(
+                        key, droppable(old.settings()), declared.members().keySet());
+        ScheduleRules.Written written = written(declared.withEmpty(dropped), present, headers);
         ScheduleEntry entry = declared.located(
                 () -> rules.set(draft.before, topic, declared.name(), written, Declarer.FILE, draft.userId()));
         Settings settings = entry.settings();
+        draft.notes.declareSettings(key, droppable(settings), declared.members().keySet());
         if (old == null || !old.settings().equals(settings)) {
             declared.requirePermission(held.sendMessages(), "send_messages");
             draft.put(topic.with(entry));
@@ -143,6 +149,16 @@ public final class SchedulePlanner {
         }
         draft.leaves(resource, named, declared.members().keySet());
         draft.takeover.schedule(resource, topic, declared.name());
+    }
+
+    /** Returns the settings that a schedule can do without. */
+    private static Map<String, String> droppable(Settings settings) {
+        Map<String, String> texts = texts(settings);
+        texts.keySet().removeAll(Set.of(CRON, EVERY, PAYLOAD));
+        if (!settings.headers().isEmpty()) {
+            texts.put(HEADERS, settings.headers().toString());
+        }
+        return texts;
     }
 
     /** Describes what has changed. It never shows a payload, a key or a header, because they may contain a secret. */
@@ -165,7 +181,7 @@ public final class SchedulePlanner {
     }
 
     /**
-     * Applies what the file declares to the schedule's present settings. A setting that the file does not name is kept, and
+     * Applies what the file declares to the schedule's present settings. A setting that the file has never named is kept, and
      * an empty text removes one. Setting {@code cron} removes {@code every}, and the other way round.
      */
     private static ScheduleRules.Written written(

@@ -19,6 +19,7 @@ import java.util.regex.Pattern;
 
 /** The keys that a definitions file may have at each place. The parser and the JSON Schema both follow it. */
 sealed interface Shape {
+    String NAME = "name";
     String STREAMS = "streams";
     String TOPICS = "topics";
     String QUEUES = "queues";
@@ -87,7 +88,7 @@ sealed interface Shape {
     }
 
     static Shape ofFile() {
-        return new Members().and(STREAMS, new Named(ofStream())).and(USERS, new Named(ofUser()));
+        return texts(List.of(NAME)).and(STREAMS, new Named(ofStream())).and(USERS, new Named(ofUser()));
     }
 
     private static Shape ofStream() {

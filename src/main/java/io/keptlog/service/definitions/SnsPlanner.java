@@ -3,6 +3,7 @@ package io.keptlog.service.definitions;
 
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.DeclaredSecrets;
 import io.keptlog.domain.catalog.SnsTopicEntry;
 import io.keptlog.domain.catalog.SnsTopicEntry.Subscription;
 import io.keptlog.domain.catalog.StreamEntry;
@@ -11,6 +12,7 @@ import io.keptlog.service.sns.SnsRules;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 
 /** Drafts the SNS topics of a file, with their subscriptions. */
@@ -46,8 +48,20 @@ public final class SnsPlanner {
         SnsTopicEntry present = old == null ? declared.located(() -> rules.newTopic(declared.name())) : old;
         Entry attributes = declared.get(Shape.ATTRIBUTES);
         Entry tags = declared.get(Shape.TAGS);
-        SnsTopicEntry untagged = attributes.located(() -> rules.withAttributes(present, attributes.texts()));
-        SnsTopicEntry topic = tags.located(() -> rules.withTags(untagged, tags.texts(), List.of()));
+        String key = DeclaredSecrets.mark("sns/" + stream.id() + "/" + present.name() + "/" + present.createdAtMicros());
+        Set<String> droppedAttributes = draft.notes.dropSettings(
+                key, present.attributes(), attributes.members().keySet());
+        Set<String> droppedTags = draft.notes.dropSettings(
+                key + Shape.TAGS, present.tags(), tags.members().keySet());
+        SnsTopicEntry untagged = attributes.located(() -> rules.withAttributes(
+                present, attributes.withEmpty(droppedAttributes).texts()));
+        SnsTopicEntry topic = tags.located(() -> rules.withTags(untagged, tags.texts(), droppedTags));
+        if (manages(stream, draft)) {
+            draft.notes.declareSettings(
+                    key, topic.attributes(), attributes.members().keySet());
+            draft.notes.declareSettings(
+                    key + Shape.TAGS, topic.tags(), tags.members().keySet());
+        }
         Map<String, String> values = values(topic.attributes(), topic.tags());
         draft.report(resource, old == null, Draft.differences(values(present.attributes(), present.tags()), values));
         draft.leaves(
@@ -58,20 +72,50 @@ public final class SnsPlanner {
         for (Entry subscription : declared.each(Shape.SUBSCRIPTIONS)) {
             topic = withSubscription(subscription, resource.subscription(subscription.name()), topic, stream, draft);
         }
+        for (Subscription one : present.subscriptions().values()) {
+            var unnamed = new DroppedThings.Unnamed(resource.subscription(one.queue()), keyOf(one), "");
+            if (manages(stream, draft)
+                    && !one.dropped()
+                    && !declared.get(Shape.SUBSCRIPTIONS).has(one.queue())
+                    && DroppedThings.drops(unnamed, declared, Shape.SUBSCRIPTIONS, draft)) {
+                topic = topic.with(one.asDropped());
+            }
+        }
         return topic.equals(old) ? stream : saved(declared, topic, stream, draft);
+    }
+
+    private static boolean manages(StreamEntry stream, Draft draft) {
+        return draft.held.on(stream.id()).manageTopics();
+    }
+
+    private static String keyOf(Subscription subscription) {
+        return DeclaredSecrets.mark("subscription/" + subscription.id());
     }
 
     private SnsTopicEntry withSubscription(
             Entry declared, Resource resource, SnsTopicEntry topic, StreamEntry stream, Draft draft) {
         String queue = declared.name();
-        SnsTopicEntry changed = declared.located(() -> rules.withSubscription(topic, queue, declared.texts()));
         Subscription old = topic.subscriptions().get(queue);
-        Map<String, String> values = SnsRules.attributesOf(
-                Objects.requireNonNull(changed.subscriptions().get(queue)));
-        draft.report(
-                draft.declare(resource),
-                old == null,
-                Draft.differences(old == null ? Map.of() : SnsRules.attributesOf(old), values));
+        Map<String, String> present = old == null ? Map.of() : SnsRules.attributesOf(old);
+        Set<String> named = declared.members().keySet();
+        Map<String, String> texts = declared.texts();
+        if (old != null) {
+            draft.notes
+                    .dropSettings(keyOf(old), present, named)
+                    .forEach(name -> texts.put(name, name.equals(SnsRules.RAW) ? "false" : ""));
+        }
+        SnsTopicEntry changed = declared.located(() -> rules.withSubscription(topic, queue, texts));
+        Subscription subscription = Objects.requireNonNull(changed.subscriptions().get(queue));
+        Map<String, String> values = SnsRules.attributesOf(subscription);
+        if (manages(stream, draft)) {
+            draft.notes.declare(keyOf(subscription), "");
+            draft.notes.declareSettings(keyOf(subscription), values, named);
+        }
+        List<String> differences = Draft.differences(present, values);
+        if (old != null && old.dropped()) {
+            differences.add(DroppedThings.DECLARED_AGAIN);
+        }
+        draft.report(draft.declare(resource), old == null, differences);
         draft.leaves(resource, values.keySet(), declared.members().keySet());
         if (!stream.queues().containsKey(declared.name())) {
             throw declared.invalid(
@@ -81,7 +125,7 @@ public final class SnsPlanner {
     }
 
     private static StreamEntry saved(Entry declared, SnsTopicEntry topic, StreamEntry stream, Draft draft) {
-        declared.requirePermission(draft.held.on(stream.id()).manageTopics(), "manage_topics");
+        declared.requirePermission(manages(stream, draft), "manage_topics");
         declared.check(() -> SnsRules.requireRoom(stream, topic));
         draft.put(new CatalogChange.SnsTopicSaved(stream.id(), topic));
         return stream.withSns(topic);
@@ -93,11 +137,11 @@ public final class SnsPlanner {
         return values;
     }
 
-    /** Leaves out the subscriptions of queues that are missing, because a file must not have them. */
+    /** Leaves out dropped subscriptions, and those of queues that are missing, because a file must not have them. */
     static Tree written(StreamEntry stream, SnsTopicEntry topic) {
         var subscriptions = new Tree();
         topic.subscriptions().forEach((queue, subscription) -> {
-            if (stream.queues().containsKey(queue)) {
+            if (stream.queues().containsKey(queue) && !subscription.dropped()) {
                 subscriptions.entry(queue, Tree.of(SnsRules.attributesOf(subscription)));
             }
         });

@@ -34,6 +34,10 @@ public final class StartupDefinitions implements AutoCloseable {
 
     private volatile Status status = new Status(State.NONE, List.of());
     private volatile @Nullable PeriodicTask retries;
+
+    /** Whether the file was applied during a rolling upgrade, when the catalog could not store what it declares. */
+    private volatile boolean awaitsUpgrade;
+
     private volatile List<String> developmentStreams = List.of();
 
     public enum State {
@@ -67,7 +71,7 @@ public final class StartupDefinitions implements AutoCloseable {
             throw new KeptlogException(ErrorCode.INVALID_CONFIGURATION, status.problems.getFirst());
         }
         log();
-        if (status.state == State.RETRYING) {
+        if (status.state == State.RETRYING || awaitsUpgrade) {
             var task = new PeriodicTask("definitions", RETRY_EVERY, () -> retry(file, node));
             retries = task;
             task.start(RETRY_EVERY);
@@ -76,7 +80,7 @@ public final class StartupDefinitions implements AutoCloseable {
 
     void retry(Supplier<DefinitionsFile> file, String node) {
         Status before = status;
-        if (before.state == State.RETRYING) {
+        if (before.state == State.RETRYING || (awaitsUpgrade && definitions.canRemember())) {
             attempt(file, node);
             if (!status.equals(before)) {
                 log();
@@ -85,6 +89,7 @@ public final class StartupDefinitions implements AutoCloseable {
     }
 
     private void attempt(Supplier<DefinitionsFile> file, String node) {
+        awaitsUpgrade = !definitions.canRemember();
         try {
             DefinitionsFile source = file.get();
             Outcome outcome = definitions.applyAtStart(source, node);

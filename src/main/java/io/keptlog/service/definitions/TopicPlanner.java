@@ -154,7 +154,9 @@ public final class TopicPlanner {
         int partitions = partitions(declared, 1);
         TopicEntry topic =
                 declared.located(() -> catalog.newTopic(stream, id, name, partitions, options, incarnations));
-        draft.put(forQueue ? topic.with(name, topic.options().madeForQueue()) : topic);
+        TopicEntry created = forQueue ? topic.with(name, topic.options().madeForQueue()) : topic;
+        draft.put(created);
+        note(declared, created, draft);
         if (parent.get(Shape.TOPICS).has(name)) {
             Resource resource = Resource.stream(stream.name()).topic(name);
             draft.report(resource, true, Draft.differences(Map.of(), values(topic, TopicOptions.DEFAULT)));
@@ -185,7 +187,11 @@ public final class TopicPlanner {
             partitions.addAll(
                     declared.get(Shape.PARTITIONS).located(() -> catalog.morePartitions(old, more, incarnations)));
         }
-        TopicEntry topic = withOptions(declared, resource, stream, old.with(partitions), draft);
+        TopicEntry kept = parent.get(Shape.TOPICS).has(old.name()) ? withoutDropped(declared, resource, old, draft) : old;
+        TopicEntry topic = withOptions(declared, resource, stream, kept.with(partitions), draft);
+        if (held.manageTopic()) {
+            note(declared, topic, draft);
+        }
         if (draft.report(
                 resource, false, Draft.differences(values(old, topic.options()), values(topic, old.options())))) {
             declared.requirePermission(held.manageTopic(), "manage_topic");
@@ -195,6 +201,29 @@ public final class TopicPlanner {
             noteUndeclared(declared, resource, topic, parent.get(Shape.QUEUES).has(old.name()), draft);
         }
         return more;
+    }
+
+    private static TopicSettings defaultsOf(TopicEntry topic) {
+        return topic.options().isMadeForQueue() ? QueueLifecycle.TOPIC_DEFAULTS : DEFAULTS;
+    }
+
+    private static void note(Entry declared, TopicEntry topic, Draft draft) {
+        draft.notes.declareSettings(
+                FileNotes.keyOf(topic, Shape.OPTIONS),
+                TopicOption.written(topic.options(), defaultsOf(topic)),
+                declared.get(Shape.OPTIONS).members().keySet());
+    }
+
+    private static TopicEntry withoutDropped(Entry declared, Resource resource, TopicEntry topic, Draft draft) {
+        TopicSettings defaults = defaultsOf(topic);
+        Set<String> dropped = draft.notes.dropSettings(
+                FileNotes.keyOf(topic, Shape.OPTIONS),
+                TopicOption.written(topic.options(), defaults),
+                declared.get(Shape.OPTIONS).members().keySet());
+        dropped.stream()
+                .filter(key -> TopicOption.wouldShorten(key, topic.options(), defaults))
+                .forEach(key -> draft.warnOfKeptExpiry(resource, key));
+        return topic.with(topic.name(), TopicOption.withDefaults(topic.options(), dropped, defaults));
     }
 
     private static Map<String, String> options(Entry topic) {

@@ -7,6 +7,7 @@ import io.keptlog.domain.Identifier;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.Identity;
+import io.keptlog.domain.catalog.KnownFile;
 import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.definitions.ChosenSecrets.Secret;
@@ -21,6 +22,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -65,6 +67,10 @@ public final class UserPlanner {
                 continue;
             }
             nextId = Math.max(nextId, id + 1);
+            // Users who may change only themselves must not keep another file from switching them off.
+            if (draft.held.everywhere().manageUsers() && !user.isRoot()) {
+                user = noted(declared, user, draft, differences);
+            }
             user = withStatus(declared.get(Shape.STATUS), user, differences);
             if (declared.has(Shape.PERMISSIONS)) {
                 user = withPermissions(declared.get(Shape.PERMISSIONS), user, state, draft, differences);
@@ -83,6 +89,50 @@ public final class UserPlanner {
             if (!user.equals(old)) {
                 draft.put(user);
             }
+        }
+        if (draft.held.everywhere().manageUsers()) {
+            state.users().values().stream()
+                    .filter(user -> !file.get(Shape.USERS).has(user.username()))
+                    .forEach(user -> dropIfDeclared(file, user, draft));
+        }
+    }
+
+    /** Notes that the file declares the user. Returns it as active if only a file has made it inactive. */
+    private static UserEntry noted(Entry declared, UserEntry user, Draft draft, List<String> differences) {
+        String key = KnownFile.keyOf(user);
+        Set<String> named = declared.members().keySet();
+        Map<String, String> inactive = Map.of(Shape.STATUS, INACTIVE);
+        boolean wasDropped = draft.notes.takeDroppedUser(key);
+        boolean statusIsDropped = !draft.notes.dropSettings(key, inactive, named).isEmpty();
+        boolean isToBeInactive = INACTIVE.equalsIgnoreCase(
+                Strings.nullToEmpty(declared.text(Shape.STATUS)).strip());
+        draft.notes.declare(key, "");
+        draft.notes.declareSettings(
+                key, isToBeInactive ? inactive : Map.of(), Sets.intersection(named, inactive.keySet()));
+        if (user.active() || declared.has(Shape.STATUS) || !(wasDropped || statusIsDropped)) {
+            return user;
+        }
+        differences.add(wasDropped ? DroppedThings.DECLARED_AGAIN : Shape.STATUS + "=active");
+        return user.with(user.username(), true);
+    }
+
+    private static void dropIfDeclared(Entry file, UserEntry user, Draft draft) {
+        var unnamed = new DroppedThings.Unnamed(Resource.user(user.username()), KnownFile.keyOf(user), "");
+        if (!draft.notes.hasDeclared(unnamed.key(), unnamed.value())) {
+            return;
+        }
+        if (!user.active()) {
+            // It was inactive before, so declaring it again must not activate it.
+            if (file.has(Shape.USERS)) {
+                draft.notes.forget(unnamed.key());
+            }
+        } else if (user.id() == draft.userId()) {
+            DroppedThings.stays(unnamed, "it is your own user. To switch it off, let another apply the file.", draft);
+        } else if (DroppedThings.drops(unnamed, file, Shape.USERS, draft)) {
+            file.get(Shape.USERS)
+                    .check(() -> draft.applicant.changing().apply(user.id()).accept(draft.before));
+            draft.notes.noteDroppedUser(unnamed.key());
+            draft.put(user.with(user.username(), false));
         }
     }
 

@@ -146,7 +146,7 @@ public final class InboxService {
         });
     }
 
-    /** Null if no inbox has this secret. */
+    /** Null if no inbox has this secret, or if that inbox is switched off. */
     public @Nullable Inbox find(String secret) {
         if (!SECRET.matcher(secret).matches()) {
             return null;
@@ -166,7 +166,7 @@ public final class InboxService {
         }
         byte[] digest = sha256Hex.getBytes(US_ASCII);
         for (InboxEntry entry : topic.inboxes().values()) {
-            if (MessageDigest.isEqual(digest, entry.sha256Hex().getBytes(US_ASCII))) {
+            if (!entry.dropped() && MessageDigest.isEqual(digest, entry.sha256Hex().getBytes(US_ASCII))) {
                 return new Inbox(streamId, topicId, entry);
             }
         }

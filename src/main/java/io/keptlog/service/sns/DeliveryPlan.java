@@ -67,9 +67,10 @@ record DeliveryPlan(SnsMessage message, List<Target> targets, List<Subscription>
         for (Subscription one : topic.subscriptions().values()) {
             LongComputation.awaitTimeSlice();
             Queue queue = Queue.find(state, streamId, one.queue());
-            if (!one.filterPolicy().isEmpty()
-                    && !FilterPolicy.of(one.filterPolicy(), SnsRules.scopeOf(one))
-                            .matches(input)) {
+            if (one.dropped()
+                    || (!one.filterPolicy().isEmpty()
+                            && !FilterPolicy.of(one.filterPolicy(), SnsRules.scopeOf(one))
+                                    .matches(input))) {
                 plan.filtered.add(one);
             } else if (queue == null) {
                 plan.missing.add(one);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.sns;
 
+import com.google.common.collect.Maps;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Finding;
 import io.keptlog.domain.catalog.CatalogState;
@@ -72,7 +73,8 @@ public final class SnsAttention {
             for (SnsTopicEntry topic : stream.snsTopics().values()) {
                 String name = stream.name() + "/" + topic.name();
                 var subject = Finding.Subject.inStream(Finding.Subject.Kind.SNS_TOPIC, stream.id());
-                for (String queue : topic.subscriptions().keySet()) {
+                for (String queue : Maps.filterValues(topic.subscriptions(), one -> !one.dropped())
+                        .keySet()) {
                     String reason = reasons.get(stream.id() + "/" + queue);
                     if (!stream.queues().containsKey(queue)) {
                         broken.add(Finding.warning(

@@ -90,7 +90,7 @@ public final class SnsRules {
                 topic.name(), topic.createdAtMicros(), topic.attributes(), tags, topic.subscriptions());
     }
 
-    /** Subscribes the queue, which need not exist. If it is subscribed already, only the given attributes change. */
+    /** Subscribes the queue, which need not exist. If it is subscribed already, only the given attributes change, and it is switched on. */
     public SnsTopicEntry withSubscription(SnsTopicEntry topic, String queue, Map<String, String> attributes) {
         Subscription old =
                 Objects.requireNonNullElseGet(topic.subscriptions().get(queue), () -> newSubscription(topic, queue));

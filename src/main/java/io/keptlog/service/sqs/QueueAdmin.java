@@ -285,7 +285,15 @@ public final class QueueAdmin {
         if (!QueueAttribute.named(name).isStored(entry.fifo())) {
             throw SqsException.invalid("A FIFO queue has the option 'delay' instead of this attribute.");
         }
-        SortedMap<String, String> attributes = with(entry, parse(account, Map.of(name, text), entry.fifo()));
+        return withStored(entry, with(entry, parse(account, Map.of(name, text), entry.fifo())));
+    }
+
+    /** The entry with the default of one of {@link #DECLARED_ATTRIBUTES}. Changes nothing. */
+    public QueueEntry withoutAttribute(QueueEntry entry, String name) {
+        return withStored(entry, with(entry, Map.of(QueueAttribute.named(name), "")));
+    }
+
+    private QueueEntry withStored(QueueEntry entry, SortedMap<String, String> attributes) {
         return attributes.equals(entry.attributes())
                 ? entry
                 : QueueDelay.of(entry)

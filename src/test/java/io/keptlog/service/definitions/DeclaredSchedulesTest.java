@@ -77,7 +77,7 @@ class DeclaredSchedulesTest extends DefinitionsFixture {
     void aFileKeepsWhatItDoesNotNameAndShowsNoPayload() {
         apply(SCHEDULES);
         String change = "streams: {shop: {queues: {reports: {schedules: {daily: %s}}}}}";
-        apply(change.formatted("{paused: yes}"));
+        apply("name: shop\n" + change.formatted("{paused: yes}"));
         apply(SCHEDULES).has("/changes", List.of());
         assertThat(apply(change.formatted("{every: 1h, payload: '${SECRET}'}")).text())
                 .contains("every=1h", "new payload");

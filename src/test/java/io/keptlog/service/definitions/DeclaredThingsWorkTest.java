@@ -287,8 +287,8 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
     @Test
     void aFileThatRestrictsAUserTakesOverWhatItDeclaresAndNamesTheRest() {
         applyAsOperator();
-        Reply reply =
-                apply("{users: {web: {permissions: {}}}, streams: {shop: {topics: {orders: {groups: {billing: }}}}}}");
+        Reply reply = apply(
+                "{name: shop, users: {web: {permissions: {}}}, streams: {shop: {topics: {orders: {groups: {billing: }}}}}}");
         assertThat(reply.at("/changes").findValuesAsString("name")).containsExactly(web, shop + "/orders/billing");
         assertThat(warnings(reply)).singleElement().asString().endsWith("inbox " + shop + "/orders/hook.");
 
@@ -340,7 +340,7 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
     }
 
     @Test
-    void whatHasLeftTheFileIsListedAndStays() {
+    void whatOnlyOtherFilesDeclareIsListedAndStays() {
         assertThat(undeclaredOptions(apply(FILE))).isEmpty();
         assertThat(undeclaredOptions(apply(FILE))).isEmpty();
         apply(
@@ -353,7 +353,7 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
                         "partitions: 2",
                         ", message_expiry: 30 days",
                         ", keep_headers: [X-Event]")
-                .reduce(FILE, (text, part) -> text.replace(part, "")));
+                .reduce("name: shop\n" + FILE, (text, part) -> text.replace(part, "")));
         assertThat(reply.at("/changes")).isEmpty();
         assertThat(undeclaredOptions(reply))
                 .containsExactlyInAnyOrder(

@@ -116,7 +116,7 @@ class DefinitionsFileTest {
             ~// owner: we~streams:                         | Line 2: A comment must begin with #
             /*~ * ours~ */~{~  "streams": {}}              | Line 1: A comment must begin with #
             {~  // ours~~~  "streams": {}}                 | Line 2: A comment must begin with #
-            stream:                                        | Line 1 (stream): This key is unknown here. Allowed: streams, users.
+            stream:                                        | Line 1 (stream): This key is unknown here. Allowed: name, streams, users.
             streams: {a: {account_id: 1}}~---~streams: {a: {account_id: 2}} | Line 3 (account_id): An earlier document gives this key another value, on line 1
             streams: {a: {account_id: '${A:-${B}}'}}       | must have the form
             streams: {a: {account_id: '${A:1}'}}           | ${VARIABLE:-default}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.definitions;
+
+import io.keptlog.service.definitions.Outcome.Resource;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Decides whether a user, an inbox or a subscription is switched off, because a file no longer declares it. */
+final class DroppedThings {
+    /** The detail of the change that undoes this. */
+    static final String DECLARED_AGAIN = "switched on, because it is declared again";
+
+    private DroppedThings() {}
+
+    /**
+     * A thing that is switched on, and that the file does not name.
+     *
+     * @param key as in {@link FileNotes#declare}, and so is {@code value}
+     */
+    record Unnamed(Resource resource, String key, String value) {}
+
+    /**
+     * Returns whether the caller must switch the thing off, and reports that change.
+     *
+     * @param parent the entry that has the list of such things, or would have it
+     */
+    static boolean drops(Unnamed thing, Entry parent, String list, Draft draft) {
+        if (!draft.notes.hasDeclared(thing.key, thing.value)) {
+            return false;
+        }
+        if (!parent.has(list)) {
+            stays(thing, "the file has no list of them. To switch it off, add '" + list + ": {}'.", draft);
+            return false;
+        }
+        draft.notes.forget(thing.key);
+        Optional<String> other = draft.notes.otherDeclarer(thing.key, thing.value);
+        if (other.isPresent()) {
+            stays(thing, other.get() + " declares it too.", draft);
+            return false;
+        }
+        draft.report(
+                draft.declare(thing.resource), false, List.of("switched off, because the file no longer declares it"));
+        return true;
+    }
+
+    static void stays(Unnamed thing, String because, Draft draft) {
+        draft.warnOfChange(
+                thing.resource, () -> Stream.of("It is no longer declared here, but keeps working, because " + because));
+    }
+}

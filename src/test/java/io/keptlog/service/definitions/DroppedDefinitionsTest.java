@@ -1,0 +1,277 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.definitions;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.CatalogLease;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.storage.CatalogJson;
+import io.keptlog.storage.UpgradingCatalog;
+import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.Reply;
+import io.keptlog.system.harness.SnsClient;
+import io.keptlog.system.harness.SqsClient;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.test.util.ReflectionTestUtils;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** What a file has set and then drops is reset or switched off, and declaring it again undoes that. */
+class DroppedDefinitionsTest extends DefinitionsFixture {
+    private static final String USER = "users: {web: {password: '${PASSWORD}'}}\n";
+    private static final String NO_USERS = "users: {}\n";
+    private static final String HOOK = "hook: {secret: 'kpin_${SECRET}', keep_headers: [X-Event]}";
+
+    private final String billing = orders + "/consumer-groups/billing";
+
+    @AfterEach
+    void deleteTheSecondUser() {
+        root.delete("/users/" + web + "-admin");
+    }
+
+    private Reply applyNamed(String text) {
+        return apply("name: shop\n" + text);
+    }
+
+    private static String ordersWith(String members) {
+        return "streams: {shop: {topics: {orders: {" + members + "}}}}\n";
+    }
+
+    private static List<String> details(Reply reply) {
+        return reply.at("/changes")
+                .valueStream()
+                .flatMap(change -> change.path("details").valueStream())
+                .map(JsonNode::asString)
+                .toList();
+    }
+
+    private boolean logsIn() {
+        return root.as(web, password).get("/users/me").status() == 200;
+    }
+
+    private void setStatus(String status) {
+        root.put("/users/" + web, "{'status': '%s'}", status).expect(204);
+    }
+
+    private int callHook() {
+        return root.as(null).post("/inboxes/kpin_" + secret, "{}").status();
+    }
+
+    private String optionOfBilling(String key) {
+        return root.get(billing).expect(200).text("/options/" + key + "/value");
+    }
+
+    @Test
+    void aDroppedUserIsInactiveUntilItIsDeclaredAgain() {
+        applyNamed(USER);
+        Client session = root.login(web, password);
+
+        assertThat(details(send(root, file("name: shop\n" + NO_USERS), true)))
+                .containsExactly("switched off, because the file no longer declares it");
+        assertThat(logsIn()).isTrue();
+        applyNamed(NO_USERS);
+        assertThat(logsIn()).isFalse();
+        session.get("/users/me").expect(401);
+        applyNamed(NO_USERS).has("/changes", List.of());
+
+        assertThat(details(applyNamed(USER))).containsExactly(DroppedThings.DECLARED_AGAIN);
+        assertThat(logsIn()).isTrue();
+    }
+
+    @Test
+    void aFileUndoesNoStatusThatSomebodyHasSetByHand() {
+        applyNamed(USER);
+        applyNamed(NO_USERS);
+        setStatus("active");
+        applyNamed(NO_USERS);
+        assertThat(logsIn()).isTrue();
+
+        setStatus("inactive");
+        applyNamed(USER);
+        assertThat(logsIn()).isFalse();
+        applyNamed(NO_USERS);
+        applyNamed(USER);
+        assertThat(logsIn()).isFalse();
+    }
+
+    @Test
+    void aDroppedStatusIsActive() {
+        applyNamed(USER.replace("password:", "status: inactive, password:"));
+        apply("name: shop-other\n" + USER);
+        assertThat(logsIn()).isFalse();
+        applyNamed(USER);
+        assertThat(logsIn()).isTrue();
+    }
+
+    @Test
+    void aFileWithoutTheListKeepsItsUsersAndSaysSo() {
+        applyNamed(USER);
+        assertThat(warnings(applyNamed(ordersWith("")))).singleElement().asString().contains(web, "'users: {}'");
+        assertThat(logsIn()).isTrue();
+        applyNamed(NO_USERS);
+        assertThat(logsIn()).isFalse();
+    }
+
+    @Test
+    void onlyTheLastFileThatDeclaresAUserSwitchesItOff() {
+        applyNamed(USER);
+        apply("name: shop-other\nusers: {web-admin: }");
+        apply("name: shop-other\n" + USER);
+        assertThat(warnings(applyNamed(NO_USERS))).singleElement().asString().contains(shop + "-other");
+        assertThat(logsIn()).isTrue();
+        apply("name: shop-other\n" + NO_USERS);
+        assertThat(logsIn()).isFalse();
+    }
+
+    @Test
+    void nobodySwitchesOffWhatTheyMayNotChangeNorThemselves() {
+        String admin = "web-admin: {password: '${PASSWORD}', permissions: {global: {manage_users: true}}}";
+        applyNamed("users: {web: {password: '${PASSWORD}'}, " + admin + "}");
+        DefinitionsFile empty = file("name: shop\n" + NO_USERS);
+
+        send(root.as(web, password), empty, false).expect(200).has("/changes", List.of());
+        assertThat(logsIn()).isTrue();
+        Client manager = root.as(web + "-admin", password);
+        assertThat(warnings(send(manager, empty, false).expect(200)))
+                .singleElement()
+                .asString()
+                .contains("your own user");
+        assertThat(logsIn()).isFalse();
+        manager.get("/users/me").expect(200);
+    }
+
+    @Test
+    void aReplacedInboxTakesNoWebhookUntilItIsDeclaredAgain() {
+        applyNamed(ordersWith("inboxes: {" + HOOK + "}"));
+        root.post(orders + "/inboxes", "{'name': 'manual'}").expect(200);
+        assertThat(callHook()).isBetween(200, 201);
+
+        applyNamed(ordersWith("inboxes: {next: {secret: 'kpin_2${SECRET}'}}"));
+        assertThat(callHook()).isEqualTo(401);
+        root.get(orders + "/inboxes").has("/0/dropped", true).has("/1/dropped", false);
+        assertThat(JsonMapper.shared()
+                        .readTree(root.get("/definitions?format=json").text("/text"))
+                        .at("/streams/" + shop + "/topics/orders/inboxes")
+                        .propertyNames())
+                .containsExactly("manual", "next");
+        TopicEntry stored = CatalogJson.decodeState(CatalogJson.encode(catalog.state()))
+                .findTopic(ordersTopic().streamId(), ordersTopic().id());
+        assertThat(stored.inboxes().get("hook").dropped()).isTrue();
+
+        assertThat(details(applyNamed(ordersWith("inboxes: {hook: }"))))
+                .contains("keep_headers= (was x-event)", DroppedThings.DECLARED_AGAIN);
+        assertThat(callHook()).isBetween(200, 201);
+    }
+
+    @Test
+    void droppedOptionsOfAGroupAreResetUnlessSomebodyElseHasSetThem() {
+        applyNamed(
+                ordersWith(
+                        "groups: {billing: {order: none, on_dead_letter: skip, lease: 60s, backoff: 9s, paused: true, result_expiry: 7d}}"));
+        root.put(billing, "{'options': {'backoff': '8s', 'delay': '3s'}}").expect(200, 204);
+        apply("name: shop-other\n" + ordersWith("groups: {billing: {lease: 1m}}"));
+
+        Reply reply = applyNamed(ordersWith("groups: {billing: }"));
+
+        assertThat(details(reply)).containsExactly("on_dead_letter= (was skip)", "paused= (was true)");
+        assertThat(warnings(reply)).anyMatch(warning -> warning.contains("keeps the 'result_expiry'"));
+        assertThat(List.of("on_dead_letter", "order", "lease", "backoff", "delay", "result_expiry"))
+                .map(this::optionOfBilling)
+                .containsExactly("block", "none", "1m", "8s", "3s", "7d");
+    }
+
+    @Test
+    void aQueueLosesItsDroppedTargetAttributesAndTags() {
+        String queues = "streams: {shop: {queues: {mails-dead: , mails: {%s}}}}";
+        applyNamed(queues.formatted(
+                "dead_letter_queue: mails-dead, max_deliveries: 3, attributes: {DelaySeconds: 5}, tags: {a: b, c: d}"));
+
+        assertThat(details(applyNamed(queues.formatted("tags: {c: d}"))))
+                .containsExactly(
+                        "DelaySeconds= (was 5)",
+                        "dead_letter_queue= (was mails-dead)",
+                        "max_deliveries= (was 3)",
+                        "tags.a= (was b)");
+        assertThat(optionOfMails("dead_letter_topic")).isEmpty();
+    }
+
+    @Test
+    void aTopicLosesItsDroppedOptionsButNoExpiryGetsShorter() {
+        String both = "streams: {shop: {queues: {mails: }, topics: {orders: {%s}, mails: {%s}}}}";
+        applyNamed(both.formatted(
+                "partitions: 2, options: {message_expiry: 1h, stored_compression: lz4, segment_size: 1MiB, idempotency_window: 7d}",
+                "options: {message_expiry: 30d}"));
+
+        Reply reply = applyNamed(both.formatted("", ""));
+
+        assertThat(details(reply))
+                .containsExactly("message_expiry=unlimited (was 1h)", "stored_compression=none (was lz4)");
+        assertThat(warnings(reply)).hasSize(2).allMatch(warning -> warning.contains("the default is shorter"));
+    }
+
+    @Test
+    void aScheduleLosesItsDroppedSettings() {
+        String schedule = ordersWith("schedules: {tick: {cron: '@yearly', payload: x%s}}");
+        applyNamed(schedule.formatted(", zone: Asia/Tokyo, expires: 1h, unique: true, paused: true, headers: {a: b}"));
+
+        applyNamed(schedule.formatted(""));
+
+        root.get(orders + "/schedules/tick")
+                .has("/zone", "UTC")
+                .has("/unique", false)
+                .has("/paused", false)
+                .has("/headers", Map.of());
+        assertThat(ordersTopic().schedules().get("tick").settings().expiresMillis())
+                .isZero();
+    }
+
+    @Test
+    void aDroppedSubscriptionGetsNoCopiesUntilItIsDeclaredAgain() {
+        String sns = FILE + "---\nstreams: {shop: {sns_topics: {news: {%s}}}}";
+        applyNamed(sns.formatted("tags: {a: b}, subscriptions: {mails: {RawMessageDelivery: true}}"));
+        var publisher = new SnsClient(sqs());
+
+        applyNamed(sns.formatted("subscriptions: {}"));
+        publisher.publish("news", "unwanted").expect(200);
+        root.get("/streams/" + shop + "/sns-topics/news").has("/tags", Map.of()).has("/subscriptions/0/dropped", true);
+
+        applyNamed(sns.formatted("subscriptions: {mails: }"));
+        publisher.publish("news", "wanted").expect(200);
+        assertThat(SqsClient.bodies(sqs().receive("mails", "")))
+                .singleElement()
+                .asString()
+                .contains("\"wanted\"", "Notification");
+    }
+
+    @Test
+    void aServerLearnsWhatItsUnchangedFileDeclaresOnceTheUpgradeIsOver(@Autowired DefinitionsService definitions) {
+        catalog.change(state -> new CatalogChange.DefinitionsApplied(
+                List.of(), List.of(), List.of(), state.definitions().withKnownFiles(List.of())));
+        DefinitionsFile first = file(USER + ordersWith("groups: {billing: {on_dead_letter: skip}}"));
+        var upgrading = new UpgradingCatalog(catalog);
+        upgrading.upgrading(true);
+        ReflectionTestUtils.setField(definitions, "catalog", upgrading);
+        var start = new StartupDefinitions(definitions, catalog, CatalogLease.OF_ONE_NODE);
+        try (start) {
+            start.apply(() -> first, shop);
+        } finally {
+            ReflectionTestUtils.setField(definitions, "catalog", catalog);
+        }
+        TopicEntry.GroupEntry group = ordersTopic().groups().get(0);
+        assertThat(group.options().setBy()).isEmpty();
+        assertThat(new String(CatalogJson.encode(catalog.state()), StandardCharsets.UTF_8))
+                .doesNotContain("knownFiles");
+
+        start.retry(() -> first, shop);
+        definitions.applyAtStart(file(NO_USERS + ordersWith("groups: {billing: }")), shop);
+
+        assertThat(logsIn()).isFalse();
+        assertThat(optionOfBilling("on_dead_letter")).isEqualTo("block");
+    }
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.definitions;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.domain.catalog.KnownFile;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class FileIdentityTest {
+    private static final String AT_THE_START = "start";
+
+    /** @param users their names, each of which is one letter */
+    private static FileIdentity identity(String name, String location, String users) {
+        String text = "{name: '%s', users: {%s}}".formatted(name, users.replaceAll(".", "$0: {}, "));
+        return new FileIdentity(new DefinitionsFile(text, Map.of()).parse(), location, location.startsWith(AT_THE_START));
+    }
+
+    private static KnownFile known(String id, int userId, String name, int notes) {
+        var all = new LinkedHashMap<String, String>();
+        for (int i = 0; i < notes; i++) {
+            all.put("key" + i, "value");
+        }
+        return new KnownFile(id, userId, identity(name, "", "a").traits(), all);
+    }
+
+    @ParameterizedTest(name = "{0}")
+    @CsvSource(
+            textBlock =
+                    """
+            one name,                            shop, pc:/a/x.yaml, abc, shop, ci:/b/y.yaml,  z,   true
+            two names at one place,              shop, pc:/a/x.yaml, abc, blog, pc:/a/x.yaml,  abc, false
+            a name that is taken out,            shop, pc:/a/x.yaml, abc, '',   pc:/a/x.yaml,  ab,  false
+            a name that is put in,               '',   pc:/a/x.yaml, abc, shop, ci:/b/x.yaml,  ab,  true
+            a named part of a piped file,        '',   '',           abc, part, '',            ab,  false
+            one place,                           '',   pc:/a/x.yaml, abc, '',   pc:/a/x.yaml,  z,   true
+            one path in two containers,          '',   c1:/a/x.yaml, abc, '',   c2:/a/x.yaml,  xyz, false
+            another checkout,                    '',   pc:/a/x.yaml, abc, '',   ci:/b/x.yaml,  ab,  true
+            two teams that share a user,         '',   pc:/a/x.yaml, ab,  '',   pc:/b/x.yaml,  bc,  false
+            two files that share most users,     '',   pc:/a/x.yaml, abc, '',   pc:/a/y.yaml,  abd, false
+            a pipe,                              '',   pc:/a/x.yaml, abc, '',   '',            ab,  true
+            a small part through a pipe,         '',   '',           abc, '',   '',            a,   false
+            a whole file after a small part,     '',   '',           a,   '',   '',            abc, false
+            the file of the server at a new path,'',   start/x.yaml, abc, '',   start/y.yaml,  z,   true
+            a copy of the file of the server,    '',   start/x.yaml, abc, '',   pc:/a/x.yaml,  ab,  true
+            a file beside that of the server,    '',   start/x.yaml, abc, '',   pc:/a/x.yaml,  z,   false
+            """)
+    void aFileIsANewVersionOfAnotherOnlyIfThatIsClear(
+            String about,
+            String earlierName,
+            String earlierLocation,
+            String earlierUsers,
+            String name,
+            String location,
+            String users,
+            boolean isTheSame) {
+        var earlier = new KnownFile(
+                "id", 0, identity(earlierName, earlierLocation, earlierUsers).traits(), Map.of());
+
+        assertThat(identity(name, location, users)
+                        .earlierVersion(List.of(earlier))
+                        .isPresent())
+                .as(about)
+                .isEqualTo(isTheSame);
+    }
+
+    @Test
+    void manyFilesPushOutNeitherThoseOfOtherUsersNorNamedOnes() {
+        var files = new ArrayList<>(List.of(known("of another", 1, "", 1), known("named", 2, "shop", 1)));
+        while (files.size() <= FileIdentity.FILES_MAX) {
+            files.add(known("piped" + files.size(), 2, "", 1));
+        }
+
+        assertThat(FileIdentity.limited(files))
+                .map(KnownFile::id)
+                .hasSize(FileIdentity.FILES_MAX)
+                .startsWith("of another", "named", "piped3");
+    }
+
+    @Test
+    void theLargestFileLosesItsOldestNotes() {
+        List<KnownFile> kept =
+                FileIdentity.limited(List.of(known("small", 1, "a", 2), known("large", 2, "b", FileIdentity.NOTES_MAX)));
+
+        assertThat(kept.getFirst().notes()).hasSize(2);
+        assertThat(kept.getLast().notes()).hasSize(FileIdentity.NOTES_MAX - 2).doesNotContainKeys("key0", "key1");
+    }
+}
