@@ -5,8 +5,14 @@ import com.google.common.base.Splitter;
 import com.google.common.hash.Hashing;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import jakarta.servlet.http.HttpServletRequest;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
+import org.springframework.web.bind.annotation.RequestHeader;
+import org.springframework.web.method.HandlerMethod;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
@@ -24,6 +30,35 @@ public record Preconditions(@Nullable String ifMatch, @Nullable String ifNoneMat
     public static final String IF_NONE_MATCH = "With *, the request only creates, and gets 412 if the name is taken.";
 
     private static final int TAG_CHARS = 32;
+    private static final Set<String> READS = Set.of("GET", "HEAD", "OPTIONS");
+    private static final List<String> HEADERS = List.of(HttpHeaders.IF_MATCH, HttpHeaders.IF_NONE_MATCH);
+
+    /**
+     * Refuses a write with a precondition that its handler would ignore. A handler evaluates the headers that it has as
+     * parameters.
+     *
+     * @throws KeptlogException BAD_REQUEST
+     */
+    static void refuseIgnored(HttpServletRequest request, Object handler) {
+        if (READS.contains(request.getMethod())) {
+            return;
+        }
+        for (String header : HEADERS) {
+            if (request.getHeader(header) != null && !takes(handler, header)) {
+                throw new KeptlogException(
+                        ErrorCode.BAD_REQUEST,
+                        "This call cannot check the header " + header + ", so nothing was changed. Send it without.",
+                        header);
+            }
+        }
+    }
+
+    private static boolean takes(Object handler, String header) {
+        return handler instanceof HandlerMethod method
+                && Stream.of(method.getMethodParameters())
+                        .map(parameter -> parameter.getParameterAnnotation(RequestHeader.class))
+                        .anyMatch(declared -> declared != null && declared.name().equals(header));
+    }
 
     /** @param settings a record whose maps are sorted. The tag is public, so the record must contain no secret */
     public static String entityTag(Record settings) {

@@ -15,8 +15,8 @@ import org.springframework.stereotype.Component;
 import org.springframework.web.servlet.HandlerInterceptor;
 
 /**
- * Adds to every request: the header {@code Iggy-View}, an entry in the list of clients, and a check of the parameter
- * {@code consistency}.
+ * Adds to every request: the header {@code Iggy-View}, an entry in the list of clients, and checks of the parameter
+ * {@code consistency} and of preconditions.
  */
 @Component
 class RequestInterceptor implements HandlerInterceptor {
@@ -37,6 +37,7 @@ class RequestInterceptor implements HandlerInterceptor {
         if (caller.isPresent()) {
             ReplyHeader.VIEW.set(response, VIEW_OF_ONE_NODE);
             clients.seen(caller.get().userId(), request.getRemoteAddr());
+            Preconditions.refuseIgnored(request, handler);
         }
         if (request.getQueryString() != null && request.getMethod().equals("GET")) {
             checkConsistency(request.getParameter("consistency"));

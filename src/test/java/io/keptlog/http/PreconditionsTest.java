@@ -110,6 +110,33 @@ class PreconditionsTest {
     }
 
     @Test
+    void aStaleDeletionDeletesNothing() {
+        String daily = root.newTopic(1) + "/schedules/daily";
+        root.put(daily, schedule("a")).expect(200);
+        for (String path : List.of(daily, "/users/" + root.newUser(SENDER))) {
+            root.send("DELETE", path, "", "If-Match", "\"stale\"").refused(412);
+
+            String tag = root.get(path).expect(200).header("ETag");
+            root.send("DELETE", path, "", "If-Match", tag).expect(204);
+        }
+    }
+
+    @Test
+    void aWriteThatCannotCheckItsConditionIsRefused() {
+        String topic = root.newTopic(1);
+        String user = "/users/" + root.newUser(SENDER);
+        for (String header : List.of("If-Match", "If-None-Match")) {
+            assertThat(root.send("DELETE", topic, "", header, "*").refused(400).text("/reason"))
+                    .contains(header);
+            root.send("POST", topic + "/events", "an event", header, "*").refused(400);
+        }
+        put(root, user, "{'status': 'inactive'}", "If-None-Match", "*").refused(400);
+
+        root.send("GET", topic, "", "If-None-Match", "\"old\"").expect(200).has("/messages_count", 0);
+        root.get(user).has("/status", "active");
+    }
+
+    @Test
     void aSubscriptionIsOnlyCreatedIfAsked() {
         String stream = root.newStream();
         root.post(stream + "/queues", "{'name': 'mails'}").expect(200);

@@ -3,7 +3,7 @@ package io.keptlog.model;
 
 import io.keptlog.system.harness.Reply;
 
-/** A PUT with If-Match or If-None-Match has the effect of a plain one while its condition holds, and is refused otherwise. */
+/** A write with If-Match or If-None-Match has the effect of a plain one while its condition holds, and is refused otherwise. */
 final class ConditionalWrites {
     private ConditionalWrites() {}
 
@@ -30,6 +30,11 @@ final class ConditionalWrites {
         } else {
             write(model, path, body, true, "If-None-Match", "*");
         }
+    }
+
+    /** Tries to delete something that exists under a condition that does not hold. */
+    static void requireKept(Model model, String path) {
+        requireRefusal(model.api.http("DELETE", path, "", "If-Match", "\"another\""));
     }
 
     private static void write(Model model, String path, Object body, boolean changes, String... condition) {

@@ -281,6 +281,7 @@ final class Schedules {
     private void delete(Dice dice) {
         String name = dice.pick(all.keySet().stream());
         if (dice.oneIn(2)) {
+            ConditionalWrites.requireKept(model, path() + "/schedules/" + name);
             delete(name);
             return;
         }

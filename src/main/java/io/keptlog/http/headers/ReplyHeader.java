@@ -49,7 +49,7 @@ public enum ReplyHeader {
             "ETag",
             Type.TEXT,
             "(getUser|getSchedule) 200",
-            "Identifies the present settings of a user or a schedule. Send it as `If-Match` with a PUT, which then gets 412 if"
+            "Identifies the present settings of a user or a schedule. Send it as `If-Match` with a PUT or a DELETE, which then gets 412 if"
                     + " somebody has changed them since."),
     CONTENT_DISPOSITION(
             "Content-Disposition",

@@ -248,12 +248,22 @@ class ScheduleController {
             @Parameter(description = "The schedule's task, for declared_by.")
                     @RequestParam(name = TASK, required = false)
                     @Nullable
-                    String task) {
+                    String task,
+            @Parameter(description = Preconditions.IF_MATCH)
+                    @RequestHeader(name = HttpHeaders.IF_MATCH, required = false)
+                    @Nullable
+                    String ifMatch) {
         Topic at = resources.unambiguousTopic(http, ScheduleController::manageAndSend);
         if (task != null && declaredBy == null) {
             throw new KeptlogException(ErrorCode.BAD_REQUEST, "'task' needs declared_by=runtime.", TASK);
         }
-        schedules.delete(at.stream(), at.topic(), name, declarer(declaredBy, DECLARED_BY, Declarer.RUNTIME), task);
+        schedules.delete(
+                at.stream(),
+                at.topic(),
+                name,
+                declarer(declaredBy, DECLARED_BY, Declarer.RUNTIME),
+                task,
+                old -> new Preconditions(ifMatch, null).require("schedule", old));
     }
 
     private static void manageAndSend(AccessControl access, int streamId, int topicId) {

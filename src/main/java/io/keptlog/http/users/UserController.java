@@ -175,10 +175,15 @@ public class UserController {
             })
     @DeleteMapping("/{user_id}")
     @ResponseStatus(HttpStatus.NO_CONTENT)
-    void deleteUser(@PathVariable(FIELD) String text) {
+    void deleteUser(
+            @PathVariable(FIELD) String text,
+            @Parameter(description = Preconditions.IF_MATCH)
+                    @RequestHeader(name = HttpHeaders.IF_MATCH, required = false)
+                    @Nullable
+                    String ifMatch) {
         access.manageUsers();
         int id = require(text).id();
-        users.provided(access.changing(id)).delete(id);
+        users.provided(access.changing(id).andThen(unchanged(id, ifMatch))).delete(id);
     }
 
     @Operation(

@@ -243,11 +243,19 @@ public final class ScheduleService {
     /**
      * @param by {@link Declarer#NONE} for a user, who may delete any schedule
      * @param task the task to which an application's schedule must belong
+     * @param check gets the present settings in the same step as the deletion, and may throw
      */
-    public void delete(Identifier stream, Identifier topic, String name, Declarer by, @Nullable String task) {
+    public void delete(
+            Identifier stream,
+            Identifier topic,
+            String name,
+            Declarer by,
+            @Nullable String task,
+            Consumer<Settings> check) {
         catalog.change(state -> {
             TopicEntry parent = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
             ScheduleRules.requireOwn(require(parent, name), by, task);
+            check.accept(require(parent, name).settings());
             return new CatalogChange.ScheduleDeleted(parent.streamId(), parent.id(), name);
         });
     }

@@ -343,7 +343,7 @@ class SchedulerTest {
     void aNewScheduleOfTheSameNameBeginsAfresh() {
         set("1h", null, false);
         runAfter("PT3H");
-        service().delete(id(0), id(0), "tick", Declarer.NONE, null);
+        service().delete(id(0), id(0), "tick", Declarer.NONE, null, old -> {});
         set("1h", null, false);
         assertThat(service().get(id(0), id(0), "tick").last()).isNull();
         runAfter("PT1H");
