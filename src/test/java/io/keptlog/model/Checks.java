@@ -128,7 +128,8 @@ final class Checks {
         List<Job> others = group.jobs()
                 .filter(job -> !job.isFinished() && !ready.contains(job))
                 .toList();
-        ready.removeIf(job -> others.stream().anyMatch(other -> group.orders(other.message, job.message)));
+        ready.removeIf(job -> others.stream()
+                .anyMatch(other -> group.orders(other.message, job.message) || job.names.mayWaitFor(other)));
         return ready;
     }
 

@@ -191,6 +191,9 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets, List<
         List<Job> held = jobs.stream().filter(this::holds).toList();
         int crashes = group.topic.model.crashes;
         jobs.forEach(Job::endLease);
+        if ("unstarted".equals(body.get("outcome"))) {
+            jobs.forEach(job -> job.names.mayBeUnstarted());
+        }
         Reply reply = post("/release", body);
         // A lower count says that the server had taken some of the jobs from the claim.
         if (Api.isDone(reply) && reply.number("/messages") == jobs.size() && group.topic.model.crashes == crashes) {

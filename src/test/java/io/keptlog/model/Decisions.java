@@ -190,13 +190,15 @@ final class Decisions {
                 && !byOffsets
                 && !model.isTroubled()
                 && model.moveTask == null;
-        for (Job job : group.jobs().toList()) {
-            boolean isForLater =
-                    job.message.dueMillis > model.latest() && !job.message.wasDue && !job.decided && !job.message.copy;
-            if (asListed ? listed.containsKey(job) : mayBeBefore.test(job.message) && (byOffsets || !isForLater)) {
-                decided(job, "skip", false, asListed);
+        Names.sparing(group.jobs().filter(job -> !mayBeBefore.test(job.message)), () -> {
+            for (Job job : group.jobs().toList()) {
+                boolean isForLater =
+                        job.message.dueMillis > model.latest() && !job.message.wasDue && !job.decided && !job.message.copy;
+                if (asListed ? listed.containsKey(job) : mayBeBefore.test(job.message) && (byOffsets || !isForLater)) {
+                    decided(job, "skip", false, asListed);
+                }
             }
-        }
+        });
     }
 
     static void clearLost(Model model, Dice dice) {

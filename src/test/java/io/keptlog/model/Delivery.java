@@ -36,7 +36,7 @@ interface Delivery {
                     isForHook(i) ? job.mayBeDead : !job.awaitsHook,
                     isForHook(i) ? "%s has tries left, but comes for its hook" : "%s has failed for good, but runs again",
                     job);
-            job.delivered(counts.get(i));
+            job.delivered(counts.get(i), isForHook(i));
             job.delivery = this;
             job.leasedUntilMillis = leasedUntilMillis;
             Batches.requireNotEarly(job);

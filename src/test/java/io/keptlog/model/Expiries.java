@@ -77,6 +77,10 @@ final class Expiries {
 
     /** Returns whether the job had certainly expired when the latest request was sent. */
     boolean hasExpired(Job job) {
+        return isPastItsOwnExpiry(job) && job.names.mayCarry().allMatch(this::isPastItsOwnExpiry);
+    }
+
+    private boolean isPastItsOwnExpiry(Job job) {
         Message message = job.message;
         if (message.expiresMillis == 0 || message.copy || job.appends() != 1 || job.deliveries + job.unsent > job.unstarted || job.mayCountAsBegun) {
             return false;

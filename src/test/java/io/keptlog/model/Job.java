@@ -489,7 +489,7 @@ final class Job {
         review();
     }
 
-    void delivered(int count) {
+    void delivered(int count, boolean isForHook) {
         long now = group.topic.model.now();
         Rule.FINISHED_IS_GONE.require(!isFinished(), "%s is finished, but has come again", this);
         Rule.CANCELLED_STAYS_AWAY.require(!cancelled, "%s is cancelled, but has come again", this);
@@ -500,7 +500,7 @@ final class Job {
         if (open() == 1 && ownAppends == 0 && message.origins.size() == 1) {
             message.origins.forEach(origin -> origin.copies.copyDelivered());
         }
-        names.delivered();
+        names.delivered(isForHook);
         owe(false);
         mayBeDelivered();
         Rule.ONLY_DELIVERIES_COUNT.require(

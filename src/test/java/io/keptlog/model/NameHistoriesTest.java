@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 class NameHistoriesTest extends WrittenHistory {
     private Message send(Topic topic, String name, boolean replaces, int delaySeconds, boolean persisted) {
         step("send");
-        Message message = Sends.create(topic, name, delaySeconds, false);
+        Message message = Sends.create(topic, null, delaySeconds, false);
         message.jobName = new Names.Name(name, replaces);
         Names.send(List.of(message), persisted);
         return message;
@@ -33,6 +33,26 @@ class NameHistoriesTest extends WrittenHistory {
             model.node().end(Server.Ending.POWER_CUT);
             model.node().start();
         }
+    }
+
+    @Test
+    void aNameIsOneJobAtATimeThroughAFailureARestartAndAReset() {
+        Topic topic = topic("t0");
+        Group group = group(topic, "g0", "order", "none", "backoff", "1s");
+        send(topic, "a", true, 0, true);
+        Message holder = send(topic, "b", false, 0, true);
+        Delivery running = Workers.poll(group, 10);
+        Message replacing = send(topic, "a", true, 0, true);
+        Message behind = send(topic, "b", false, 0, true);
+        send(topic, "b", false, 0, true);
+
+        model.server.restart();
+        assertThat(work(group)).isEmpty();
+        running.retryIn(1);
+        idle("2s");
+        assertThat(work(group)).containsExactly(holder, replacing, behind);
+        Resets.back(group, 0);
+        assertThat(work(group)).containsExactly(holder, replacing);
     }
 
     @Test

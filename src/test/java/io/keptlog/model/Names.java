@@ -34,6 +34,9 @@ final class Names {
     /** An older job of its name has begun since it was sent, so it must not run. */
     private boolean hasGivenWay;
 
+    /** Something may have ended it since its last delivery, although that lease has not run out. */
+    private boolean mayHaveStopped;
+
     Names(Job job) {
         this.job = job;
     }
@@ -45,12 +48,13 @@ final class Names {
             String task = task(dice);
             // A request has one key, because a receipt for several partitions would not tell the offsets.
             String text = text(dice);
-            String key = dice.oneIn(4) ? "c" : text;
+            String key = dice.oneIn(3) ? dice.of("a", "c") : null;
             var messages = new ArrayList<Message>();
             for (int left = 1 + dice.below(2); left > 0; left--) {
                 Message message = Sends.create(topic, key, Sends.delaySeconds(model, dice), false);
                 message.task = task;
                 message.jobName = new Name(text, dice.oneIn(2));
+                model.expiries.give(List.of(message), dice);
                 messages.add(message);
             }
             send(messages, dice.oneIn(3));
@@ -75,7 +79,7 @@ final class Names {
     private static Map<String, String> event(Message message) {
         Name name = message.jobName;
         var event = new TreeMap<>(Map.of("text", message.payload, name.replaces ? "replace" : "unique", name.text));
-        if (!name.text.equals(message.key)) {
+        if (message.key != null) {
             event.put("key", message.key);
         }
         if (message.task != null) {
@@ -84,11 +88,12 @@ final class Names {
         if (message.dueMillis > 0) {
             event.put("deliver_after", Math.ceilDiv(message.dueMillis - message.sentMillis, 1_000) + "s");
         }
+        Expiries.addTo(event, message);
         return event;
     }
 
     private static String text(Dice dice) {
-        return dice.of("a", "a", "b");
+        return dice.of("x", "x", "y");
     }
 
     private static @Nullable String task(Dice dice) {
@@ -106,7 +111,7 @@ final class Names {
                 .http("POST", group.path + "/jobs/cancel-waiting", body)
                 .once(model.swarm.has("small thresholds") ? new int[] {503} : new int[0]);
         List<Job> notRunning = any.names
-                .namesakes()
+                .ofAllKeys()
                 .filter(one -> !one.names.isOriginal() || one.delivery == null || !one.delivery.holds(one))
                 .toList();
         List<Job> waiting = notRunning.stream()
@@ -122,8 +127,66 @@ final class Names {
         }
     }
 
-    /** Returns the jobs with this task and name in the order of their sends, including this one. */
+    /** Asks for the job of a name, and for the survivor of one of its jobs. */
+    static void lookUp(Model model, Dice dice) {
+        Group group = dice.pick(model.groups());
+        Job any = dice.pick(group.jobs()
+                .filter(one -> one.message.jobName != null && one.names.isOriginal() && one.message.stored));
+        Message message = any.message;
+        int crashes = model.crashes;
+        Reply named = model.api
+                .http(
+                        "GET",
+                        group.path + "/jobs/named?name=" + message.jobName.text
+                                + (message.task == null ? "" : "&task=" + message.task)
+                                + (message.key == null ? "" : "&key=" + message.key),
+                        "")
+                .once(404);
+        if (model.crashes > crashes || model.disturbed) {
+            return;
+        }
+        Rule.STATE_IS_NO_GUESS.require(
+                named.status() != 404 || any.names.namesakes().noneMatch(one -> one.isOwed() && !one.mayBeLost),
+                "the name of %s has no job: %s",
+                any,
+                named);
+        if (named.status() == 200) {
+            any.names.requireSurvivor(named.json());
+            Rule.STATE_IS_NO_GUESS.require(
+                    named.text("/state").equals("running")
+                            || any.names.namesakes().anyMatch(one -> one.message.partition != message.partition)
+                            || any.names.namesakes().noneMatch(one -> one.names.isRunning()),
+                    "the name of %s hides its running job: %s",
+                    any,
+                    named);
+        }
+        if (message.id != null && message.offset != Message.UNKNOWN) {
+            String place = "/jobs/" + message.partition + "/" + message.offset;
+            Reply followed = model.api
+                    .http("GET", group.path + place + "?follow=true&id=" + message.id, "")
+                    .once(404);
+            if (followed.status() == 200 && model.crashes == crashes) {
+                any.names.requireSurvivor(followed.json());
+            }
+        }
+    }
+
+    private void requireSurvivor(JsonNode shown) {
+        Rule.STATE_IS_NO_GUESS.require(!shown.has("gave_way_to"), "%s does not lead to its run: %s", job, shown);
+        if (shown.has("time")) {
+            Job survivor = job.group.job(job.group.topic.identify(shown));
+            Rule.STATE_IS_NO_GUESS.require(
+                    namesakes().anyMatch(survivor::equals), "%s leads to %s, which has another name", job, survivor);
+            States.require(job.group, survivor, shown);
+        }
+    }
+
+    /** Returns the jobs with this task, key and name in the order of their sends, including this one. */
     private Stream<Job> namesakes() {
+        return ofAllKeys().filter(other -> Objects.equals(other.message.key, job.message.key));
+    }
+
+    private Stream<Job> ofAllKeys() {
         Message message = job.message;
         return message.jobName == null
                 ? Stream.empty()
@@ -137,6 +200,41 @@ final class Names {
     /** A copy of the message has no name. */
     private boolean isOriginal() {
         return !job.message.copy && job.appends() == 1 && job.message.addressedAppends == 0;
+    }
+
+    private boolean isRunning() {
+        return isOriginal()
+                && job.delivery != null
+                && job.delivery.holds(job)
+                && !job.isFinished()
+                && !job.mayBeLost
+                && !mayHaveStopped;
+    }
+
+    /** Returns whether this job may have to wait until the other one has ended. */
+    boolean mayWaitFor(Job other) {
+        return namesakes().anyMatch(other::equals);
+    }
+
+    /** Returns the sends that may have given way to this job although they are later, and whose times it then has. */
+    Stream<Job> mayCarry() {
+        return namesakes()
+                .filter(other -> !other.equals(job) && other.names.mayHaveGivenWay && !other.message.jobName.replaces)
+                .filter(other -> !job.message.stored
+                        || !other.message.stored
+                        || job.message.partition != other.message.partition
+                        || other.message.offset > job.message.offset);
+    }
+
+    boolean hasCertainlyGivenWay() {
+        return hasGivenWay && isOriginal();
+    }
+
+    /** Runs a decision that must not end these jobs' sends, even if they have given way to jobs that it covers. */
+    static void sparing(Stream<Job> jobs, Runnable decision) {
+        List<Job> awaiting = jobs.filter(one -> one.names.isWaiting()).toList();
+        decision.run();
+        awaiting.forEach(one -> one.names.awaitsRun = true);
     }
 
     private boolean isUntouched() {
@@ -165,9 +263,10 @@ final class Names {
                 boolean isReplaced = (k > i || !isOrdered) && other.message.jobName.replaces;
                 boolean isDuplicate = (k < i || !isOrdered)
                         && !one.message.jobName.replaces
+                        && !one.names.claimed
                         && !other.names.claimed
                         && !other.isFinished();
-                if (k != i && !one.names.claimed && !one.isFinished() && (isReplaced || isDuplicate)) {
+                if (k != i && !one.isFinished() && (isReplaced || isDuplicate)) {
                     one.names.mayHaveGivenWay = true;
                     one.mayGiveWay();
                 }
@@ -179,11 +278,23 @@ final class Names {
         mayBeClaimed = true;
     }
 
+    /** Its worker says that no handler has started it, so later sends may give way to it again. */
+    void mayBeUnstarted() {
+        claimed = false;
+        review();
+    }
+
     /** Checks a job that has just been handed out. */
-    void delivered() {
+    void delivered(boolean isForHook) {
         Rule.MANY_SENDS_ONE_RUN.require(!hasGivenWay || !isOriginal(), "%s runs although an older job has", job);
         Model model = job.group.topic.model;
-        if (isUntouched() && !model.disturbed && !model.shortOfMemory && !model.swarm.has("small thresholds")) {
+        List<Job> running = namesakes()
+                .filter(other -> !other.equals(job) && other.message.partition == job.message.partition)
+                .filter(other -> other.names.isRunning())
+                .toList();
+        Rule.ONE_JOB_AT_A_TIME.require(running.isEmpty() || !isOriginal(), "%s runs beside %s", job, running);
+        mayHaveStopped = false;
+        if (isOriginal() && job.message.stored && !job.mayBeLost && !isForHook && isHealthy(model)) {
             namesakes()
                     .filter(later -> later.names.isWaiting()
                             && later.message.partition == job.message.partition
@@ -191,23 +302,30 @@ final class Names {
                     .forEach(this::requireDecided);
         }
         claimed = isOriginal();
-        namesakes().forEach(other -> other.names.awaitsRun = false);
+        if (!isForHook) {
+            namesakes().forEach(other -> other.names.awaitsRun = false);
+        }
+    }
+
+    private static boolean isHealthy(Model model) {
+        return !model.disturbed && !model.shortOfMemory && !model.swarm.has("small thresholds");
     }
 
     private void requireDecided(Job later) {
         Rule.MANY_SENDS_ONE_RUN.require(!later.message.jobName.replaces, "%s runs although %s replaces it", job, later);
         later.names.hasGivenWay =
-                !job.message.mayHaveTime && job.longestDelayMillis == 0 && job.message.expiresMillis == 0;
+                later.names.hasGivenWay || (isUntouched() && !job.message.mayHaveTime && job.longestDelayMillis == 0);
     }
 
     /** Something may end the job without a run, which also ends the sends that have given way to it. */
     void mayEndWithoutARun() {
+        mayHaveStopped = true;
         if (!claimed) {
             namesakes().forEach(other -> other.names.awaitsRun = false);
         }
     }
 
-    /** An expiry excuses the job's own send and those that it has replaced. No later send may have given way to it. */
+    /** An expiry excuses the job's own send and those that it has replaced. A later send that has given way to it lends it its own expiry. */
     void mayExpire() {
         awaitsRun = false;
         if (job.message.jobName != null && job.message.jobName.replaces()) {

@@ -50,6 +50,7 @@ enum Operation {
     CANCEL(3, 3, Cancellations::cancel, "cancelJob", "cancelJobs"),
     LOOK_UP(3, 2, Lookups::lookUp, "lookUpJobs"),
     CANCEL_NAME(3, 1, Names::cancel, "cancelWaitingJobs"),
+    LOOK_UP_NAME(2, 2, Names::lookUp),
     CLEAR_LOST(6, 1, Decisions::clearLost, "clearLostJobs"),
     MOVE_TASK(
             2,

@@ -56,8 +56,13 @@ final class Resets {
             job.mayCountAsBegun |= group.mayHaveForgottenEnds();
             // The message by which a move task has replaced a job is newer than the job.
             boolean before = !message.copy && message.addressedAppends == 0 && message.latestMillis <= time;
-            if (before || (!includeSkipped && job.isCertainlySkipped())) {
+            boolean carries = before && job.names.mayCarry().anyMatch(send -> send.message.latestMillis > time);
+            if (before || (!includeSkipped && (job.isCertainlySkipped() || job.names.hasCertainlyGivenWay()))) {
                 job.staysThroughAReset();
+                if (carries && !job.isCertainlySkipped()) {
+                    job.mayBeMoved();
+                    job.mayComeAgain();
+                }
                 if (before && message.mayHaveTime && (byOffsets || job.mayBeBeforeStart) && job.mayHaveBeenPassed()) {
                     job.mayComeAgain();
                 }

@@ -8,7 +8,7 @@ enum Rule {
     NOTHING_VANISHES(
             "For each group, an acknowledged message is finished, waits and is counted, was discarded by a call, or counts as lost."),
     PROTECTED_FROM_CREATION("A group that has options, or that asks for it, protects its jobs from its creation."),
-    RESIZING_WAITS("No partition goes with unfinished jobs, and no key moves while an ordered group has any."),
+    RESIZING_WAITS("No partition goes with unfinished jobs, and no key or name moves while jobs depend on its place."),
     EVERY_JOB_RUNS("With a healthy worker, every job that may run does run."),
     ONLY_DELIVERIES_COUNT("Only a delivery that the server has sent counts against a job."),
     OPTIONS_HOLD("An option holds whichever API has sent the message."),
@@ -22,7 +22,9 @@ enum Rule {
             "A job that is done shows the result of the acknowledgement that finished it, and no other, for its result_expiry and also beyond retention."),
     CANCELLED_STAYS_AWAY("A cancelled job is never handed out again, unless its group is reset."),
     RUN_FOLLOWS_SEND("A job of each name begins after that name's last send, unless somebody cancels it."),
-    MANY_SENDS_ONE_RUN("On a healthy server, the sends of a name that come before a claim give one run."),
+    MANY_SENDS_ONE_RUN(
+            "On a healthy server, the sends of a name that come before a claim give one run, and a replaced job gets no further try."),
+    ONE_JOB_AT_A_TIME("Two jobs of one task, key and name never run at once."),
     LAST_JOB_FOLLOWS("A last job waits until the other jobs of its batch have ended or are dead, and no longer."),
     LATE_JOB_IS_SKIPPED("A job that has not begun when it expires is skipped, and no other job expires."),
     STUCK_NEEDS_ATTENTION("What is stuck needs attention, and nothing else does."),

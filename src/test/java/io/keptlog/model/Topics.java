@@ -115,8 +115,9 @@ final class Topics {
                             && (topic.inherited
                                     || topic.groups.stream()
                                             .filter(group -> group.protects || group.mayProtect)
-                                            .filter(group -> !(adds && group.has("order", "none")))
                                             .flatMap(Group::jobs)
+                                            .filter(job -> !(adds && job.group.has("order", "none"))
+                                                    || job.message.jobName != null)
                                             .findAny()
                                             .isPresent()),
                     "%s could not be resized, although no job depends on it: %s",
@@ -127,7 +128,9 @@ final class Topics {
             // A dead letter queue may have taken a job over.
             List<Job> harmed = topic.jobs()
                     .filter(job -> job.isOwed() && !job.copies.mayExist() && !job.mayBeLost)
-                    .filter(job -> !job.group.has("order", "none") || (!adds && job.message.isIn(last)))
+                    .filter(job -> !job.group.has("order", "none")
+                            || (!adds && job.message.isIn(last))
+                            || (job.message.jobName != null && !job.message.copy && !job.mayBeDead))
                     .toList();
             Rule.RESIZING_WAITS.require(harmed.isEmpty(), "%s was resized beside %s", topic, harmed);
         }

@@ -216,6 +216,9 @@ final class WorkCalls {
             if ( one.name().equals("reject")) {
                 one.job().mayBeRejected();
             }
+            if (one.name().equals("unstarted")) {
+                one.job().names.mayBeUnstarted();
+            }
             if (!one.finishes()) {
                 one.job().endLease();
             }

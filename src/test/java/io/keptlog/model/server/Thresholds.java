@@ -25,9 +25,9 @@ import java.util.regex.Pattern;
 public final class Thresholds {
     private static final Pattern CLASSES = Pattern.compile("io/keptlog/(claims|service/groups|service/carry)/.*");
 
-    /** Times and sizes, and the limits on what a request may ask for. */
-    private static final Pattern KEPT =
-            Pattern.compile(".*_(MILLIS|SECONDS|BYTES)|JobService\\.JOBS_MAX|GroupOptionsUpdate\\..*|JobCodec\\..*");
+    /** Times, sizes and stored flags, and the limits on what a request may ask for. */
+    private static final Pattern KEPT = Pattern.compile(
+            "JobName\\.EXCLUSIVE|.*_(MILLIS|SECONDS|BYTES)|JobService\\.JOBS_MAX|GroupOptionsUpdate\\..*|JobCodec\\..*");
 
     private static final int SMALLEST = 1_000;
     private static final int LARGEST = 110_000;
