@@ -31,7 +31,11 @@ final class NameCalls {
     }
 
     CurrentJob find(ClaimCall.FindName call, Deadline deadline) {
-        boolean unused = operators.refresh(Caller.READ_ONLY, deadline, operators::mayReadAhead);
+        long end = log.status().visibleEnd();
+        boolean unused = operators.refresh(
+                Caller.READ_ONLY,
+                deadline,
+                machine -> machine.intake.nextOffset() < end && limiter.hasRoomToReadAhead());
         ByteString id = JobName.id(call.task(), call.name());
         return executor.step(Caller.READ_ONLY, deadline, machine -> {
                     Job job = machine.names.current(id, JobFetcher.hash(call.key()));

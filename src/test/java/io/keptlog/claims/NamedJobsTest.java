@@ -417,6 +417,16 @@ class NamedJobsTest {
     }
 
     @Test
+    void aNameShowsItsWaitingJobDuringTheGroupsDelay() {
+        node.set(TestOptions.group("delayMillis", 5_000L));
+        send(EventAttributes.NONE);
+        assertThat(drain()).isEmpty();
+        send(unique("a"), unique("a"));
+
+        assertThat(node.call(new ClaimCall.FindName(null, "a", null)).offset()).isEqualTo(1);
+    }
+
+    @Test
     void aJobReplacesAnotherOnlyOnceItIsOnStableStorage() {
         send(replace("a"), replace("a"));
         assertThat(node.log.status().persistedEnd()).isZero();

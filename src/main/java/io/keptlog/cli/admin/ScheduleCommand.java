@@ -173,7 +173,7 @@ public final class ScheduleCommand {
         @Option(
                 names = "--unique",
                 negatable = true,
-                description = "Skips a job while an earlier one of this schedule still waits.")
+                description = "Runs one job of this schedule at a time, and lets only one more wait.")
         private @Nullable Boolean unique;
 
         @Option(names = "--paused", description = "Makes no jobs until the schedule is resumed.")
