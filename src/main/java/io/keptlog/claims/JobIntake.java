@@ -264,7 +264,9 @@ final class JobIntake {
                 : appendMillis;
         long dueMillis = Longs.max(sentMillis, job.dueMillis, dueMillis(sentMillis, message.deliverAtMillis()));
         // Add one millisecond, because clock readings are rounded down.
-        return dueMillis - ofJob.latenessMillis(sentMillis) + ofJob.expiresMillis() + 1;
+        long expiresMillis = dueMillis - ofJob.latenessMillis(sentMillis) + ofJob.expiresMillis() + 1;
+        // The group reads no messages during its delay, so a job stays scheduled until then whether it is read or not.
+        return Math.max(expiresMillis, job.dueMillis);
     }
 
     /** @param described results of {@link #describe}, in ascending order of their offsets */

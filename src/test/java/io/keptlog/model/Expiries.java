@@ -88,7 +88,7 @@ final class Expiries {
         long delayMillis = Math.max(0, message.dueMillis - message.sentMillis)
                 + Math.max(job.longestDelayMillis, message.queueDelayMillis);
         return Math.min(askedMillis, model.now()) - message.latestMillis
-                > delayMillis + message.expiresMillis - latenessMillis(message) + ROUNDING_MILLIS;
+                > delayMillis + Math.max(0, message.expiresMillis - latenessMillis(message)) + ROUNDING_MILLIS;
     }
 
     /** Checks the reason that the server gives for a skip. */

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.model.server.Server;
 import io.keptlog.system.harness.Reply;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
@@ -32,6 +33,24 @@ class TimeHistoriesTest extends WrittenHistory {
                 .extracting(job -> Message.payloadOf(job) + " " + job.path("skip_reason").asString())
                 .containsExactly("brief expired");
         Topics.delete(topic);
+    }
+
+    @Test
+    void aJobThatIsTooLateStaysScheduledDuringItsGroupsDelayAndNeverRuns() {
+        Group group = group(topic("t0"), "g0", "delay", "1m");
+        String late = "/events?expires=5s&deliver_at=" + Instant.ofEpochMilli(model.now() - 96_000);
+        for (int offset = 0; offset < 2; offset++) {
+            model.api.http("POST", group.topic.path + late, "late").insist();
+            assertThat(model.api.get(group.path + "/jobs/0/" + offset).path("state").asString())
+                    .isEqualTo("scheduled");
+        }
+
+        assertThat(model.api.http("POST", group.path + "/claims?wait=60s", "").insist().status())
+                .isEqualTo(204);
+        idle("1s");
+
+        assertThat(show(group).at("/balance/skipped").asInt()).isEqualTo(2);
+        Topics.delete(group.topic);
     }
 
     private Reply sendWithKey(Group queue) {
