@@ -208,16 +208,6 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
     }
 
     @Override
-    public void appendAt(AppendRequest request, StreamObserver<AppendReply> reply) {
-        append(request, reply);
-    }
-
-    @Override
-    public void appendOnce(AppendRequest request, StreamObserver<AppendReply> reply) {
-        append(request, reply);
-    }
-
-    @Override
     public void awaitReplicated(OffsetRequest request, StreamObserver<Evidence> reply) {
         Deadline deadline = deadline();
         answer(
