@@ -90,6 +90,16 @@ def test_a_failed_try_is_ready_until_the_job_is_dead(api, tasks, drain, signalle
     assert [status for name, status in signalled if name == "finished"] == ["READY", "FAILED"]
 
 
+def test_a_result_outlasts_the_arguments_of_its_task(tasks, drain, monkeypatch):
+    result = tasks.add.enqueue(1, b=2)
+    drain()
+    # Once retention has deleted its message, a job has no payload.
+    monkeypatch.setattr("keptlog._status._arguments_of", lambda job: None)
+
+    found = tasks.add.get_result(result.id)
+    assert (found.return_value, found.args, found.kwargs) == (3, [], {})
+
+
 def test_a_result_that_is_not_json_fails_at_once(tasks, drain, signalled):
     result = tasks.unstorable.enqueue()
     drain()

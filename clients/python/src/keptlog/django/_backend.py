@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Stores Django's tasks as jobs, whose name is the task's `module_path` and whose object has `args` and `kwargs`."""
 
+import dataclasses
 import functools
 import importlib
 import inspect
@@ -96,6 +97,9 @@ class KeptlogBackend(BaseTaskBackend):
                 cause = status.result_error or "It has expired or was dropped."
                 raise TaskResultDoesNotExist(f"The job {result_id} is done, but its result is gone. {cause}")
             task = self._declared_tasks().get(status.task or "")
+            if status.state == "done" and status.arguments is None:
+                # A result can outlast the message that has its job's arguments.
+                status = dataclasses.replace(status, arguments={})
             if task is None or not isinstance(status.arguments, dict):
                 raise TaskResultDoesNotExist(f"The job {result_id} is not a call of a task that this project declares.")
             return self._result_from(task.using(queue_name=name, backend=self.alias), status)
