@@ -32,6 +32,11 @@ final class ResultLabels {
         this.environment = environment;
     }
 
+    /** Returns whether new results get labels, which all brokers must be able to read. */
+    boolean areUsed(ResultIndex index) {
+        return index.hasLabels() || partition.catalog().uses(Format.BEGUN_JOBS);
+    }
+
     /**
      * Returns the first of these results with their labels, and at least one. A result whose message is deleted or
      * damaged has none.
@@ -39,7 +44,7 @@ final class ResultLabels {
      * @param base the index to which they will be added
      */
     NavigableMap<Long, JobResult> add(NavigableMap<Long, JobResult> results, ResultIndex base) {
-        if (!base.hasLabels() && !partition.catalog().uses(Format.BEGUN_JOBS)) {
+        if (!areUsed(base)) {
             return results;
         }
         long[] offsets = results.entrySet().stream()

@@ -387,7 +387,31 @@ final class ResultStore {
         }
     }
 
+    /**
+     * Moves the pending results of a range, so that their labels free retention from carrying their messages. A busy
+     * topic reaches its size limit long before a move is due. What cannot be moved soon stays pending, and is carried.
+     */
+    private void labelPending(ClaimCall.ListResults call, Deadline deadline) {
+        var enough = Deadline.inNanos(deadline.remainingNanos() / 2);
+        Function<ClaimMachine, Boolean> canLabel = machine -> {
+            ResultTable table = machine.state().results;
+            return labels.areUsed(table.index())
+                    && table.pending().subMap(call.fromOffset(), call.toOffset()).values().stream()
+                            .anyMatch(JobResult::wasKept);
+        };
+        try {
+            while (!enough.passed()
+                    && recentFailure() == null
+                    && executor.step(Caller.READ_ONLY, deadline, canLabel).result()) {
+                move(deadline);
+            }
+        } catch (KeptlogException e) {
+            LOG.debug("Results stay pending, so their messages are carried: {}: {}", partition, e.reason());
+        }
+    }
+
     ResultOffsets list(ClaimCall.ListResults call, Deadline deadline) {
+        labelPending(call, deadline);
         record Known(ResultIndex index, List<Long> pending) {}
         Step<Known> step = executor.step(Caller.READ_ONLY, deadline, machine -> {
                     ResultTable table = machine.state().results;

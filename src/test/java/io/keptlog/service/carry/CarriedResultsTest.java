@@ -109,6 +109,21 @@ class CarriedResultsTest {
         assertThat(none.unsearched()).isEmpty();
     }
 
+    @Test
+    void aTopicThatPassesItsLimitWithinSecondsCarriesNothingForItsResults() {
+        node = new CarryNode(1, TopicOptions.NEVER, 16 << 10);
+        node.group(GROUP);
+        for (int i = 0; i < 200; i++) {
+            node.send("k", 0);
+            node.ack(node.claim(GROUP, 1), "1");
+        }
+
+        node.retention.round();
+
+        assertThat(node.first()).isGreaterThan(100);
+        assertThat(node.carriedBytes()).isZero();
+    }
+
     /** Returns how many messages the carry log has got by the time when five reminders have ended one after another. */
     private long carriedBeside(int results) {
         node = new CarryNode(1, 60_000_000, TopicOptions.UNLIMITED);
