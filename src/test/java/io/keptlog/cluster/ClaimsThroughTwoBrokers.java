@@ -126,7 +126,7 @@ final class ClaimsThroughTwoBrokers {
             Reply tried = one.post(query + "&wait=60s", "");
             assertThat(through.post(query, "").at("/claims")).hasSize(1).isEqualTo(tried.at("/claims"));
 
-            String outcome = "{'outcomes': [{'claim_id': '%s', 'offset': " + tried.text("/claims/0/events/0/offset")
+            String outcome = "{'outcomes': [{'claim_id': '%s', 'offset': " + tried.number("/claims/0/events/0/offset")
                     + ", 'outcome': %s}]}";
             String work = one.path() + "/work?slots=1&on_dead=true";
             Reply forHook = through.user()
@@ -134,8 +134,8 @@ final class ClaimsThroughTwoBrokers {
             assertThat(forHook.at("/claims/0/failed_for_good")).hasSize(1);
             through.user().post(work, outcome.formatted(forHook.text("/claims/0/claim_id"), "'done', 'result_error': 'no'"));
             through.user()
-                    .get(one.path() + "/jobs/" + tried.text("/claims/0/partition_id") + "/"
-                            + tried.text("/claims/0/events/0/offset"))
+                    .get(one.path() + "/jobs/" + tried.number("/claims/0/partition_id") + "/"
+                            + tried.number("/claims/0/events/0/offset"))
                     .has("/result_error", "no");
         }
     }
