@@ -214,8 +214,7 @@ final class ClaimMachine {
     /**
      * Ends a claim whose lease has run out. If the claim had prefetched jobs, the worker may never have begun them, so
      * the delivery counts for none of its jobs. But it may have begun any of them, so none can expire. Each job
-     * is then redelivered in a claim of its own, which reveals the
-     * job that killed the worker.
+     * is then redelivered in a claim of its own, which reveals the job that killed the worker.
      */
     private void expire(Claim claim) {
         List<Job> jobs = transitions.leasedBy(claim);

@@ -25,8 +25,7 @@ import java.util.stream.LongStream;
  * <ul>
  *   <li>Older jobs stay as they are, with their ends and their results.
  *   <li>Later jobs begin again, whether they are finished or not, and do not expire if they have begun before.
- *       Those in the carry log do so only if they are
- *       unfinished, or are not due yet and have never run.
+ *       Those in the carry log begin again only if they are unfinished, or are not due yet and have never run.
  *   <li>Skipped and cancelled jobs stay finished, unless the call includes them. So do the jobs that gave way.
  *       Jobs that expired come back, and the group decides again.
  *   <li>An older job that is done begins again if a later send is known to have given way to it, because it has run for

@@ -6,8 +6,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Says how the delivery of some jobs of one claim has ended. The pauses, the reason and {@code onDead} are those of
- * a
- * {@link ClaimCall.Release}.
+ * a {@link ClaimCall.Release}.
  *
  * @param release null if the jobs are done
  * @param result the JSON that a single job has returned, the bytes of {@link JobResult#encodeError}, or null
