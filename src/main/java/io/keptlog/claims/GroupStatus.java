@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  *     records in memory anyway, and the memory budget must count them
  * @param canEvict whether evicting jobs would free memory
  * @param canShrinkHistory whether forgetting how jobs have ended would free memory
+ * @param isMostlySurvivors whether most of its memory only says which jobs the ended ones have given way to
  * @param fullOfMoved whether the group is at its limit of jobs, and most of them are dead letters in the dead letter
  *     topic, which it remembers so that an operator can retry them
  * @param takesTurns whether several keys are waiting to be served round robin. Their order is not stored, so a group
@@ -37,6 +38,7 @@ record GroupStatus(
         boolean large,
         boolean canEvict,
         boolean canShrinkHistory,
+        boolean isMostlySurvivors,
         boolean fullOfMoved,
         boolean takesTurns,
         boolean hasLimitedRunningJobs,
@@ -44,7 +46,7 @@ record GroupStatus(
         @Nullable Now deliveriesAgedAt,
         long pendingResultBytes) {
     static final GroupStatus NOT_LOADED = new GroupStatus(
-            Long.MAX_VALUE, 0, false, false, false, false, false, false, false, false, false, false, false, null, 0);
+            Long.MAX_VALUE, 0, false, false, false, false, false, false, false, false, false, false, false, false, null, 0);
 
     private static final int LARGE_RECORDS_BYTES = 128 << 10;
 
@@ -63,6 +65,7 @@ record GroupStatus(
                 manyJobs && loaded.recordBytes() > LARGE_RECORDS_BYTES,
                 mostlyMoved || (manyJobs && machine.intake.rereadable() > 2 * JobIntake.JOBS_MIN),
                 machine.ends.history.canShrink(),
+                2 * machine.state().history.skips.spareSurvivorBytes() > loaded.heapBytes(),
                 mostlyMoved && machine.intake.limit() == JobIntake.Limit.JOBS,
                 window.lines.takesTurns(),
                 window.lines.limits.hasRunningJobs(),

@@ -62,7 +62,7 @@ final class HistoryWriter {
      * first, because a reset needs the rest.
      */
     void shrink() {
-        if (!history.skips.shrinkSurvivors()) {
+        if (!history.skips.shrinkSurvivors() && rangesMax == JobHistory.RANGES_MAX_SHORT) {
             trimRanges();
             trimSkips();
             shrunkBytes = history.heapBytes();

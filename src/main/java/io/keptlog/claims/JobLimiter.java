@@ -42,14 +42,17 @@ final class JobLimiter {
         return status.fullOfMoved() || (status.canEvict() && memory.mustEvict(owner));
     }
 
+    /** The survivors of ended jobs go early, so that they do not keep a group from reading ahead for its open jobs. */
     boolean mustShrinkHistory() {
-        return executor.status().canShrinkHistory() && memory.isShortFor(owner);
+        GroupStatus status = executor.status();
+        return (status.canShrinkHistory() && memory.isShortFor(owner))
+                || (status.isMostlySurvivors() && !memory.hasRoomToLookAhead(owner));
     }
 
     /** Frees memory by forgetting a part of what is known only about ended jobs. */
     void shrinkHistory(Deadline deadline) {
         executor.run(Caller.READ_ONLY, deadline, machine -> {
-            if (machine.intake.isMemoryShort()) {
+            if (mustShrinkHistory()) {
                 machine.ends.history.shrink();
                 // The last snapshot has the history too. A new one is cheap unless the group has many jobs.
                 if (machine.state().window.count(JobCategory.ALL) <= Page.JOBS_MAX) {

@@ -93,6 +93,11 @@ final class SkipHistory {
         }
     }
 
+    /** Returns the memory that {@link #shrinkSurvivors} can free. */
+    long spareSurvivorBytes() {
+        return (long) SURVIVOR_BYTES * Math.max(0, survivors.size() - SURVIVORS_MIN);
+    }
+
     /** While memory is short, the list of survivors does not grow. */
     void setMemoryShort(boolean shortOfMemory) {
         survivorsMax = shortOfMemory ? Math.max(SURVIVORS_MIN, survivors.size()) : SURVIVORS_MAX;

@@ -329,11 +329,12 @@ class NamedJobsTest {
         assertThat(status(0).skip()).isEqualTo(gaveWayTo(59));
     }
 
-    @Test
-    void whatIsKnownOfEndedJobsShrinksWhileMemoryIsShort() {
+    @ParameterizedTest
+    @ValueSource(ints = {100_000, 700_000})
+    void whatIsKnownOfEndedJobsShrinksWhileMemoryIsShort(int memoryBytes) {
         send(10_001, i -> unique("a"));
         assertThat(drain()).containsExactly(0L);
-        node.memoryBytes = 100_000;
+        node.memoryBytes = memoryBytes;
         node.restart(false);
         assertThat(status(1).skip()).isEqualTo(gaveWayTo(0));
 
