@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { drain, startServer } from "keptlog/testing";
 import { app } from "./app.js";
-import { render, reports } from "./tasks.js";
+import { reindex, render, reports } from "./tasks.js";
 
 const server = await startServer();
 after(() => server.stop());
@@ -25,6 +25,13 @@ test("cancelling a batch cancels its reports", async () => {
   await app.request(`${reply.headers.get("Location") ?? ""}/cancel`, { method: "POST" });
   const { ready, held } = await reports.counts();
   assert.deepEqual([ready, held], [0, 0]);
+});
+
+test("many changes of a customer leave one job, which its name finds", async () => {
+  for (let change = 0; change < 3; change++) await app.request("/customers/acme", { method: "PUT" });
+  const reply = await app.request("/customers/acme/index");
+  assert.match(await (await app.request(reply.headers.get("Location") ?? "")).text(), /scheduled/);
+  assert.equal(await reindex.cancelWaiting("acme"), 1);
 });
 
 test("the pages of a batch are counted", async () => {

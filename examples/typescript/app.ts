@@ -28,6 +28,11 @@ app.put("/customers/:customer", async (c) => {
   return c.body(null, 204);
 });
 
+app.get("/customers/:customer/index", async (c) => {
+  const { id } = await reindex.named(c.req.param("customer")).status();
+  return c.redirect(`/jobs/${id}`, 303);
+});
+
 app.get("/jobs/:id", async (c) => {
   const { id, state, ended, result, progress, batch, reason } = await reports.job(c.req.param("id")).status();
   if (!ended) c.header("Refresh", "1");

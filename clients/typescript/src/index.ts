@@ -19,6 +19,7 @@ export {
 export type { Logger } from "./http/log.js";
 export type { Job, ResultOptions } from "./job.js";
 export type { AsJson } from "./json.js";
+export type { NamedJob, NamedOptions } from "./named-job.js";
 export type { PreparedJob, SendOptions } from "./prepared-job.js";
 export { Queue, type QueueOptions } from "./queue.js";
 export type { ScheduleOptions, ScheduleStatus } from "./schedule.js";

@@ -15,8 +15,8 @@ export interface ResultOptions {
   signal?: AbortSignal | undefined;
 }
 
-/** How many milliseconds after its timeout a call still waits for the server's last answer. */
-const GRACE = 1_000;
+/** @internal How many milliseconds after its timeout a call still waits for the server's last answer. */
+export const GRACE = 1_000;
 /** A last answer about many jobs gets so many milliseconds more for each of them. */
 const GRACE_PER_JOB = 0.2;
 const TIME_IS_UP = Symbol("The time is up.");
@@ -47,6 +47,7 @@ export class Job<Result = unknown> {
 
   /**
    * Waits until the job is done, and returns what its handler has returned. The wait outlasts restarts of the server.
+   * If the job gives way to another of its name, it waits for that job instead.
    *
    * @throws JobFailed if the job is dead, was cancelled, or has ended in another way
    * @throws TimeoutError if the job has not ended in time
@@ -56,7 +57,7 @@ export class Job<Result = unknown> {
    */
   async result(options: ResultOptions = {}): Promise<Result> {
     const [job] = await awaitEnds(this.#queue, [this.#address], options);
-    return resultOf(job as WireJob, this.id) as Result;
+    return resultOf(job as WireJob, job?.message_id ?? this.id) as Result;
   }
 
   /**
@@ -98,11 +99,10 @@ export async function awaitEnds(
   queue: RemoteQueue,
   addresses: readonly JobAddress[],
   options: ResultOptions,
+  began = performance.now(),
 ): Promise<WireJob[]> {
-  checkOptions(options, ["timeout", "signal"], "result");
-  const { timeout: given = Infinity, signal } = options;
-  const timeout = given === Infinity ? given : millis(given, "timeout");
-  const deadline = performance.now() + timeout;
+  const [timeout, { signal }] = [timeoutOf(options), options];
+  const deadline = began + timeout;
   const mayWait = !JobContext.worksOn(queue);
   const ask = (kind: LookupKind, grace: number, reason: () => unknown): Promise<WireJob[]> => {
     signal?.throwIfAborted();
@@ -133,6 +133,13 @@ export async function awaitEnds(
     `A handler must not wait for a job in "${queue.name}", because its own worker would stop once all slots wait. ` +
       "Use a batch with a last job, or give that job a queue with other workers.",
   );
+}
+
+/** @internal Checks the options of a wait, and returns its timeout in milliseconds. */
+export function timeoutOf(options: ResultOptions): number {
+  checkOptions(options, ["timeout", "signal"], "result");
+  const { timeout = Infinity } = options;
+  return timeout === Infinity ? timeout : millis(timeout, "timeout");
 }
 
 /** @param reason makes the error for a question that has no answers after so many milliseconds */

@@ -23,11 +23,11 @@ export interface Question {
   abandon(reason: unknown): void;
 }
 
-const BRIEF = { payload: "none", details: false };
+const BRIEF = { payload: "none", details: false, follow: true };
 const KINDS = {
   status: { action: "lookup", jobsMax: 1_000, members: {}, mayPass: isTransient },
   cancel: { action: "cancel", jobsMax: 1_000, members: { batch: true }, mayPass: isTransient },
-  /** The answers have states and results, but no inputs and no failures. */
+  /** The answers have states and results, but no inputs and no failures. A job that gave way has its survivor's. */
   outcome: { action: "lookup", jobsMax: 5_000, members: BRIEF, mayPass: isOutage },
   /** The answers are those of `outcome`, but each comes only when its job has ended. */
   end: { action: "lookup", jobsMax: 5_000, members: BRIEF, mayPass: isOutage },
@@ -66,7 +66,7 @@ export class Lookups {
     // One malformed id would make the server refuse the jobs of all callers.
     const malformed = addresses.find(({ id, position }) => position === undefined && !UUID.test(id ?? ""));
     if (malformed !== undefined) question.abandon(this.#notFound(malformed, "The id of a job is a UUID."));
-    else addresses.forEach((address, index) => this.#batcher.add({ question, index, address }));
+    else addresses.forEach((address, index) => this.#batcher.add({ question, index, address, isAlone: false }));
     return question;
   }
 
@@ -119,11 +119,16 @@ export class Lookups {
         } else {
           this.#failed([asked], error);
         }
-      } else if (isOtherJob(address, answer)) {
-        question.abandon(this.#notFound(address, "Another job has its offset now."));
-      } else {
-        address.position ??= { partition: answer.partition_id, offset: answer.offset };
+      } else if (!isOtherJob(address, answer)) {
+        // Without an id, this may be a survivor's answer, and so a survivor's position.
+        if (answer.message_id) address.position ??= { partition: answer.partition_id, offset: answer.offset };
         question.answer(index, answer);
+      } else if (asked.isAlone || address.position === undefined) {
+        // The server has checked the id, so this is the survivor.
+        question.answer(index, answer);
+      } else {
+        asked.isAlone = true;
+        unanswered.add(asked);
       }
     }
     if (failure === undefined) this.#backoff.reset();
@@ -163,6 +168,8 @@ interface Asked {
   readonly question: OpenQuestion;
   readonly index: number;
   readonly address: JobAddress;
+  /** Keeps the job out of ranges, because an answer was about another job. Only the server can tell why. */
+  isAlone: boolean;
 }
 
 class OpenQuestion implements Question {
@@ -216,10 +223,12 @@ function entryOf({ address: { id, position } }: Asked): Entry {
 /** Names neighbouring jobs as a range. The server cannot check the ids of a range, so a cancellation must not use one. */
 function rangesOf(batch: readonly Asked[]): Entry[] {
   const entries: Entry[] = [];
-  for (const entry of batch.map(entryOf)) {
-    const last = entries.at(-1);
+  let last: Entry | undefined;
+  for (const asked of batch) {
+    const entry = entryOf(asked);
     const count = last?.count ?? 1;
     if (
+      !asked.isAlone &&
       last?.offset !== undefined &&
       last.partition_id === entry.partition_id &&
       last.offset + count === entry.offset
@@ -227,12 +236,13 @@ function rangesOf(batch: readonly Asked[]): Entry[] {
       [last.id, last.count] = [undefined, count + 1];
     } else {
       entries.push(entry);
+      last = asked.isAlone ? undefined : entry;
     }
   }
   return entries;
 }
 
-/** A purge or a restore can give a job's offset to another message. */
+/** The other job is a survivor, or a message that has got the job's offset after a purge or a restore. */
 function isOtherJob({ id }: JobAddress, { message_id: found }: WireJob): boolean {
   return id !== undefined && found !== undefined && found !== id.toLowerCase();
 }

@@ -16,11 +16,14 @@ export interface SendOptions {
   delay?: Duration | undefined;
   /** The job runs no sooner than this time. */
   at?: Date | undefined;
-  /** The job is skipped if it has not begun this long after it was due. */
+  /** The job is skipped if it has not begun this long after the time that it was meant for. */
   expires?: Duration | undefined;
-  /** The job is skipped if an older job of this task with this name is still waiting for its first try. */
+  /**
+   * A name such as `doc-7`, which belongs to the task and the key. The jobs of a name run one at a time, and this one
+   * gives way if an older one is waiting for its first try.
+   */
   unique?: string | undefined;
-  /** The job replaces the older jobs of this task with this name that are still waiting. With a delay, it debounces. */
+  /** A name as for `unique`, but the older jobs give way, and get no further try. With a delay, it debounces. */
   replace?: string | undefined;
   /** Hooks and the handler find these texts in `job.headers`. */
   headers?: Readonly<Record<string, string>> | undefined;
@@ -108,6 +111,11 @@ export function encodeInput(input: unknown, task: string, options: SendOptions =
 export function membersOf(task: string, options: SendOptions): JobMembers {
   checkOptions(options, OPTIONS, "send");
   const { key, delay, at, expires, unique, replace, headers } = options;
+  for (const [option, name] of Object.entries<unknown>({ unique, replace })) {
+    if (typeof name === "boolean" || (typeof name === "string" && /^(true|false)$/i.test(name))) {
+      throw new TypeError(`${option} takes a name such as "doc-7", not ${name}. Leave it out for an ordinary job.`);
+    }
+  }
   for (const name of NAMES) if (options[name] !== undefined) checkName(options[name], name);
   if (delay !== undefined && at !== undefined) throw new TypeError("Give a job either delay or at, but not both.");
   if (unique !== undefined && replace !== undefined) {

@@ -14,6 +14,7 @@ import { Client, defaultClient, variable } from "./client.js";
 import { Declarations } from "./declarations.js";
 import { Job } from "./job.js";
 import type { AsJson } from "./json.js";
+import { NamedJob, type NamedOptions } from "./named-job.js";
 import { checkName, checkOptions } from "./options.js";
 import { encodeInput, PreparedJob, type SendOptions } from "./prepared-job.js";
 import { SERVER_OPTIONS, type ServerOptions, toWire, type WireOption } from "./queue-options.js";
@@ -152,6 +153,15 @@ export class Queue {
   /** Returns a handle for the job with this id, without a request. `job<typeof resize>(id)` has a typed result. */
   job<Named extends AnyTask = Task>(id: string): Job<Named["~types"]["result"]> {
     return new Job(this.remote, { id, position: undefined });
+  }
+
+  /** Returns a handle for a task's job with this name from `unique` or `replace`, without a request. */
+  named<Named extends AnyTask = Task>(
+    task: Named["name"],
+    name: string,
+    options: NamedOptions = {},
+  ): NamedJob<Named["~types"]["result"]> {
+    return new NamedJob(this, task, name, options);
   }
 
   /** Counts the jobs in each state. */

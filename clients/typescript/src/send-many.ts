@@ -44,7 +44,7 @@ export class SentJobs<Result = unknown, Last = undefined> {
   /** Waits until all of `jobs` have ended, and returns their results in order. It throws as `Job.result` does. */
   async results(options: ResultOptions = {}): Promise<Result[]> {
     const ended = await awaitEnds(this.#queue, this.#addresses(), options);
-    return ended.map((job, index) => resultOf(job, this.jobs[index]?.id) as Result);
+    return ended.map((job, index) => resultOf(job, job.message_id ?? this.jobs[index]?.id) as Result);
   }
 
   /** Returns the present statuses of `jobs`. With a timeout, it first waits up to that long for their ends. */

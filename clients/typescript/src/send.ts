@@ -57,6 +57,8 @@ export async function storeOne(
   }
   // The headers of a request would lose their case, and could only have ASCII.
   const body = headers === undefined ? data : `{"events":[{"headers":${JSON.stringify(headers)},"data":${data}}]}`;
+  // The server says whether the repeat of a list of events is cancelled only if it lists their ids.
+  if (headers !== undefined) query += "&ids=true";
   const key = idempotencyKey && `${members.task}:${idempotencyKey}`;
   const receipt = await store(queue, { query, body, type: headers && EVENTS_TYPE, key, traceHeaders });
   const [{ partition_id: partition, base_offset: offset, message_id: id = NO_ID }] = receipt.confirmations;

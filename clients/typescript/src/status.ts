@@ -33,6 +33,8 @@ export interface JobStatus<Result = unknown> {
   cancelled: boolean;
   /** It is undefined for a job that somebody has cancelled or skipped. */
   skipReason: SkipReason | undefined;
+  /** The id of the job that runs instead of one that has given way, while the server knows it. */
+  gaveWayTo: string | undefined;
   /** The last job of a batch counts the other jobs here. */
   batch: { total: number; done: number; failed: number; open: number } | undefined;
   /** The result of a job that is done, unless `resultGone` is true. */
@@ -71,6 +73,7 @@ export function statusOf<Result>(job: WireJob, id = job.message_id ?? NO_ID): Jo
     progress: withDigits(job.progress),
     cancelled: job.cancelled ?? false,
     skipReason: job.skip_reason,
+    gaveWayTo: job.gave_way_to_id,
     batch: batch && { total: batch.total, done: batch.done, failed: batch.failed, open: batch.open },
     result: withDigits(job.result) as Result | undefined,
     resultGone: isResultGone(job),
@@ -90,10 +93,9 @@ export function statusOf<Result>(job: WireJob, id = job.message_id ?? NO_ID): Jo
 
 /** @internal Returns the error for a job that has ended without being done. */
 export function failureOf(job: WireJob, id = job.message_id ?? NO_ID): JobFailed | undefined {
-  const { state, skip_reason: skipReason, gave_way_to: survivor } = job;
+  const { state, skip_reason: skipReason } = job;
   if (state === "done" || state === "finished") return undefined;
-  const other = survivor === undefined ? "another job" : `the job ${job.partition_id}/${survivor}`;
-  const why = { gave_way: `It gave way to ${other}, which has the same name.`, expired: "It expired before it began." };
+  const why = { gave_way: "It gave way to another job of its name.", expired: "It expired before it began." };
   return new JobFailed(id, state, (skipReason && why[skipReason]) ?? job.reason, skipReason);
 }
 

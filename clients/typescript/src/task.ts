@@ -5,6 +5,7 @@ import type { Batch } from "./batch.js";
 import { type Duration, millis, TIMER_MAX } from "./duration.js";
 import { RequestFailed } from "./errors.js";
 import type { Job } from "./job.js";
+import type { NamedJob, NamedOptions } from "./named-job.js";
 import { checkName, checkOptions } from "./options.js";
 import { type PreparedJob, type SendOptions, targetOf } from "./prepared-job.js";
 import type { Queue } from "./queue.js";
@@ -158,11 +159,16 @@ export class Task<Input = object, Result = unknown, Name extends string = string
     return this.#queue.prepare(this.name, input as object, options) as PreparedJob<Result>;
   }
 
-  /** Skips this task's waiting jobs that have this name from `unique` or `replace`, and returns their number. */
+  /** Skips this task's waiting jobs with this name from `unique` or `replace`, under any key, and returns their number. */
   async cancelWaiting(name: string, options: Pick<SendOptions, "queue"> = {}): Promise<number> {
     checkName(name, "A job's name");
     checkOptions(options, ["queue"], "cancelWaiting");
     return await cancelWaiting(targetOf(this.#queue, this.name, options).remote, this.name, name);
+  }
+
+  /** The same as `queue.named`, for this task. */
+  named(name: string, options?: NamedOptions): NamedJob<Result> {
+    return this.#queue.named(this.name, name, options) as NamedJob<Result>;
   }
 
   /** The same as `queue.job`, with the type of this task's result. */

@@ -61,7 +61,7 @@ export interface WireJob extends WireEvent {
   message_id?: string;
   task?: string;
   skip_reason?: SkipReason;
-  gave_way_to?: number;
+  gave_way_to_id?: string;
   batch?: WireBatch & { done: number; open: number };
   reason?: string;
   failures?: { time: string; reason?: string | null; detail?: string }[];

@@ -214,14 +214,14 @@ test("result and status give up on a silent server in their own time, and the ne
   assert.equal((await job.status()).state, "ready");
 });
 
-test("a result that a proxy finds too large makes a dead letter that says why", async (t) => {
+test("a job whose result a proxy finds too large is done, and its result says why it is gone", async (t) => {
   const f = new Fixture(t);
   const proxy = await startProxy(t);
   proxy.fault = ({ body }) => (body.length > 10_000 ? 413 : undefined);
   const queue = f.queue({ client: f.client({ url: proxy.url }) });
   const job = await queue.task("large", () => "x".repeat(20_000)).send();
   f.work(queue);
-  await assert.rejects(job.result(PATIENCE), { state: "dead", reason: /413/ });
+  await assert.rejects(job.result(PATIENCE), { name: "ResultGone", message: /is done.*413/ });
 });
 
 test("a retryTimeout that no request could meet, or that no timer can count, fails at once", (t) => {

@@ -158,27 +158,6 @@ test("a result comes although more jobs were awaited before it than there are re
   assert.ok((await Promise.all(ends)).every((end) => end instanceof JobFailed));
 });
 
-test("of a name's waiting jobs, unique runs the oldest and replace the newest", async (t) => {
-  const queue = new Fixture(t).queue();
-  const task = queue.task("reindex", ({ n }: { n: number }) => n);
-  const [kept, dropped] = [await task.send({ n: 1 }, { unique: "a" }), await task.send({ n: 2 }, { unique: "a" })];
-  const [replaced, newest] = (await queue.sendMany([3, 4].map((n) => task.prepare({ n }, { replace: "b" })))).jobs;
-  await drain(queue);
-
-  assert.deepEqual([await kept.result(), await newest?.result()], [1, 4]);
-  await assert.rejects(dropped.result(), { skipReason: "gave_way", message: /gave way to the job 0\/0/ });
-  assert.equal((await replaced?.status())?.skipReason, "gave_way");
-  assert.equal(await (await task.send({ n: 5 }, { unique: "a" })).status().then(({ state }) => state), "ready");
-});
-
-test("cancelWaiting ends the waiting jobs of one task and name", async (t) => {
-  const queue = new Fixture(t).queue();
-  const [task, options] = [queue.task("remind", () => undefined), { replace: "ann", delay: "1h" }];
-  const [own, other] = [await task.send({}, options), await queue.send("other", {}, options)];
-  assert.deepEqual([await task.cancelWaiting("ann"), await task.cancelWaiting("ann")], [1, 0]);
-  assert.deepEqual([(await own.status()).state, (await other.status()).state], ["skipped", "scheduled"]);
-});
-
 test("a job that has not begun when it expires is skipped, and says so", async (t) => {
   const f = new Fixture(t);
   const queue = f.queue();

@@ -66,7 +66,7 @@ test("the installed package", async (t) => {
   });
 
   await t.test("passes the example's test", async () => {
-    assert.match(await run("npm", "test"), /pass 4/);
+    assert.match(await run("npm", "test"), /pass 5/);
   });
 
   await t.test("finishes a busy job at SIGTERM, if the worker is started as the guide says", async () => {

@@ -19,7 +19,7 @@ test("a repeat may have a later at, also with headers and in a batch", async (t)
       ...(await queue.sendMany([job], { idempotencyKey: "many" })).jobs,
       (await queue.sendMany([job], { last: job, idempotencyKey: "batch" })).last,
     ];
-    return sent.map(({ id }) => id);
+    return Promise.all(sent.map(async ({ id }) => (await queue.job(id).status()).id));
   };
   assert.deepEqual(await send(1), await send(2));
 });

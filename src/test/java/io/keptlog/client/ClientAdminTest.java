@@ -108,7 +108,7 @@ class ClientAdminTest extends ClientFixture {
     }
 
     @Test
-    void aJobSaysThatItGaveWayAndItsNameCanBeCancelled() {
+    void aJobThatGaveWayLeadsToItsSurvivorAndItsNameCanBeCancelled() {
         Admin jobs = direct.admin();
         jobs.createGroup(stream, TOPIC, "named", Map.of("lease", "1h"));
         store(List.of(
@@ -117,9 +117,13 @@ class ClientAdminTest extends ClientFixture {
 
         assertThat(second.skipReason()).isEqualTo("gave_way");
         assertThat(second.gaveWayTo()).hasValue(0);
+        JobReport survivor = jobs.awaitJob(stream, second, Duration.ofMillis(20));
+        assertThat(survivor).returns(0L, JobReport::offset).returns(Job.State.READY, JobReport::state);
+        assertThat(survivor.event()).returns(second.gaveWayToId(), Event::messageId).returns(null, Event::key);
         assertThat(jobs.cancelWaitingJobs(stream, TOPIC, "named", "other", "a")).isZero();
         assertThat(jobs.cancelWaitingJobs(stream, TOPIC, "named", null, "a")).isOne();
-        assertThat(jobs.job(stream, TOPIC, "named", 0, 0))
+        assertThat(jobs.awaitJob(stream, TOPIC, "named", 0, 1, Duration.ofMinutes(5)))
+                .returns(0L, JobReport::offset)
                 .returns(JobEnding.SKIPPED, JobReport::ending)
                 .returns(null, JobReport::skipReason);
     }

@@ -42,7 +42,7 @@ class ClientProducerTest extends ClientFixture {
     }
 
     @Test
-    void jobsWithOptionsShareRequestsWithOthersAndANameChoosesThePartition() throws Exception {
+    void jobsWithOptionsShareRequestsWithOthersAndANameChoosesThePartitionButIsNoKey() throws Exception {
         call("POST", "/streams/" + stream + "/topics/" + TOPIC + "/partitions", "{\"partitions_count\": 6}");
         List<CompletableFuture<Receipt>> sent = new ArrayList<>();
         try (Producer producer = direct.newProducer().build()) {
@@ -62,7 +62,10 @@ class ClientProducerTest extends ClientFixture {
         assertThat(stored())
                 .extracting(event -> event.key() + event.offset() + event.messageId())
                 .isEqualTo(sent.stream()
-                        .map(one -> "größe" + one.join().offset() + one.join().messageId())
+                        .map(CompletableFuture::join)
+                        .map(one -> (one.offset() % 3 == 0 && one.offset() < 30 ? "größe" : null)
+                                + one.offset()
+                                + one.messageId())
                         .toList());
         assertThat(call("GET", "/streams/" + stream + "/topics/" + TOPIC + "/events?limit=4", "")
                         .findValues("job_options"))

@@ -212,31 +212,33 @@ public final class Admin {
      * @throws KeptlogException with the status 404 and the reason, if the message is not a job of the group or no longer exists
      */
     public JobReport job(String stream, String topic, String group, int partition, long offset) {
-        return awaitJob(stream, topic, group, partition, offset, Duration.ZERO);
+        return await(place(stream, topic, group, partition, offset, null), topic, group, Duration.ZERO, false);
     }
 
     /**
      * Works like {@link #job}, but first waits until the job has ended or has become a dead letter. If the time runs out, it
-     * returns the job as it is then.
+     * returns the job as it is then. For a job that {@linkplain JobReport#gaveWayTo gives way}, it waits for the job that runs
+     * instead, and returns that one.
      */
     public JobReport awaitJob(String stream, String topic, String group, int partition, long offset, Duration timeout) {
-        return await(place(stream, topic, group, partition, offset, null), topic, group, timeout);
+        return await(place(stream, topic, group, partition, offset, null), topic, group, timeout, true);
     }
 
     /**
      * Waits for a job that an earlier call has returned, such as {@link #findJobs}. With a timeout of zero, it only looks at the job again,
-     * which also fetches its result.
+     * which also fetches its result. For a job that gives way, it goes on with the job that runs instead.
      *
      * @throws KeptlogException with the status 404, also if another message has taken the job's offset after a purge or a restore
      */
     public JobReport awaitJob(String stream, JobReport job, Duration timeout) {
-        return await(place(stream, job), job.topic(), job.group(), timeout);
+        return await(place(stream, job), job.topic(), job.group(), timeout, true);
     }
 
-    private JobReport await(JobCalls.Place job, String topic, String group, Duration timeout) {
+    private JobReport await(JobCalls.Place job, String topic, String group, Duration timeout, boolean follows) {
         Require.that(!timeout.isNegative(), "The timeout must not be negative.");
+        String parameters = "payload=base64" + (follows ? "&follow=true" : "");
         return new JobReport(
-                withoutRetries().call(isRetry -> JobCalls.await(job, "payload=base64", timeout, retries, this::send)),
+                withoutRetries().call(isRetry -> JobCalls.await(job, parameters, timeout, retries, this::send)),
                 topic,
                 group);
     }

@@ -6,6 +6,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
@@ -183,6 +184,12 @@ public final class JobReport {
         return json.has("gave_way_to")
                 ? OptionalLong.of(json.path("gave_way_to").asLong())
                 : OptionalLong.empty();
+    }
+
+    /** The message id of the job to which this job gave way, or null if there is none or the server no longer knows it. */
+    public @Nullable UUID gaveWayToId() {
+        String id = json.path("gave_way_to_id").stringValue(null);
+        return id == null ? null : UUID.fromString(id);
     }
 
     /** How the other jobs of a last job's batch stand. It is null for other jobs, in lists, and once the group has forgotten their ends. */
