@@ -147,7 +147,7 @@ def test_a_schedule_that_is_set_at_run_time_runs_and_no_start_touches_it(queue, 
         "taken": ("runtime", "@yearly", True, False, {"customer": "b"}),
     }
     assert {one.name: bool(one.expires) for one in queue.schedules()} == {"acme": False, "nightly": True, "taken": True}
-    assert caplog.text.count("Set the schedule") == 1
+    assert caplog.text.count("is set, as the code says") == 1
     assert "'taken' that the code declares" in caplog.text
     assert "acme" not in caplog.text
     assert (task.delete_schedule("acme"), asyncio.run(task.delete_schedule_async("acme"))) == (True, False)

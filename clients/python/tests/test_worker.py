@@ -57,8 +57,8 @@ def test_retry_and_snooze_choose_the_delay(keptlog_server, queue):
     assert [round((status.due_at - status.sent_at) / timedelta(hours=1)) for status in (retried, snoozed)] == [1, 2]
 
 
-def test_a_queue_with_the_defaults_of_sqs_waits_a_second_and_gets_a_warning(api, caplog):
-    api.create_queue("jobs")
+def test_a_queue_that_names_no_limit_and_no_backoff_waits_a_second_and_gets_a_warning(api, caplog):
+    api.create_queue("jobs", max_deliveries=0, backoff="0s")
     queue = keptlog.Queue("jobs")
     times = []
 
@@ -387,14 +387,12 @@ def test_the_start_sets_what_differs_and_keeps_pauses(api, proxy, caplog):
         proxy.requests.clear()
         with working(queue):
             eventually(lambda: proxy.paths("/work"))
-        return [one.body for one in proxy.requests if one.body]
+        return {one.path.rpartition("/")[2] for one in proxy.requests if one.body}
 
-    changes = start()
-    assert (changes[0], len(changes)) == (b'{"options": {"max_deliveries": "4"}}', 3)
-    assert start() == []
+    assert start() == start() == {"declare"}
     warnings = [record.getMessage() for record in caplog.records if record.levelname == "WARNING"]
-    assert "Changed the queue jobs as the code says: max_deliveries from 0 to 4." in warnings
-    assert "The queue jobs has max_in_flight=5, which the code does not name." in warnings
+    assert warnings.count("The queue jobs has changed max_deliveries from 0 to 4, as the code says.") == 1
+    assert "The queue jobs has limits that the code does not name: max_in_flight=5" in warnings
     assert {"paused": "true", "max_in_flight": "5"}.items() <= api.options("jobs").items()
     schedules = {one["name"]: one for one in api.call("GET", "topics/jobs/schedules")}
     expected = {"cron": "0 3 * * *", "zone": "Europe/Berlin", "payload": '{"n":1}', "task": "t", "paused": True}
@@ -403,7 +401,7 @@ def test_the_start_sets_what_differs_and_keeps_pauses(api, proxy, caplog):
     assert "by-hand" not in caplog.text
 
 
-def test_a_renamed_schedule_is_paused_until_the_code_declares_it_again(api, proxy, caplog):
+def test_a_renamed_schedule_is_paused_and_an_old_worker_does_not_undo_that(api, proxy, caplog):
     def paused_after_start(**tasks_by_schedule):
         queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
         tasks = {name: queue.task(name=name)(lambda: None) for name in ("report", "sweep")}
@@ -417,7 +415,7 @@ def test_a_renamed_schedule_is_paused_until_the_code_declares_it_again(api, prox
     assert paused_after_start(nightly="report", early="sweep", late="sweep") == []
     assert paused_after_start(daily="report") == ["nightly"]
     assert caplog.text.count("does not declare: early, late.") == 1
-    assert paused_after_start(nightly="report") == ["daily"]
+    assert paused_after_start(nightly="report") == ["nightly"]
 
 
 def test_a_schedule_runs_its_task(queue):

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-import { type Duration, millis, parseDuration } from "./duration.js";
+import { type Duration, millis } from "./duration.js";
 
-/** The options that the server keeps for a queue. A worker's start sets those that are given, and leaves the others. */
+/** The options that the server keeps for a queue. A worker sets those that are given, and resets those that its code has dropped. */
 export interface ServerOptions {
   /** After so many tries, a job is a dead letter. 0 means no limit. Default: 10. */
   maxDeliveries?: number | undefined;
@@ -31,57 +31,33 @@ export interface ServerOptions {
   pauseAfter?: number | undefined;
 }
 
-type Kind = "duration" | "rate" | "plain";
-
-/** On the wire, each option has the same name in snake case. */
-const KINDS: Record<keyof ServerOptions, Kind> = {
-  maxDeliveries: "plain",
-  backoff: "duration",
-  backoffMax: "duration",
-  lease: "duration",
-  resultExpiry: "duration",
-  rateLimit: "rate",
-  maxInFlight: "plain",
-  rateLimitPerKey: "rate",
-  maxInFlightPerKey: "plain",
-  fair: "plain",
-  deadLetterQueue: "plain",
-  onDeadLetter: "plain",
-  pauseAfter: "plain",
+/** Says whether each option is a duration. On the wire, it has the same name in snake case. */
+const IS_DURATION: Record<keyof ServerOptions, boolean> = {
+  maxDeliveries: false,
+  backoff: true,
+  backoffMax: true,
+  lease: true,
+  resultExpiry: true,
+  rateLimit: false,
+  maxInFlight: false,
+  rateLimitPerKey: false,
+  maxInFlightPerKey: false,
+  fair: false,
+  deadLetterQueue: false,
+  onDeadLetter: false,
+  pauseAfter: false,
 };
 
-export const SERVER_OPTIONS = Object.keys(KINDS) as (keyof ServerOptions)[];
+export const SERVER_OPTIONS = Object.keys(IS_DURATION) as (keyof ServerOptions)[];
 
 /** An option that the code names, in the form that the server takes. */
-export interface WireOption {
-  readonly name: string;
-  readonly value: string | number | boolean;
-  readonly kind: Kind;
-}
+export type WireOption = readonly [name: string, value: string | number | boolean];
 
 export function toWire(options: ServerOptions): WireOption[] {
-  return SERVER_OPTIONS.flatMap((option) => {
+  return SERVER_OPTIONS.flatMap((option): WireOption[] => {
     const given = options[option];
     if (given === undefined) return [];
-    const kind = KINDS[option];
     const name = option.replace(/[A-Z]/g, (capital) => `_${capital.toLowerCase()}`);
-    return { name, kind, value: kind === "duration" ? `${millis(given as Duration, option)}ms` : given };
+    return [[name, IS_DURATION[option] ? `${millis(given as Duration, option)}ms` : given]];
   });
-}
-
-/** The member `options` of a request. */
-export function asMembers(options: readonly WireOption[]): Record<string, unknown> {
-  return Object.fromEntries(options.map(({ name, value }) => [name, value]));
-}
-
-/** Whether the server's value means something else than the code's. The server writes "60000ms" as "1m". */
-export function differs({ kind, value }: WireOption, present = ""): boolean {
-  return meaning(kind, String(value)) !== meaning(kind, present);
-}
-
-function meaning(kind: Kind, text: string): string | number {
-  if (kind === "duration") return parseDuration(text);
-  if (kind === "plain") return text;
-  const [count = "", span = ""] = text.split("/").map((part) => part.trim());
-  return `${Number(count)}/${parseDuration(/^\d/.test(span) ? span : `1${span}`)}`;
 }

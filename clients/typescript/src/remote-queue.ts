@@ -7,7 +7,7 @@ import type { Request } from "./http/server.js";
 import { SharedRequests } from "./http/shared-requests.js";
 import type { Transport } from "./http/transport.js";
 import { type LookupKind, Lookups } from "./lookups.js";
-import { asMembers, type WireOption } from "./queue-options.js";
+import type { WireOption } from "./queue-options.js";
 import type { WireQueue } from "./wire.js";
 
 /** Where a queue is on the server. A queue is a consumer group of a topic, and its jobs are that topic's events. */
@@ -16,12 +16,10 @@ export interface Place {
   readonly groupPath: string;
   /** The group's name or id, as a path or a query has it. */
   readonly group: string;
-  /** The queue's options at the time of the lookup, by their names on the wire. */
-  readonly options: Readonly<Record<string, string>>;
 }
 
 /** The server's own defaults for a queue are those of SQS, which retries at once and for ever. */
-export const NEW_QUEUE = { backoff: "1s", max_deliveries: 10 };
+const NEW_QUEUE = { backoff: "1s", max_deliveries: 10, fair: true };
 /** Makes the server refuse a job that a worker could only turn into a dead letter. */
 const NEW_QUEUE_TAGS = { "keptlog-task-payload": "json-object" };
 
@@ -93,18 +91,12 @@ export class RemoteQueue {
     } catch (error) {
       if (!isRefusal(error, 404)) throw error;
       if (error.code === "stream_id_not_found") await this.#create("/streams", { name: this.stream });
-      const options = { ...NEW_QUEUE, ...asMembers(this.options) };
+      const options = { ...NEW_QUEUE, ...Object.fromEntries(this.options) };
       queue = await this.#createQueue({ name: this.name, options, tags: NEW_QUEUE_TAGS });
     }
     const topicPath = `${this.streamPath}/topics/${identifier(queue.topic_name, queue.topic_id)}`;
-    const options = Object.entries(queue.group.options).map(([name, { value }]) => [name, value] as const);
     const group = identifier(queue.group.name, queue.group.id);
-    return (this.#place = {
-      topicPath,
-      groupPath: `${topicPath}/consumer-groups/${group}`,
-      group,
-      options: { ...Object.fromEntries(options), dead_letter_queue: queue.dead_letter_queue ?? "" },
-    });
+    return (this.#place = { topicPath, groupPath: `${topicPath}/consumer-groups/${group}`, group });
   }
 
   async #find(): Promise<WireQueue> {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { type Duration, millis, parseDuration } from "./duration.js";
+import { type Duration, millis } from "./duration.js";
 import { isRefusal } from "./http/replies.js";
 import { tryParse, withDigits } from "./json.js";
 import { checkName, checkOptions } from "./options.js";
@@ -84,20 +84,6 @@ export function scheduleOf(name: string, task: string, options: ScheduleOptions)
   const { key, headers, expires } = membersOf(task, own);
   const payload = encodeInput(input, task);
   return { name, task, payload, cron, zone, every, key, headers, expires, unique: unique || undefined };
-}
-
-/** @internal */
-export function isSameSchedule(wanted: Omit<Schedule, "name">, present: WireSchedule): boolean {
-  const sorted = (headers: object | null | undefined): string => JSON.stringify(Object.entries(headers ?? {}).sort());
-  return (
-    (["task", "payload", "cron", "key"] as const).every((name) => wanted[name] === (present[name] ?? undefined)) &&
-    (["every", "expires"] as const).every((name) =>
-      Object.is(parseDuration(wanted[name] ?? ""), parseDuration(present[name] ?? "")),
-    ) &&
-    (wanted.zone ?? "UTC") === (present.zone ?? "UTC") &&
-    Boolean(wanted.unique) === Boolean(present.unique) &&
-    sorted(wanted.headers) === sorted(present.headers)
-  );
 }
 
 /** @internal */

@@ -191,7 +191,10 @@ test("a worker does not start if a task needs more deliveries than its queue all
   ] as const) {
     const queue = new Fixture(t).queue({ maxDeliveries });
     queue.task("greedy", options, () => 1);
-    await assert.rejects(drain(queue), { name: "RangeError", message: /"greedy" needs \d deliveries.*allows only/ });
+    await assert.rejects(drain(queue), {
+      name: "RangeError",
+      message: /'greedy' needs \d deliveries.*max_deliveries=/,
+    });
   }
 });
 

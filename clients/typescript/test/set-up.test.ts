@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Queue } from "keptlog";
 import { drain } from "keptlog/testing";
 import { z } from "zod";
-import { api, eventually, Fixture, gate, PATIENCE } from "./support/fixture.js";
+import { api, eventually, Fixture, gate, inState, PATIENCE } from "./support/fixture.js";
 import { claimsJobs, startProxy } from "./support/proxy.js";
 
 test("a worker's start sets the options and schedules that differ, and keeps the rest", async (t) => {
@@ -35,13 +36,15 @@ test("a worker's start sets the options and schedules that differ, and keeps the
     return proxy.seen.splice(0).filter((request) => request.body !== "" && !claimsJobs(request));
   };
 
-  assert.equal((await start()).length, 3);
+  assert.equal((await start()).length, 1);
   assert.deepEqual(await f.options("max_deliveries", "lease", "paused"), ["5", "45s", "true"]);
   const { cron, zone, payload, paused } = await api("GET", `${schedules}/nightly`);
   assert.deepEqual([cron, zone, payload, paused], ["0 3 * * *", "Europe/Berlin", '{"kind":"night"}', true]);
   assert.equal((await api("GET", `${schedules}/by-hand`)).paused, false);
-  assert.deepEqual(await start(), []);
-  assert.match(f.warnings.join("\n"), /^.* has changed max_deliveries from 3 to 5, backoff from .* to dead\.$/);
+  assert.equal(f.warningsWith("has changed max_deliveries from 3 to 5").length, 1);
+  f.warnings.splice(0);
+  await start();
+  assert.deepEqual(f.warnings, []);
 });
 
 test("a worker logs the limit of an operator that it undoes, and those that its code does not name", async (t) => {
@@ -52,8 +55,8 @@ test("a worker logs the limit of an operator that it undoes, and those that its 
   assert.deepEqual(f.warnings, []);
   await api("PUT", f.groupPath(), { options: { max_in_flight: 1, rate_limit: "5/s", max_deliveries: 2 } });
   await drain(queue);
-  assert.equal(f.warningsWith("has changed max_in_flight from 1 to 50.").length, 1);
-  assert.match(f.warningsWith("does not name").join(), /stay: max_deliveries=2 rate_limit=5\/1?s$/);
+  assert.equal(f.warningsWith("has changed max_in_flight from 1 to 50,").length, 1);
+  assert.match(f.warningsWith("does not name").join(), /name: max_deliveries=2 rate_limit=5\/1?s$/);
 });
 
 test("a worker's start leaves the schedules alone that were set at run time, and takes no later declaration", async (t) => {
@@ -77,10 +80,10 @@ test("a worker's start leaves the schedules alone that were set at run time, and
   await job.result(PATIENCE);
   assert.deepEqual(await api("GET", `${schedules}?declared_by=runtime`), before);
   assert.equal((await api("GET", `${schedules}/nightly`)).declared_by, "code");
-  assert.match(f.warnings.join("\n"), /^.*does not get the code's schedule "taken".*$/);
+  assert.match(f.warnings.join("\n"), /^.*'taken' that the code declares is not set.*$/);
 });
 
-test("a renamed schedule is paused until the code declares it again", async (t) => {
+test("a renamed schedule is paused, and an old worker does not undo that", async (t) => {
   const f = new Fixture(t);
   const proxy = await startProxy(t);
   const pausedAfterStart = async (reports: string[], sweeps: string[]) => {
@@ -99,7 +102,7 @@ test("a renamed schedule is paused until the code declares it again", async (t) 
   assert.deepEqual(await pausedAfterStart(["nightly"], ["early", "late"]), []);
   assert.deepEqual(await pausedAfterStart(["daily"], []), ["nightly"]);
   assert.equal(f.warningsWith("does not declare: early, late.").length, 1);
-  assert.deepEqual(await pausedAfterStart(["nightly"], []), ["daily"]);
+  assert.deepEqual(await pausedAfterStart(["nightly"], []), ["nightly"]);
 });
 
 test("a worker does not start without a limit or a schedule that it may not set", async (t) => {
@@ -110,7 +113,7 @@ test("a worker does not start without a limit or a schedule that it may not set"
   limited.task("a", () => 1);
   scheduled.task("a", () => 1).schedule("nightly", { cron: "@daily" });
   await assert.rejects(limited.work(), { status: 403, message: /lacks the limit rate_limit/ });
-  await assert.rejects(scheduled.work(), { status: 403, message: /lacks the schedule "nightly"/ });
+  await assert.rejects(scheduled.work(), { status: 403, message: /lacks the schedule 'nightly'/ });
 });
 
 test("a schedule's job has its input and its time", async (t) => {
@@ -153,10 +156,48 @@ test("a sender needs only send_messages, and a worker with only poll_messages wa
   const job = await sender.send("quick");
   assert.equal(await worker.job(job.id).result(PATIENCE), 1);
   await assert.rejects(job.status(), { name: "RequestFailed", status: 403 });
-  assert.equal(f.warningsWith("max_deliveries is 3 instead of 5").length, 1);
-  assert.equal(f.warningsWith('"nightly" that does not run as the code says').length, 1);
-  assert.equal(f.warningsWith('"yearly"').length, 0);
+  assert.equal(f.warningsWith("max_deliveries from 3 to 5").length, 1);
+  assert.equal(f.warningsWith("'nightly' of the queue jobs does not run as the code says").length, 1);
+  assert.equal(f.warningsWith("'yearly'").length, 0);
   await assert.rejects(f.queue({ client: sending }, "missing").send("quick"), { status: 403, message: /missing/ });
   sender.task("quick", () => 1);
   await assert.rejects(sender.work(), { status: 403, message: /poll_messages/ });
+});
+
+/** Runs one job of a task that always fails for each limit, and returns how often the handlers and hooks have run. */
+async function failForGood(f: Fixture, queue: Queue, limits: Record<string, number | undefined>) {
+  const calls: Record<string, number> = {};
+  const count = (name: string) => void (calls[name] = (calls[name] ?? 0) + 1);
+  for (const [name, maxDeliveries] of Object.entries(limits)) {
+    queue.task(name, { maxDeliveries, backoff: 1, onDead: () => count(`${name} is dead`) }, () => {
+      count(name);
+      throw new Error("The provider is down.");
+    });
+  }
+  f.work(queue);
+  for (const name of Object.keys(limits)) await inState(await queue.send(name), "dead");
+  return calls;
+}
+
+test("a job of a queue from elsewhere fails for good, whether or not the worker may set the defaults", async (t) => {
+  for (const maySet of [true, false]) {
+    const f = new Fixture(t);
+    await f.createPlainQueue();
+    const queue = f.queue(maySet ? {} : { client: f.client(await f.user("poll_messages", "send_messages")) });
+    assert.deepEqual(await failForGood(f, queue, { charge: undefined }), { charge: 9, "charge is dead": 1 });
+    assert.deepEqual(await f.options("max_deliveries"), [maySet ? "10" : "0"]);
+  }
+});
+
+test("a task may have a higher limit than the default, and the others keep that", async (t) => {
+  const f = new Fixture(t);
+  const calls = await failForGood(f, f.queue(), { patient: 12, usual: undefined });
+  assert.deepEqual(calls, { patient: 12, "patient is dead": 1, usual: 9, "usual is dead": 1 });
+});
+
+test("a FIFO queue is fair, as it is from Python", async (t) => {
+  const f = new Fixture(t);
+  await f.queue({}, "steps.fifo").send("step", {}, { key: "k" });
+  const { group } = await api("GET", `/streams/${f.stream}/queues/steps.fifo`);
+  assert.equal((group as { options: { fair: { value: string } } }).options.fair.value, "true");
 });

@@ -59,9 +59,9 @@ test("Retry and Snooze choose when a job comes again, and a snooze is not counte
   assert.equal(Math.round((Number(dueAt) - Date.now()) / 86_400_000), 2);
 });
 
-test("on a queue without a back-off or a limit, a failure waits a second and the worker warns once", async (t) => {
+test("on a queue that names no back-off and no limit, a failure waits a second and the worker warns once", async (t) => {
   const f = new Fixture(t);
-  await f.createPlainQueue();
+  await f.createPlainQueue({ backoff: "0s", max_deliveries: 0 });
   const queue = f.queue();
   const times: number[] = [];
   const task = queue.task("flaky", () => {
@@ -70,7 +70,7 @@ test("on a queue without a back-off or a limit, a failure waits a second and the
   f.work(queue);
   await (await task.send()).result(PATIENCE);
   assert.ok(Number(times[1]) - Number(times[0]) >= 990);
-  assert.equal(f.warningsWith("no limit of deliveries").length, 1);
+  assert.equal(f.warningsWith("retried for ever").length, 1);
 });
 
 test("a job with an unknown task goes back uncounted, until it has been due for an hour", async (t) => {

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The options of queues and of sends."""
 
-import re
 from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Literal, TypedDict
@@ -108,18 +107,3 @@ def option_text(name: str, value: Any) -> str:
     if QueueOptions.__annotations__[name] == Duration:
         return to_wire(value)
     return str(value).lower() if isinstance(value, bool) else str(value)
-
-
-def same_value(one: str, other: str) -> bool:
-    """Compares the texts of an option, which may spell a duration or a rate differently."""
-    return one == other or _meaning(one) == _meaning(other)
-
-
-def _meaning(text: str) -> object:
-    count, slash, span = text.partition("/")
-    try:
-        if slash:
-            return float(count), seconds(re.sub(r"^\s*(?=[a-z])", "1", span))
-        return seconds(text)
-    except ValueError:
-        return text

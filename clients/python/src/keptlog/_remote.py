@@ -24,7 +24,6 @@ _NEW_QUEUE_TAGS = {"keptlog-task-payload": "json-object"}
 class Layout(NamedTuple):
     topic_path: str
     group_path: str
-    options: dict[str, str]
 
 
 class RemoteQueue:
@@ -47,7 +46,7 @@ class RemoteQueue:
         self._finding = threading.Lock()
 
     def layout(self, timeout: float = REQUEST_SECONDS) -> Layout:
-        """Returns the queue's paths and options. The first call asks the server, and creates a missing queue."""
+        """Returns the queue's paths. The first call asks the server, and creates a missing queue."""
         if layout := self._layout:
             return layout
         if not self._finding.acquire(timeout=timeout):
@@ -61,15 +60,6 @@ class RemoteQueue:
     def forget(self) -> None:
         """Makes the next call of `layout` ask the server again."""
         self._layout = None
-
-    def lacks(self, what: str, refusal: RequestFailed) -> RequestFailed:
-        """Returns the error with which a worker refuses to start."""
-        return RequestFailed(
-            f"The queue {self.name} lacks {what}, which the code declares and this user may not set. "
-            f"Declare it in a definitions file, or give the user the permission. {refusal}",
-            refusal.status,
-            refusal.code,
-        )
 
     def of_group(self, method: str, path: str, body: object = None) -> Steps[Any]:
         """Makes a request below the queue's group, with retries, and returns the JSON of its reply."""
@@ -133,5 +123,4 @@ def _layout_of(stream_path: str, queue: Any) -> Layout:
 
     group = queue["group"]
     topic_path = f"{stream_path}/topics/{segment(queue['topic_name'], queue['topic_id'])}"
-    options = {name: option["value"] for name, option in group["options"].items()}
-    return Layout(topic_path, f"{topic_path}/consumer-groups/{segment(group['name'], group['id'])}", options)
+    return Layout(topic_path, f"{topic_path}/consumer-groups/{segment(group['name'], group['id'])}")

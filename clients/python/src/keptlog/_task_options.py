@@ -3,7 +3,7 @@
 
 import functools
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any, Literal, NamedTuple, TypedDict
 
 from ._durations import Duration, seconds
@@ -44,6 +44,15 @@ class TaskLimits(NamedTuple):
     def counts_tries(self) -> bool:
         """Says whether the worker must reject a job after its last try, instead of leaving that to the server."""
         return self.has_on_dead or self.max_deliveries is not None
+
+    def with_defaults(self, defaults: Mapping[str, str]) -> TaskLimits:
+        """Fills in the limit and back-off that the queue does not enforce. `on_dead` takes one of those deliveries."""
+        limits = self
+        if self.max_deliveries is None and "max_deliveries" in defaults:
+            limits = limits._replace(max_deliveries=int(defaults["max_deliveries"]) - self.has_on_dead)
+        if self.backoff is None and "backoff" in defaults:
+            limits = limits._replace(backoff=seconds(defaults["backoff"]))
+        return limits
 
     def last_try(self, queue_limit: float) -> float:
         """Returns the number of the last delivery in which the handler runs. `on_dead` may need one more."""

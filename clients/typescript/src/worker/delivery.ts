@@ -15,7 +15,14 @@ export interface QueueRules {
   readonly minDelay: string | undefined;
   /** In milliseconds. */
   readonly backoffMax: number;
+  /** The limit for tasks without their own, if the queue does not enforce it. `onDead` takes one of these deliveries. */
+  readonly maxDeliveries?: number | undefined;
+  /** The back-off for tasks without their own, if the queue does not enforce it. */
+  readonly backoff?: number | undefined;
 }
+
+/** Stands in until the server has answered a queue's declaration, which is before the first claim. */
+export const NO_RULES: QueueRules = { minDelay: undefined, backoffMax: 0 };
 
 /** A job without a known task ends at once, so any time limit will do for it. */
 const UNKNOWN_TASK: TaskRules = { timeLimit: 60_000, maxDeliveries: undefined, backoff: undefined, hasOnDead: false };
@@ -51,7 +58,8 @@ export class Delivery {
   ) {
     this.count = event.delivery_count ?? 1;
     this.queueLimit = reply.max_deliveries || Infinity;
-    this.limit = Math.max(1, Math.min(task.maxDeliveries ?? Infinity, this.queueLimit - Number(task.hasOnDead)));
+    const wanted = task.maxDeliveries ?? (queue.maxDeliveries ?? Infinity) - Number(task.hasOnDead);
+    this.limit = Math.max(1, Math.min(wanted, this.queueLimit - Number(task.hasOnDead)));
     this.lastReason = claim.last_reasons?.[event.offset];
     this.batch = claim.batches?.find(({ offset }) => offset === event.offset);
     this.#hasFailedForGood = claim.failed_for_good?.includes(event.offset) ?? false;
@@ -79,7 +87,7 @@ export class Delivery {
 
   #withBackoff(failure: Release): Release {
     if (failure.delay !== undefined || failure.min_delay !== undefined) return failure;
-    const { backoff } = this.task;
+    const backoff = this.task.backoff ?? this.#queue.backoff;
     if (backoff === undefined) return { ...failure, min_delay: this.#queue.minDelay };
     const doubled = backoff * 2 ** Math.min(this.count - 1, 40);
     return delayed(
@@ -89,7 +97,7 @@ export class Delivery {
   }
 
   get #hasOwnLimit(): boolean {
-    return this.task.maxDeliveries !== undefined || this.task.hasOnDead;
+    return (this.task.maxDeliveries ?? this.#queue.maxDeliveries) !== undefined || this.task.hasOnDead;
   }
 }
 

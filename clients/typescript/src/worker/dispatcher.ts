@@ -3,10 +3,10 @@ import { RequestFailed } from "../errors.js";
 import type { Transport } from "../http/transport.js";
 import { taskOf, uuidOf } from "../wire.js";
 import { Cells } from "./cells.js";
-import { Delivery, type TaskRules } from "./delivery.js";
+import { Delivery } from "./delivery.js";
 import { type CrashRisk, crashRiskOf, Isolation } from "./isolation.js";
 import { type Leased, Leases } from "./leases.js";
-import type { FromKeeper, Interruption, Jobs, KeeperSettings, PoolSettings } from "./messages.js";
+import type { FromKeeper, Interruption, Jobs, KeeperSettings, PoolSettings, QueueTasks } from "./messages.js";
 import { Outbox } from "./outbox.js";
 import { failed, goesBack, type Outcome, putOff, type Release, UNSTARTED } from "./outcome.js";
 import { HOLD_TIME } from "./prefetch.js";
@@ -121,8 +121,9 @@ export class Dispatcher {
   }
 
   /** The first call of this method starts the work. */
-  setTasks(tasks: readonly ReadonlyMap<string, TaskRules>[]): void {
-    for (const { source, index } of this.#queues) source.tasks = tasks[index] ?? source.tasks;
+  setTasks(tasks: readonly QueueTasks[]): void {
+    for (const { source, index } of this.#queues)
+      ({ rules: source.rules, tasks: source.tasks } = tasks[index] ?? source);
     this.#schedule();
   }
 
@@ -216,7 +217,7 @@ export class Dispatcher {
     for (const claim of reply.claims) {
       const jobs = claim.events.map((event): Job => {
         const task = taskOf(event);
-        const delivery = new Delivery(reply, claim, event, source.settings, source.tasks.get(task));
+        const delivery = new Delivery(reply, claim, event, source.rules, source.tasks.get(task));
         return {
           number: this.#nextNumber++,
           claimId: claim.claim_id,

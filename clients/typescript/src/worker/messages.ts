@@ -12,11 +12,17 @@ export interface PoolSettings {
   concurrency: number;
 }
 
-export interface QueueSettings extends QueueRules {
+export interface QueueSettings {
   readonly name: string;
   readonly client: number;
   readonly groupPath: string;
   readonly pool: PoolSettings;
+}
+
+/** The rules of one queue and of its tasks, which can change while the worker runs. */
+export interface QueueTasks {
+  readonly rules: QueueRules;
+  readonly tasks: ReadonlyMap<string, TaskRules>;
 }
 
 /** The `workerData` of the keeper. */
@@ -37,7 +43,7 @@ export interface KeeperSettings {
 }
 
 export type ToKeeper =
-  | { type: "tasks"; tasks: ReadonlyMap<string, TaskRules>[] }
+  | { type: "tasks"; tasks: QueueTasks[] }
   | { type: "concurrency"; pools: readonly PoolSettings[] }
   | { type: "progress"; job: number; json: string }
   | { type: "onDead"; job: number; outcome: Release }

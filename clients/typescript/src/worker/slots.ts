@@ -50,7 +50,7 @@ export class Slots {
       const lastOfKey = new Map<string | undefined, Waiting>();
       for (const event of claim.events) {
         const task = queue.task(taskOf(event));
-        const delivery = new Delivery(reply, claim, event, queue, task);
+        const delivery = new Delivery(reply, claim, event, queue.rules, task);
         const job = {
           number: first + index,
           queue,

@@ -3,7 +3,7 @@ import { RequestFailed } from "../errors.js";
 import type { Log } from "../http/log.js";
 import { Backoff, pause } from "../http/retry.js";
 import type { Transport } from "../http/transport.js";
-import type { TaskRules } from "./delivery.js";
+import { NO_RULES, type TaskRules } from "./delivery.js";
 import type { QueueSettings } from "./messages.js";
 import { Prefetch } from "./prefetch.js";
 import { type Report, type Wanted, type Work, WorkCall } from "./work-call.js";
@@ -28,6 +28,7 @@ export class Source<Job extends Ended> {
   readonly call: WorkCall;
   readonly log: Log;
   readonly prefetch = new Prefetch();
+  rules = NO_RULES;
   tasks: ReadonlyMap<string, TaskRules> = new Map();
   /** Whether the last claim has found nothing, and nothing has happened since that could have made a job ready. */
   isEmpty = false;

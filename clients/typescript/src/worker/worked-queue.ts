@@ -2,45 +2,50 @@
 import { parseDuration } from "../duration.js";
 import type { Log } from "../http/log.js";
 import type { Queue } from "../queue.js";
-import type { Place, RemoteQueue } from "../remote-queue.js";
+import type { RemoteQueue } from "../remote-queue.js";
 import { tasksFor } from "../task-registry.js";
 import type { TaskDefinition } from "../task.js";
-import type { QueueRules, TaskRules } from "./delivery.js";
+import { NO_RULES, type TaskRules } from "./delivery.js";
 import type { PoolSettings } from "./messages.js";
-
-const DEFAULT_BACKOFF_MAX = 5 * 60_000;
+import type { Declared } from "./set-up.js";
 
 /** One of a worker's queues on the main thread, after it has been set up on the server. It finds the task of each job. */
-export class WorkedQueue implements QueueRules {
+export class WorkedQueue {
   readonly remote: RemoteQueue;
   readonly log: Log;
-  readonly groupPath: string;
-  readonly minDelay: string | undefined;
-  readonly backoffMax: number;
+  rules = NO_RULES;
   #tasks = new Map<string, TaskDefinition[]>();
 
   /**
    * @param workerQueues all queues of the worker, including this one
-   * @throws RangeError if the queue allows too few deliveries for one of its tasks
+   * @throws RangeError if the queue allows too few deliveries for the task of another queue
    */
   constructor(
     readonly queue: Queue,
-    { groupPath, options }: Place,
+    readonly groupPath: string,
+    declared: Declared,
     readonly pool: PoolSettings,
     readonly workerQueues: readonly RemoteQueue[],
   ) {
     this.remote = queue.remote;
     this.log = this.remote.transport.log;
-    this.groupPath = groupPath;
-    this.minDelay = parseDuration(options.backoff ?? "") > 0 ? undefined : "1s";
-    this.backoffMax = parseDuration(options.backoff_max ?? "") || DEFAULT_BACKOFF_MAX;
-    const limit = Number(options.max_deliveries) || Infinity;
-    for (const task of queue.tasks.values()) checkLimit(task, limit);
+    this.follow(declared);
+    const limit = Number(declared.options.max_deliveries) || Infinity;
     // As in `checkTasks`, a queue with tasks of its own is not refused for jobs that it may never get.
     for (const task of queue.tasks.size === 0 ? [...tasksFor(queue).values()].flat() : []) {
       const why = this.whyUnsafe(task, limit);
       if (why !== undefined) throw new RangeError(why);
     }
+  }
+
+  /** Takes up the server's latest reply to the queue's declaration. */
+  follow({ options, task_defaults: defaults }: Declared): void {
+    this.rules = {
+      minDelay: parseDuration(options.backoff ?? "") > 0 ? undefined : "1s",
+      backoffMax: parseDuration(options.backoff_max ?? ""),
+      maxDeliveries: Number(defaults.max_deliveries) || undefined,
+      backoff: parseDuration(defaults.backoff ?? "") || undefined,
+    };
   }
 
   /** Says why another queue's task must not run here, if a crash would leave no delivery for its `onDead`. */
@@ -95,13 +100,4 @@ export function checkTasks(queue: Queue): void {
 function ambiguity(name: string, tasks: readonly TaskDefinition[]): string {
   const queues = tasks.map(({ queue }) => `"${queue.name}"`).join(" and ");
   return `The task ${JSON.stringify(name)} is ambiguous, because the queues ${queues} declare it. Rename one of them.`;
-}
-
-function checkLimit({ name, queue, maxDeliveries = 1, hasOnDead }: TaskDefinition, queueLimit: number): void {
-  const needed = maxDeliveries + Number(hasOnDead);
-  if (needed <= queueLimit) return;
-  throw new RangeError(
-    `The task "${name}" needs ${needed} deliveries${hasOnDead ? ", of which one is for onDead" : ""}, but the queue ` +
-      `"${queue.name}" allows only ${queueLimit}. Raise the queue's maxDeliveries, or lower the task's.`,
-  );
 }

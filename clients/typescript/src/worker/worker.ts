@@ -11,7 +11,7 @@ import type { ExecutionListener } from "./execution.js";
 import { Keeper } from "./keeper.js";
 import type { FromKeeper, PoolSettings } from "./messages.js";
 import type { Pools } from "./pools.js";
-import { setUp } from "./set-up.js";
+import { type Declared, keepDeclaring, setUp } from "./set-up.js";
 import { Slots } from "./slots.js";
 import { WorkedQueue } from "./worked-queue.js";
 
@@ -117,12 +117,20 @@ export class Worker {
     const policy = { deadline: drains ? performance.now() + GRACE : Infinity, mayPass: isOutage, signal };
     const remotes = this.#queues.map((queue) => queue.remote);
     for (const [index, queue] of this.#queues.entries()) {
-      const place = await retrying(queue.remote.transport.log, policy, () => setUp(queue, !drains, signal));
-      this.#worked.push(new WorkedQueue(queue, place, pools.ofQueues[index] as PoolSettings, remotes));
+      const { remote } = queue;
+      const first = await retrying(remote.transport.log, policy, () => setUp(queue, drains ? "once" : "start", signal));
+      const { groupPath } = await remote.place(signal);
+      const worked = new WorkedQueue(queue, groupPath, first, pools.ofQueues[index] as PoolSettings, remotes);
+      this.#worked.push(worked);
+      const follow = (declared: Declared): void => {
+        worked.follow(declared);
+        this.#passTasksOn();
+      };
+      if (!drains) void keepDeclaring(queue, first, follow, signal);
     }
     const transports = (this.#transports = [...new Set(this.#worked.map(({ remote }) => remote.transport))]);
-    const queues = this.#worked.map(({ remote, groupPath, pool, minDelay, backoffMax }) => {
-      return { name: remote.name, client: transports.indexOf(remote.transport), groupPath, pool, minDelay, backoffMax };
+    const queues = this.#worked.map(({ remote, groupPath, pool }) => {
+      return { name: remote.name, client: transports.indexOf(remote.transport), groupPath, pool };
     });
     const listener = { receive: this.#receive, died: this.#keeperDied };
     const start = () => Keeper.start(transports, { queues, stopTimeout: shutdownTimeout, drains }, listener);
@@ -130,7 +138,8 @@ export class Worker {
   }
 
   readonly #passTasksOn = (): void => {
-    this.#keeper?.post({ type: "tasks", tasks: this.#worked.map((queue) => queue.findTasks()) });
+    const tasks = this.#worked.map((queue) => ({ rules: queue.rules, tasks: queue.findTasks() }));
+    this.#keeper?.post({ type: "tasks", tasks });
   };
 
   readonly #passConcurrencyOn = (): void => {

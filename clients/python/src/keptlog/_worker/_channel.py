@@ -13,6 +13,7 @@ import contextlib
 import pickle
 import socket
 import threading
+from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 type Message = tuple[str, Any]
@@ -58,6 +59,7 @@ class Jobs(NamedTuple):
     claim_id: str
     queue_limit: float
     """The queue's `max_deliveries`."""
+    task_defaults: Mapping[str, str]
     last_reasons: dict[str, str]
     in_order: bool
     """Whether a job that is not done keeps the later ones from starting."""

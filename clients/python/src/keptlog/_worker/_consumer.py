@@ -36,6 +36,7 @@ from ._channel import BEGUN, GIVING_UP, IDLE, OUTCOME, PROGRESS, RUN, STOP, STOP
 from ._isolation import Isolation, Risk, risk_of
 from ._queues import WorkerQueue, describe
 from ._requests import Report, Requests
+from ._setup import keep_declaring
 from ._shutdown import Shutdown
 from ._state import Claim, Postponed, QueueState, Run
 
@@ -96,6 +97,7 @@ class Consumer:
         self._control, *self._channels = channels
         # The server tells workers apart by this name.
         name = f"{product()} ({quote(socket.gethostname())}; pid {os.getpid()}; worker {next(_worker_numbers)})"
+        self._name = name
         own = concurrency if isinstance(concurrency, Mapping) else {}
         self._queues = [
             QueueState(number, queue, Requests(queue, name), own.get(queue.remote.name, len(self._channels)))
@@ -125,6 +127,8 @@ class Consumer:
             self._selector.register(channel, selectors.EVENT_READ, thread)
         try:
             self._in_background(self._write)
+            for queue in () if self._until_empty else self._queues:
+                self._in_background(keep_declaring, queue.declared, self._name, self._stopping)
             self._serve(lambda: self._shutdown.requested.is_set() or self._failure is not None or self._is_finished())
             self._stopping.set()
             self._outbox.put((self._control, (STOPPING, None)))
@@ -338,7 +342,8 @@ class Consumer:
         self._runs[thread] = Run(thread, claim, collections.deque(events), now, now, len(events) - 1)
         self._isolation.started(thread, risk, events[0]["id"], now)
         until = now + _PREFETCH_HOLD_SECONDS
-        jobs = Jobs(events, claim.queue.number, claim.id, claim.queue_limit, claim.last_reasons, claim.in_order, until)
+        number, defaults = claim.queue.number, claim.queue.declared.server.task_defaults
+        jobs = Jobs(events, number, claim.id, claim.queue_limit, defaults, claim.last_reasons, claim.in_order, until)
         self._outbox.put((self._channels[thread], (RUN, jobs)))
 
     # --- Running ---

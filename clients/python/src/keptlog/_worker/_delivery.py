@@ -52,7 +52,7 @@ class Delivery:
         except TypeError as error:
             return self._logged(_outcomes.rejected(str(error)))
         CURRENT.set(job)
-        limits = task._limits
+        limits = task._limits.with_defaults(self._jobs.task_defaults)
         is_spent = limits.is_spent(event, queue_limit)
         if not is_spent and (conflict := queue.hook_conflict(name, queue_limit)):
             return self._logged(_outcomes.for_newer_code(conflict, event))
@@ -124,7 +124,7 @@ class Delivery:
             try:
                 job.arguments = task._signature().decode_arguments(members)
             except TypeError as error:
-                if task._limits.is_spent(job._event, self._jobs.queue_limit):
+                if task._limits.with_defaults(self._jobs.task_defaults).is_spent(job._event, self._jobs.queue_limit):
                     return self._logged(_outcomes.for_newer_code(str(error), job._event))
                 raise
             self._call(job._stop.guard(task._on_dead), job.arguments)

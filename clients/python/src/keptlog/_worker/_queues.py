@@ -19,6 +19,16 @@ _in_use: list[WorkerQueue] = []
 _in_use_lock = threading.Lock()
 
 
+@dataclasses.dataclass
+class ServerView:
+    """What the server has answered to the latest declaration of a queue."""
+
+    options: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    task_defaults: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    """What the queue does not enforce, so that the worker must."""
+    repeat_after: float = 15
+
+
 @dataclasses.dataclass(frozen=True, eq=False)
 class WorkerQueue:
     remote: RemoteQueue
@@ -32,6 +42,7 @@ class WorkerQueue:
     """Maps the name of a task that several other queues declare to the message that reports the conflict."""
     wrap: Wrapper | None = None
     """A framework's decorator for each call of the user's code."""
+    server: ServerView = dataclasses.field(default_factory=ServerView)
 
     def task(self, name: str) -> Any:
         return self.tasks.get(name) or self.other_tasks.get(name)
@@ -44,7 +55,7 @@ class WorkerQueue:
 
     def limits_of(self, event: Any) -> TaskLimits:
         task = self.task(task_of(event) or "")
-        return task._limits if task else _UNKNOWN_TASK
+        return (task._limits if task else _UNKNOWN_TASK).with_defaults(self.server.task_defaults)
 
     def hook_conflict(self, name: str, queue_limit: float) -> str | None:
         """Says why a task of another queue cannot run here, if this queue leaves no delivery for its `on_dead`."""

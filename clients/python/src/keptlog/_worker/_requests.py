@@ -8,7 +8,7 @@ import operator
 import os
 import threading
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from .._durations import to_wire
@@ -42,8 +42,6 @@ class Requests:
         self._queue = queue
         self._warn = queue.remote.transport.warn
         self._headers = {"Content-Type": "application/json", "User-Agent": user_agent}
-        self.options: Mapping[str, str] = {}
-        """The queue's options on the server. Each request sets them, so that reading them never needs one."""
         self._lock = threading.Lock()
         self.unanswered: list[str] = []
         """The calls whose reply was lost. The next request has the server take their jobs back."""
@@ -165,7 +163,6 @@ class Requests:
 
     def _post(self, path: str, body: bytes, timeout: float) -> Reply:
         layout = self._queue.remote.layout(timeout)
-        self.options = layout.options
         request = Request("POST", layout.group_path + path, body, self._headers)
         return self._queue.remote.transport.request(request, timeout)
 

@@ -1,20 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Brings a queue's options and schedules on the server in line with the code, when a worker starts."""
+"""Declares a queue's options, tasks and schedules. The server compares them with its own, and says what it has done."""
 
 import json
 import logging
 import threading
 from collections.abc import Sequence
+from typing import Literal
 
+from .._durations import seconds
 from .._errors import KeptlogError, RequestFailed
 from .._http import Request
-from .._options import same_value
-from .._schedules import declare_schedules
 from .._transport import Backoff, log
 from ._queues import WorkerQueue
-
-_LIMITS = {"max_deliveries", "rate_limit", "max_in_flight", "rate_limit_per_key", "max_in_flight_per_key"}
-_NO_LIMIT = {"", "0", "none", "off", "unlimited"}
 
 
 def set_up_all(queues: Sequence[WorkerQueue], stop: threading.Event) -> None:
@@ -24,7 +21,6 @@ def set_up_all(queues: Sequence[WorkerQueue], stop: threading.Event) -> None:
         while not stop.is_set():
             try:
                 set_up(queue)
-                check_task_limits(queue)
                 break
             except RequestFailed as error:
                 if not error.transient:
@@ -33,56 +29,40 @@ def set_up_all(queues: Sequence[WorkerQueue], stop: threading.Event) -> None:
                 stop.wait(backoff.after(error))
 
 
-def set_up(queue: WorkerQueue) -> None:
-    remote = queue.remote
-    remote.forget()
-    set_options(queue)
-    present = remote.layout().options
-    for name in sorted(_LIMITS - queue.options.keys()):
-        if present.get(name, "") not in _NO_LIMIT:
-            # Each new queue has a max_deliveries, whereas the other limits are somebody's intervention.
-            level = logging.INFO if name == "max_deliveries" else logging.WARNING
-            log.log(level, "The queue %s has %s=%s, which the code does not name.", remote.name, name, present[name])
-    if present["max_deliveries"] == "0" and not all(task._limits.max_deliveries for task in queue.tasks.values()):
-        log.warning("The queue %s has no max_deliveries, so a job that always fails is retried for ever.", remote.name)
-    declare_schedules(remote, queue.schedules)
-
-
-def set_options(queue: WorkerQueue) -> None:
-    remote = queue.remote
-    layout = remote.layout()
-    present = layout.options
-    changes = {name: value for name, value in queue.options.items() if not same_value(value, present.get(name, ""))}
-    if not changes:
-        return
-    text = ", ".join(f"{name} from {present.get(name) or 'none'} to {value}" for name, value in changes.items())
-    try:
-        remote.transport.request(Request("PUT", layout.group_path, json.dumps({"options": changes}).encode()))
-    except RequestFailed as error:
-        if error.status != 403:
-            raise
-        wanted = [name for name in changes if name in _LIMITS and changes[name].strip().lower() not in _NO_LIMIT]
-        if lacking := [name for name in wanted if present.get(name, "") in _NO_LIMIT]:
-            raise remote.lacks(f"the limit {', '.join(lacking)}", error) from None
-        log.warning("This user may not change the queue %s as the code says: %s.", remote.name, text)
-    else:
-        log.warning("Changed the queue %s as the code says: %s.", remote.name, text)
-        remote.forget()
-
-
-def check_task_limits(queue: WorkerQueue) -> None:
-    """Refuses a task whose jobs the server would make dead letters before the worker has given them up."""
-    name, allowed = queue.remote.name, int(queue.remote.layout().options["max_deliveries"])
-    for task_name, task in queue.tasks.items():
-        limits = task._limits
-        needed = (limits.max_deliveries or 1) + limits.has_on_dead
-        if 0 < allowed < needed:
-            purpose = ", of which the last is for its on_dead" if limits.has_on_dead else ""
-            raise KeptlogError(
-                f"The task {task_name!r} needs {needed} deliveries{purpose}, but the queue {name} has "
-                f"max_deliveries={allowed}. Raise the queue's limit, or lower the task's."
-            )
+def set_up(queue: WorkerQueue, mode: Literal["start", "once"] = "start") -> None:
+    """Creates a missing queue, and declares it. The mode "once" leaves the schedules alone, and drops nothing."""
+    queue.remote.forget()
+    _declare(queue, mode, {})
     # A queue with tasks of its own may never get the jobs of others, so its worker starts, and puts such a job off.
     for task_name in () if queue.tasks else queue.other_tasks:
-        if conflict := queue.hook_conflict(task_name, allowed):
+        if conflict := queue.hook_conflict(task_name, int(queue.server.options["max_deliveries"])):
             raise KeptlogError(f"{conflict} Raise that limit.")
+
+
+def keep_declaring(queue: WorkerQueue, user_agent: str, stop: threading.Event) -> None:
+    """Repeats the declaration until `stop` is set, because the server drops what no live worker declares."""
+    while not stop.is_set():
+        try:
+            _declare(queue, "repeat", {"User-Agent": user_agent})
+        except RequestFailed as error:
+            # The worker's claims report an outage, refused credentials and a deleted queue.
+            if not error.transient and error.status not in (401, 403, 404):
+                queue.remote.transport.warn(f"The queue {queue.remote.name} could not be declared again. {error}")
+        stop.wait(queue.server.repeat_after)
+
+
+def _declare(queue: WorkerQueue, mode: str, headers: dict[str, str]) -> None:
+    limits = {name: task._limits for name, task in queue.tasks.items()}
+    tasks = {name: {"max_deliveries": one.max_deliveries, "on_dead": one.has_on_dead} for name, one in limits.items()}
+    schedules = {} if mode == "once" else {name: one.settings() for name, one in queue.schedules.items()}
+    body = json.dumps({"mode": mode, "options": queue.options, "tasks": tasks, "schedules": schedules}).encode()
+    path = f"{queue.remote.layout().group_path}/declare"
+    request = Request("POST", path, body, {"Content-Type": "application/json", **headers})
+    reply = queue.remote.transport.request(request).json()
+    for change in reply["changes"]:
+        log.log(logging.INFO if change["to"] == "running" else logging.WARNING, "%s", change["text"])
+    for warning in reply["warnings"]:
+        log.warning("%s", warning)
+    server = queue.server
+    server.options, server.task_defaults = reply["options"], reply["task_defaults"]
+    server.repeat_after = seconds(reply["repeat_after"])

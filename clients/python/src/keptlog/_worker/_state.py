@@ -104,7 +104,7 @@ class Claim:
 
     def settle(self, event: Any, outcome: Outcome) -> None:
         if not isinstance(outcome, bytes):
-            limits, options = self.queue.declared.limits_of(event), self.queue.requests.options
+            limits, options = self.queue.declared.limits_of(event), self.queue.declared.server.options
             last_reason = self.last_reasons.get(str(event["offset"]))
             outcome = _outcomes.under_limits(outcome, event, limits, self.queue_limit, options, last_reason)
         self.reports.append((self.id, event["offset"], outcome))

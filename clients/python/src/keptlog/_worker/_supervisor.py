@@ -4,6 +4,7 @@
 import argparse
 import collections
 import contextlib
+import dataclasses
 import functools
 import gc
 import itertools
@@ -32,7 +33,7 @@ from ._arguments import thread_count
 from ._channel import ALIVE, ANSWER, ASK, LOG, READY, Channel
 from ._child import EXIT_SECONDS, LOG_FORMAT, SOCKETS_VARIABLE
 from ._consumer import Consumer
-from ._queues import WorkerQueue
+from ._queues import ServerView, WorkerQueue
 from ._reload import RELOAD_SHUTDOWN_SECONDS, run_with_reloads
 from ._setup import set_up_all
 from ._shutdown import Shutdown, handling_signals
@@ -96,6 +97,7 @@ class _Supervisor:
         self._suspects: collections.deque[str] = collections.deque(maxlen=100 + threads * options.processes)
         self._setting_up = threading.Lock()
         self._is_set_up = False
+        self._views: dict[object, ServerView] = {}
         self._failure: BaseException | None = None
         self._failed_starts = 0
         self._start_at = 0.0
@@ -140,6 +142,9 @@ class _Supervisor:
         try:
             if queues := child.await_queues(self._shutdown.requested):
                 child.predecessors = set()
+                # Only the first child's queues are set up, so the others need what the server has answered then.
+                views = [self._views.setdefault(queue.remote.address, queue.server) for queue in queues]
+                queues = [dataclasses.replace(queue, server=view) for queue, view in zip(queues, views, strict=True)]
                 self._set_up(queues)
                 concurrency, suspects = self._options.concurrency, self._suspects
                 Consumer(queues, concurrency, child.channels, self._shutdown, process=child, suspects=suspects).run()

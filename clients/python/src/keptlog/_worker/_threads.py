@@ -15,7 +15,7 @@ from ._channel import Channel
 from ._consumer import Consumer
 from ._handlers import Handlers
 from ._queues import WorkerQueue, working_on
-from ._setup import check_task_limits, set_options, set_up_all
+from ._setup import set_up, set_up_all
 from ._shutdown import Shutdown, handling_signals
 
 
@@ -39,8 +39,7 @@ def drain(queues: Sequence[WorkerQueue], loop: asyncio.AbstractEventLoop | None)
     shutdown = Shutdown(None, 0)
     with working_on(queues), ThreadPoolExecutor(1, "keptlog-consumer") as executor:
         for queue in queues:
-            set_options(queue)
-            check_task_limits(queue)
+            set_up(queue, "once")
         channels, handlers = _connect(queues, 1, loop)
         consuming = executor.submit(Consumer(queues, 1, channels, shutdown, until_empty=True).run)
         try:

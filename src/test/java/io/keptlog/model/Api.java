@@ -186,6 +186,7 @@ final class Api {
     private boolean isShared(Server.Request sent) {
         return sent.method().equals("POST")
                 && SHAREABLE.matcher(sent.path()).matches()
+                && !sent.headers().containsKey("User-Agent")
                 && model.swarm.has("shared calls", 3);
     }
 

@@ -228,7 +228,7 @@ public class DeclarationController {
     record DeclaredChange(
             @Schema(allowableValues = {"option", "schedule"}) String kind,
             String name,
-            @Nullable @Schema(description = "An option's value before.") String from,
-            @Nullable @Schema(description = "An option's value afterwards.") String to,
+            @Schema(description = "An option's value before. For a schedule: running, paused, or empty for none.") String from,
+            @Schema(description = "The same afterwards.") String to,
             @Schema(description = "A sentence for the program's log.") String text) {}
 }

@@ -37,11 +37,11 @@ public record Declaration(
     }
 
     /**
-     * @param from the option's value before, or null for a schedule
-     * @param to the option's value afterwards, or null for a schedule
+     * @param from an option's value before. For a schedule, it is running, paused, or empty if there was none
+     * @param to the same afterwards
      * @param text a sentence for the program's log
      */
-    public record Change(Kind kind, String name, @Nullable String from, @Nullable String to, String text) {
+    public record Change(Kind kind, String name, String from, String to, String text) {
         public enum Kind {
             OPTION,
             SCHEDULE

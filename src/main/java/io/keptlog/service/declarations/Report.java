@@ -3,6 +3,7 @@ package io.keptlog.service.declarations;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.OptionSetter;
 import io.keptlog.domain.claims.QueueEntry;
@@ -14,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** Collects the changes and warnings of one declaration, as sentences that a program can log as they are. */
 final class Report {
@@ -122,8 +124,12 @@ final class Report {
                 };
         if (predicate != null) {
             String text = "The schedule '" + name + "' of the " + subject + " " + predicate;
-            changes.add(new Change(Change.Kind.SCHEDULE, name, null, null, text));
+            changes.add(new Change(Change.Kind.SCHEDULE, name, stateOf(step.before()), stateOf(step.after()), text));
         }
+    }
+
+    private static String stateOf(@Nullable ScheduleEntry schedule) {
+        return schedule == null ? "" : schedule.settings().paused() ? "paused" : "running";
     }
 
     /** Reports a step for which the user lacks the permissions. */
