@@ -25,7 +25,7 @@ def test_senders_workers_and_results_go_on_after_a_foreign_reply(proxy, reply):
     task = queue.task(name="t")(lambda: "kept")
     task.send().status()
     # The first request of each of these kinds gets the foreign reply.
-    kinds = ["/events?", "/schedules", "/work?", "/jobs/"]
+    kinds = ["/events?", "/declare", "/work?", "/jobs/"]
 
     def rule(request):
         for kind in kinds:

@@ -18,7 +18,7 @@ class TaskOptions(TypedDict, total=False):
     time_limit: Duration
     """Each try may take this long. The default is an hour."""
     max_deliveries: int | None
-    """After so many tries, a job is a dead letter. Crashes and time limits count too. At most the queue's limit."""
+    """After so many tries, a job is a dead letter. Crashes and time limits count too. At most a named queue limit."""
     backoff: Duration | None
     """The pause before the first retry, which doubles with each further one. The queue's by default."""
     retry_on: type[BaseException] | tuple[type[BaseException], ...] | None

@@ -53,7 +53,6 @@ public final class QueueAdmin {
             .map(QueueAttribute::wireName)
             .toList();
 
-    private static final int TAGS_MAX = 50;
     private static final int TAG_KEY_MAX_CHARS = 128;
     private static final int TAG_VALUE_MAX_CHARS = 256;
 
@@ -316,8 +315,8 @@ public final class QueueAdmin {
     }
 
     public static void requireValid(Map<String, String> tags) {
-        if (tags.size() > TAGS_MAX) {
-            throw SqsException.invalid("A queue can have at most " + TAGS_MAX + " tags.");
+        if (tags.size() > QueueEntry.TAGS_MAX) {
+            throw SqsException.invalid("A queue can have at most " + QueueEntry.TAGS_MAX + " tags.");
         }
         tags.forEach((key, value) -> {
             if (key.isEmpty()
