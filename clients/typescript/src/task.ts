@@ -60,7 +60,7 @@ export interface TaskOptions<Input = never> {
   timeLimit?: Duration | undefined;
   /**
    * After so many tries, a job is a dead letter. Crashes and time limits count too. The default is the queue's limit,
-   * which this one must not exceed.
+   * which this one can exceed only if nobody has named it.
    */
   maxDeliveries?: number | undefined;
   /** The pause before the first retry, which doubles with each further one. Default: the queue's. */
