@@ -88,7 +88,7 @@ def test_sigterm_finishes_what_it_can_and_returns_the_rest(api, tmp_path):
     assert [(job.status().ended, job.status().delivery_count) for job in (long, late)] == [(False, 0)] * 2
 
 
-def test_the_jobs_of_a_killed_worker_run_again_and_its_child_ends(keptlog_server, tmp_path):
+def test_the_jobs_of_a_killed_worker_run_again_and_its_child_ends(keptlog_server, tmp_path, caplog):
     job = hazards.wait_for.send(str(tmp_path / "go"))
     with program("-m", "keptlog", "hazards:queue", stdout=subprocess.PIPE) as process:
         in_state(job, "running")
@@ -98,6 +98,8 @@ def test_the_jobs_of_a_killed_worker_run_again_and_its_child_ends(keptlog_server
 
     (tmp_path / "go").touch()
     eventually(lambda: keptlog_server.drain(hazards.queue) or job.status().state == "done")
+    (error,) = (record.getMessage() for record in caplog.records if record.levelname == "ERROR")
+    assert error.endswith(f"has probably died: task='wait_for' id={job.id}")
 
 
 def test_a_job_that_kills_processes_makes_no_dead_letters_of_its_neighbours(keptlog_server):

@@ -40,11 +40,11 @@ class SendOptions(TypedDict, total=False):
     headers: Mapping[str, str] | None
     """Texts that hooks and the handler find in `current_job().headers`."""
     expires: Duration | None
-    """The job is skipped if it has not begun this long after it was due."""
+    """The job is skipped if it has not begun this long after the time that it was meant for."""
     unique: str | None
-    """A name. The job is skipped if a job of the same task and name still waits for its first try."""
+    """A name. The job gives way to a job of the same task, key and name that waits for its first try."""
     replace: str | None
-    """A name. A job of the same task and name that still waits for its first try is skipped. A delay debounces."""
+    """A name. Earlier jobs of the same task, key and name get no further try. A delay debounces."""
 
 
 def event_members(task: str, options: SendOptions) -> dict[str, Any]:

@@ -282,6 +282,9 @@ class Consumer:
                 unreported=len(events),
             )
             claim.extend_at = time.monotonic() + claim.extend_seconds
+            # The mark outlasts a snooze or a delay. Those replace the reason, so the crash is not logged again.
+            if claim.lease_expired and "lease" in claim.last_reasons.get(str(events[0]["offset"]), ""):
+                log.error("A job's lease has run out, so its worker has probably died: %s", describe(events[0]))
             # A crash counts for no prefetched job, and a prefetched job never runs alone.
             needs_counting = queue.declared.has_single_try(events, claim.queue_limit) or self._has_suspect(events)
             if needs_counting:
