@@ -58,10 +58,13 @@ for (const { name, queue, tries, limit = 3600, hook, after_failures: afterFailur
   const options = { maxDeliveries: tries, timeLimit: 1000 * limit, ...(hook && { onDead }), ...(afterFailures && { afterFailures }) };
   tasks[name] = queues[queue].task(name, options, handle);
 }
-for (let release = 1; release <= Number(process.env.SCHEDULES); release++) {
-  const label = `tick-${release}`;
-  tasks.tick.schedule(label, { every: "1s", input: { label, action: "work", gate: "", seconds: 0 } });
+
+function schedule(task, name, label) {
+  tasks[task].schedule(name, { every: "1s", input: { label, action: "work", gate: "", seconds: 0 } });
 }
+
+schedule("tock", `tock-${process.env.RELEASE}`, "tock");
+for (let release = 1; release <= Number(process.env.RELEASE); release++) schedule("tick", `tick-${release}`, `tick-${release}`);
 
 await work(Object.values(queues), {
   concurrency: Number(process.env.CONCURRENCY),

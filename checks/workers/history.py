@@ -12,7 +12,8 @@ gate, which is a file that the user creates to open it. The handler writes to th
     reject   rejects the job. Its on_dead then waits until the gate is open, unless it is told to stop
     odd      returns a value that cannot be JSON
 
-Each release of the workers declares the schedules of the earlier ones and one more, all for the task "tick".
+Each release of the workers adds a schedule for the task "tick", and renames the one of the task "tock". The judge knows a schedule by the label
+of its jobs, which a renamed one keeps.
 """
 import contextlib
 import dataclasses
@@ -40,6 +41,7 @@ TASKS = [
     Task("report", "jobs", tries=3, after_failures=True),
     Task("sync", "jobs", tries=3),
     Task("tick", "jobs", tries=3),
+    Task("tock", "jobs", tries=3),
 ]
 # Java has no tasks of its own, so a queue gives the tries, and the worker of a queue has the time limit.
 JAVA_QUEUES = {"mail": "single", "timed": "timed"}
@@ -92,12 +94,17 @@ class History(contextlib.ExitStack):
         for gate in self.gates:
             gate.touch()
         path = f"/streams/{self.home.name}/topics/jobs/schedules"
-        schedules = {one["name"]: one for one in self.server.call("GET", path)}
-        for name in schedules:
-            self.server.call("POST", f"{path}/{name}/pause")
+        until, listed = time.time(), self.server.call("GET", path)
+        for one in listed:
+            self.server.call("POST", f"{path}/{one['name']}/pause")
         self.settle()
-        for name, status in schedules.items():
-            status["missed"] = self.server.call("GET", f"{path}/{name}")["missed"]
+        schedules = {label_of(one): {"paused": True, "missed": 0, "until": until} for one in listed}
+        for one in listed:
+            schedules[label_of(one)]["paused"] &= one["paused"]
+        # A worker that has started late may have renamed a schedule meanwhile, and its count goes with the name.
+        for one in self.server.call("GET", path):
+            if label_of(one) in schedules:
+                schedules[label_of(one)]["missed"] += one["missed"]
         self.stop_workers(*self.workers)
         statuses = self.statuses(*self.places)
         gave_way = [label for label, status in statuses.items() if status.get("skip_reason") == "gave_way"]
@@ -184,7 +191,7 @@ class History(contextlib.ExitStack):
     def start_worker(self, release: int) -> None:
         number = next(self.numbers)
         variables = {"KEPTLOG_CLIENT_STREAM": self.home.name, "KEPTLOG_CLIENT_TOKEN": self.token, "LEDGER": str(self.ledger), "WORKER": str(number),
-                     "TASKS": json.dumps([settings(task) for task in self.tasks.values()]), "SCHEDULES": str(release),
+                     "TASKS": json.dumps([settings(task) for task in self.tasks.values()]), "RELEASE": str(release),
                      "CONCURRENCY": str(CONCURRENCY), "SHUTDOWN_TIMEOUT": str(SHUTDOWN_SECONDS)}
         arguments = [f"history_worker:{queue}" for queue in self.queues] + [f"--concurrency={CONCURRENCY}", f"--shutdown-timeout={SHUTDOWN_SECONDS}s"]
         command = self.command + (arguments if self.language == "python" else [])
@@ -207,6 +214,10 @@ class History(contextlib.ExitStack):
         """Waits until these jobs have begun, and returns the worker of the first."""
         lines = [self.await_line(what, label, 4 / len(labels) if index else 4) for index, label in enumerate(labels)]
         return next((line["worker"] for line in lines if line and line["worker"] in self.workers), min(self.workers))
+
+
+def label_of(schedule: dict[str, Any]) -> str:
+    return json.loads(schedule["payload"])["label"]
 
 
 def settings(task: Task) -> dict[str, Any]:

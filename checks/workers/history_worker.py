@@ -82,5 +82,13 @@ def declare(name: str, queue: str, tries: int, limit: float = 3_600, hook: bool 
 
 
 tasks = {task["name"]: declare(**task) for task in json.loads(os.environ["TASKS"])}
-for release in range(1, int(os.environ["SCHEDULES"]) + 1):
-    tasks["tick"].schedule(f"tick-{release}", every="1s", arguments={"label": f"tick-{release}", "action": "work", "gate": "", "seconds": 0})
+
+
+def schedule(task: str, name: str, label: str) -> None:
+    tasks[task].schedule(name, every="1s", arguments={"label": label, "action": "work", "gate": "", "seconds": 0})
+
+
+RELEASE = int(os.environ["RELEASE"])
+schedule("tock", f"tock-{RELEASE}", "tock")
+for release in range(1, RELEASE + 1):
+    schedule("tick", f"tick-{release}", f"tick-{release}")

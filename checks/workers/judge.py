@@ -263,10 +263,11 @@ def judge_workers(case: Case) -> Iterator[Finding]:
 
 
 def judge_schedules(case: Case) -> Iterator[Finding]:
-    sentence = "Each time of a schedule makes one job, and a rolling deployment loses none."
+    sentence = "Each time of a schedule makes one job, also under a new name, and a rolling deployment loses none."
     for name, status in case.schedules.items():
         times = case.ledger.times.get(name, {})
-        lost = [time for time in range(min(times, default=0), max(times, default=0)) if time not in times]
+        # The user has paused the schedules at the time `until`.
+        lost = [time for time in range(min(times, default=0), max(times, default=0)) if time not in times and time < status["until"]]
         if status["paused"]:
             yield Finding(sentence, f"The schedule {name} is paused, although a live worker declares it.", ())
         # The server counts the times that it was too slow for, but not those in a pause.

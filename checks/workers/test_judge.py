@@ -120,7 +120,7 @@ class JudgeTest(unittest.TestCase):
         self.assertEqual(findings(STOP + EXIT, {}), [])
 
     def test_a_schedule_loses_only_the_times_that_the_server_has_missed(self) -> None:
-        running = {"paused": False, "missed": 0}
+        running = {"paused": False, "missed": 0, "until": 10}
         self.assertEqual(findings(tick(7) + tick(8) + tick(8), {}, s=running), [])
         self.assertEqual(findings(tick(7) + tick(9), {}, s=running | {"missed": 1}), [])
         self.assertEqual(len(findings(tick(7) + tick(9), {}, s=running)), 1)
