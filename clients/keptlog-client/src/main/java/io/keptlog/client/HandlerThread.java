@@ -2,6 +2,7 @@
 package io.keptlog.client;
 
 import java.util.List;
+import java.util.concurrent.ThreadPoolExecutor;
 
 /**
  * A worker's thread that can tell whether its handler has missed an interrupt, as one does that is blocked in a socket.
@@ -61,11 +62,7 @@ final class HandlerThread extends Thread {
 
     @Override
     public void interrupt() {
-        String caller = StackWalker.getInstance()
-                .walk(frames -> frames.skip(1).findFirst())
-                .map(StackWalker.StackFrame::getClassName)
-                .orElse("");
-        if (UNINTERRUPTIBLE_WAITS.stream().noneMatch(caller::startsWith)) {
+        if (UNINTERRUPTIBLE_WAITS.stream().noneMatch(callerClass()::startsWith)) {
             usesInterrupts = true;
         }
         super.interrupt();
@@ -74,9 +71,18 @@ final class HandlerThread extends Thread {
     @Override
     public boolean isInterrupted() {
         boolean isInterrupted = super.isInterrupted();
-        if (isInterrupted || equals(currentThread())) {
+        // The worker's pool reads the status of all its threads whenever one of them ends.
+        if (equals(currentThread()) || (isInterrupted && !callerClass().equals(ThreadPoolExecutor.class.getName()))) {
             usesInterrupts = true;
         }
         return isInterrupted;
+    }
+
+    /** Returns the name of the class that has called the calling method. */
+    private static String callerClass() {
+        return StackWalker.getInstance()
+                .walk(frames -> frames.skip(2).findFirst())
+                .map(StackWalker.StackFrame::getClassName)
+                .orElse("");
     }
 }
