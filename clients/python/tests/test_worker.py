@@ -374,7 +374,9 @@ def test_a_queue_can_limit_each_key(api):
 
 def test_the_start_sets_what_differs_and_keeps_pauses(api, proxy, caplog):
     caplog.set_level(logging.INFO)
-    api.create_queue("jobs", lease="1m", rate_limit="10/s", paused=True, max_in_flight=5)
+    api.create_queue("jobs", lease="1m", rate_limit="10/s", paused=True)
+    # A limit from a definitions file is meant to stay, so only one that somebody has set by hand gets a warning.
+    api.call("PUT", "topics/jobs/consumer-groups/jobs", {"options": {"max_in_flight": "5"}})
     for name, paused in (("nightly", True), ("by-hand", False)):
         settings = {"cron": "@yearly", "task": "t", "payload": "{}", "paused": paused}
         api.call("PUT", f"topics/jobs/schedules/{name}", settings)
