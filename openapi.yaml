@@ -940,8 +940,8 @@ paths:
       - Definitions
     post:
       description: Needs the permissions for each change. Makes all changes or none.
-        It deletes only the declared tokens and keys that a list has dropped. An error
-        names the line.
+        What an earlier version of the file has declared and this one drops is reset
+        or switched off. Only tokens and keys are deleted. An error names the line.
       operationId: applyDefinitions
       requestBody:
         content:
@@ -3438,7 +3438,7 @@ paths:
       tags:
       - Consumer groups
     delete:
-      description: "Needs read_topic; if the group has options or has claimed, manage_topic."
+      description: "Needs read_topic; if the group protects its jobs, manage_topic."
       operationId: deleteConsumerGroup
       parameters:
       - example: orders
@@ -4109,10 +4109,13 @@ paths:
                 outcome:
                   type: string
                   description: "retry (default): counted, after the back-off. return:\
-                    \ at once, not counted. reject: a dead letter now."
+                    \ at once, not counted, but the job has begun. unstarted: as return,\
+                    \ for a job whose handler has not started. reject: a dead letter\
+                    \ now."
                   enum:
                   - retry
                   - return
+                  - unstarted
                   - reject
                 reason:
                   type: string
@@ -4165,6 +4168,73 @@ paths:
       summary: Give up a claim
       tags:
       - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/declare:
+    post:
+      description: "Needs read_topic, poll_messages or manage_jobs, and a worker needs\
+        \ poll_messages. It changes options only with manage_topic, and schedules\
+        \ only with manage_jobs and send_messages. It gets 403 if the group lacks\
+        \ a declared limit or schedule that the caller may not set."
+      operationId: declareGroup
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/Declare"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Declared"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: "Declare a group's options, tasks and schedules"
+      tags:
+      - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs:
     get:
       description: "Needs read_topic, poll_messages or manage_jobs. Unfinished jobs\
@@ -4313,6 +4383,11 @@ paths:
                 - offset: 0
                   partition_id: 0
               properties:
+                batch:
+                  type: boolean
+                  default: false
+                  description: "With true, the open jobs of each named last job's\
+                    \ batch are cancelled too."
                 details:
                   type: boolean
                   default: true
@@ -4368,8 +4443,9 @@ paths:
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/cancel-waiting:
     post:
       description: "Needs poll_messages or manage_jobs. The jobs that were sent with\
-        \ this task, and with this name as unique or replace, end as skipped. Running\
-        \ jobs and dead letters stay as they are. It is safe to repeat."
+        \ this task, and with this name as unique or replace, end as skipped, whatever\
+        \ their keys are. Running jobs and dead letters stay as they are. It is safe\
+        \ to repeat."
       operationId: cancelWaitingJobs
       parameters:
       - example: orders
@@ -4558,6 +4634,11 @@ paths:
                   default: true
                   description: "false leaves out failures, and the time, deliveries\
                     \ and worker of a finished job. That is much faster."
+                follow:
+                  type: boolean
+                  default: false
+                  description: "For a job that gave way, true answers with the job\
+                    \ that has stayed in its place, and a wait goes on with that job."
                 jobs:
                   $ref: "#/components/schemas/NamedJobs"
                 payload:
@@ -4616,6 +4697,84 @@ paths:
         "507":
           $ref: "#/components/responses/Refused507"
       summary: Show or await many jobs
+      tags:
+      - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/named:
+    get:
+      description: "Needs read_topic, poll_messages or manage_jobs. Shows the name's\
+        \ running job, or else the one that runs next, or else its last one. If none\
+        \ is known, the reply is a 404."
+      operationId: getNamedJob
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      - description: The name that was sent as unique or replace.
+        example: doc-7
+        in: query
+        name: name
+        required: true
+        schema:
+          type: string
+      - description: "The whole name of the task. Without it, the call means the jobs\
+          \ that have none."
+        in: query
+        name: task
+        schema:
+          type: string
+      - description: "The key of the jobs. Without it, the call means the jobs that\
+          \ have none."
+        in: query
+        name: key
+        schema:
+          type: string
+      - description: base64 gives the exact bytes of the payload.
+        in: query
+        name: payload
+        schema:
+          type: string
+          enum:
+          - base64
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Job"
+          description: The job.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: Show the job of a name
       tags:
       - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/retry:
@@ -4806,6 +4965,13 @@ paths:
         name: wait
         schema:
           type: string
+      - description: "For a job that gave way, true shows the job that has stayed\
+          \ in its place, and a wait goes on with that job."
+        in: query
+        name: follow
+        schema:
+          type: boolean
+          default: false
       - description: base64 gives the exact bytes of the payload.
         in: query
         name: payload
@@ -4892,6 +5058,13 @@ paths:
         name: id
         schema:
           type: string
+      - description: "With true, the open jobs of a last job's batch are cancelled\
+          \ too."
+        in: query
+        name: batch
+        schema:
+          type: boolean
+          default: false
       responses:
         "200":
           content:
@@ -5052,11 +5225,11 @@ paths:
       - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/reset:
     post:
-      description: "Needs read_topic or poll_messages; if the group has options or\
-        \ has claimed, manage_topic. Ends its open claims. Older jobs stay as they\
-        \ are, and so do skipped and cancelled ones. A reset that would only move\
-        \ forward, or that might run jobs whose end is forgotten, gets 409. After\
-        \ an error, repeat it: some partitions may have moved."
+      description: "Needs read_topic or poll_messages; if the group protects its jobs,\
+        \ manage_topic. Ends its open claims. Older jobs stay as they are, and so\
+        \ do skipped and cancelled ones. A reset that would only move forward, or\
+        \ that might run jobs whose end is forgotten, gets 409. After an error, repeat\
+        \ it: some partitions may have moved."
       operationId: resetConsumerGroup
       parameters:
       - example: orders
@@ -5160,12 +5333,19 @@ paths:
           type: integer
           format: int32
           minimum: 0
-      - description: "A new random text of up to 64 characters. If the reply is lost,\
-          \ a later call can name it in unanswered."
+      - description: "A new random text of up to 64 characters. A repeat of the call\
+          \ gets the same claims again. If the reply is lost, a later call can also\
+          \ name it in unanswered."
         in: query
         name: call_id
         schema:
           type: string
+      - description: "Says that the worker runs only the hook of each job in failed_for_good.\
+          \ For any other caller, such a job becomes a dead letter."
+        in: query
+        name: on_dead
+        schema:
+          type: boolean
       - description: "How long to wait for a job, with its unit, and at most 60s.\
           \ A call with outcomes, extensions or progress never waits."
         in: query
@@ -5253,19 +5433,30 @@ paths:
                           type: integer
                           format: int64
                           minimum: 0
+                      on_dead:
+                        type: boolean
+                        description: "For retry and reject. Instead of becoming a\
+                          \ dead letter, the job comes again in failed_for_good, so\
+                          \ that its hook runs."
                       outcome:
                         type: string
                         enum:
                         - done
                         - retry
                         - return
+                        - unstarted
                         - reject
                       reason:
                         type: string
                         description: As for a release.
                       result:
-                        description: "Any JSON, for a single job that is done. More\
-                          \ than 64 KiB or 100 levels make the job a dead letter."
+                        description: "Any JSON, for a single job that is done. With\
+                          \ more than 64 KiB or 100 levels, the job is done and has\
+                          \ a result_error."
+                      result_error:
+                        type: string
+                        description: "In place of result, why the worker cannot send\
+                          \ what the job has returned. The first 1 KiB is kept."
                     required:
                     - claim_id
                     - outcome
@@ -5341,7 +5532,6 @@ paths:
                         code:
                           type: string
                           enum:
-                          - invalid_result
                           - claim_expired
                           - ack_out_of_order
                           - invalid_offset
@@ -5529,8 +5719,9 @@ paths:
     put:
       description: "Needs read_topic or poll_messages. 204 means that the offset is\
         \ stored as the topic's consumer_offset_durability promises. A lower offset\
-        \ rewinds the consumer. For a group with options, it needs manage_topic. A\
-        \ queue, or a group that has claimed, gets 409."
+        \ rewinds the consumer. For a group that protects its jobs, it needs poll_messages,\
+        \ and manage_topic if the group has options. A queue, or a group that has\
+        \ claimed, gets 409."
       operationId: storeConsumerOffset
       parameters:
       - example: orders
@@ -5590,8 +5781,8 @@ paths:
     delete:
       description: "Needs read_topic or poll_messages. 204 means that the deletion\
         \ is as durable as the topic's consumer_offset_durability promises. For a\
-        \ group with options, it needs manage_topic. A queue, or a group that has\
-        \ claimed, gets 409."
+        \ group that protects its jobs, it needs manage_topic. A queue, or a group\
+        \ that has claimed, gets 409."
       operationId: deleteConsumerOffset
       parameters:
       - example: orders
@@ -5973,7 +6164,8 @@ paths:
         schema:
           type: string
       - description: "A name of 1 to 255 bytes. The job is skipped if one of the same\
-          \ task and name still waits. Without a key, the name is also the key."
+          \ task, key and name still waits for its first run. Jobs of one name never\
+          \ run at once. Without a key, the name chooses the partition."
         in: query
         name: unique
         schema:
@@ -6003,7 +6195,8 @@ paths:
           type: string
       - description: "Within the topic's idempotency_window, the same key with the\
           \ same body, task and job options stores nothing and gets the first receipt.\
-          \ Trace headers may differ. X-Idempotency-Key works too."
+          \ Trace headers and times of delivery may differ. X-Idempotency-Key works\
+          \ too."
         in: header
         name: Idempotency-Key
         schema:
@@ -6151,10 +6344,14 @@ paths:
           headers:
             Iggy-Durability:
               $ref: "#/components/headers/Iggy-Durability"
+            Keptlog-Max-Event-Bytes:
+              $ref: "#/components/headers/Keptlog-Max-Event-Bytes"
             Keptlog-Partitions-Count:
               $ref: "#/components/headers/Keptlog-Partitions-Count"
             Keptlog-Stored-Compression:
               $ref: "#/components/headers/Keptlog-Stored-Compression"
+            Keptlog-Task-Payload:
+              $ref: "#/components/headers/Keptlog-Task-Payload"
             Keptlog-Warning:
               $ref: "#/components/headers/Keptlog-Warning"
         "201":
@@ -6167,10 +6364,14 @@ paths:
           headers:
             Iggy-Durability:
               $ref: "#/components/headers/Iggy-Durability"
+            Keptlog-Max-Event-Bytes:
+              $ref: "#/components/headers/Keptlog-Max-Event-Bytes"
             Keptlog-Partitions-Count:
               $ref: "#/components/headers/Keptlog-Partitions-Count"
             Keptlog-Stored-Compression:
               $ref: "#/components/headers/Keptlog-Stored-Compression"
+            Keptlog-Task-Payload:
+              $ref: "#/components/headers/Keptlog-Task-Payload"
             Keptlog-Warning:
               $ref: "#/components/headers/Keptlog-Warning"
         "202":
@@ -6178,10 +6379,14 @@ paths:
           headers:
             Iggy-Durability:
               $ref: "#/components/headers/Iggy-Durability"
+            Keptlog-Max-Event-Bytes:
+              $ref: "#/components/headers/Keptlog-Max-Event-Bytes"
             Keptlog-Partitions-Count:
               $ref: "#/components/headers/Keptlog-Partitions-Count"
             Keptlog-Stored-Compression:
               $ref: "#/components/headers/Keptlog-Stored-Compression"
+            Keptlog-Task-Payload:
+              $ref: "#/components/headers/Keptlog-Task-Payload"
             Keptlog-Warning:
               $ref: "#/components/headers/Keptlog-Warning"
         "400":
@@ -8042,6 +8247,15 @@ paths:
           type:
           - string
           - "null"
+      - description: "The ETag that you have read. If it is out of date, the request\
+          \ gets 412."
+        in: header
+        name: If-Match
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
       responses:
         "204":
           description: No Content
@@ -8056,6 +8270,8 @@ paths:
           $ref: "#/components/responses/Refused403"
         "404":
           $ref: "#/components/responses/Refused404"
+        "412":
+          $ref: "#/components/responses/Refused412"
         "429":
           $ref: "#/components/responses/Refused429"
         "503":
@@ -8565,6 +8781,15 @@ paths:
         required: true
         schema:
           type: string
+      - description: "The ETag that you have read. If it is out of date, the request\
+          \ gets 412."
+        in: header
+        name: If-Match
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
       responses:
         "204":
           description: No Content
@@ -8588,6 +8813,8 @@ paths:
                 $ref: "#/components/schemas/Error"
           description: "user_still_sends: inboxes, schedules or dead letters send\
             \ with the permissions of this active user."
+        "412":
+          $ref: "#/components/responses/Refused412"
         "429":
           $ref: "#/components/responses/Refused429"
         "503":
@@ -9106,8 +9333,8 @@ components:
         type: string
     ETag:
       description: "Identifies the present settings of a user or a schedule. Send\
-        \ it as `If-Match` with a PUT, which then gets 412 if somebody has changed\
-        \ them since."
+        \ it as `If-Match` with a PUT or a DELETE, which then gets 412 if somebody\
+        \ has changed them since."
       schema:
         type: string
     Iggy-Durability:
@@ -9204,6 +9431,12 @@ components:
       schema:
         type: integer
         format: int64
+    Keptlog-Max-Event-Bytes:
+      description: "In the reply to a request without events: how large an event's\
+        \ payload may be."
+      schema:
+        type: integer
+        format: int32
     Keptlog-Next-Offset:
       description: "With `Accept: application/octet-stream`: the offset for the next\
         \ poll."
@@ -9240,6 +9473,11 @@ components:
     Keptlog-Stored-Compression:
       description: "The topic's compression, if it has one and the request was in\
         \ the binary form. Compressing requests is then worthwhile."
+      schema:
+        type: string
+    Keptlog-Task-Payload:
+      description: "In the reply to a request without events: `json-object` if an\
+        \ event with a task must be a JSON object."
       schema:
         type: string
     Keptlog-Warning:
@@ -9533,6 +9771,13 @@ components:
           - boolean
           - "null"
           description: Only reports the changes.
+        location:
+          type:
+          - string
+          - "null"
+          description: "The machine and the path of the file, which help to recognise\
+            \ one that has no name. The server reads nothing from there."
+          example: laptop:/srv/shop/keptlog.yaml
         text:
           type: string
           description: "The file, in YAML or JSON."
@@ -9969,6 +10214,13 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/Event"
+        failed_for_good:
+          type: array
+          description: "Only from POST …/work?on_dead=true. The offsets of the jobs\
+            \ that have no try left, and come only for their hooks."
+          items:
+            type: integer
+            format: int64
         gaps:
           type: array
           items:
@@ -10721,6 +10973,158 @@ components:
           example: orders-writer
       required:
       - username
+    Declare:
+      type: object
+      example:
+        options:
+          lease: 1m
+      properties:
+        dry_run:
+          type:
+          - boolean
+          - "null"
+          description: "For the mode once: changes nothing, and lists the options\
+            \ that differ, whoever may change them."
+        mode:
+          type:
+          - string
+          - "null"
+          description: "A worker says start, and then repeat with the User-Agent of\
+            \ its claims. The default is once, which drops nothing."
+          enum:
+          - once
+          - start
+          - repeat
+          - null
+        options:
+          type:
+          - object
+          - "null"
+          additionalProperties:
+            $ref: "#/components/schemas/OptionText"
+          description: The options that the code names. start is ignored.
+        schedules:
+          type:
+          - object
+          - "null"
+          additionalProperties:
+            $ref: "#/components/schemas/DeclaredSchedule"
+          description: "A worker's schedules by name, at most 1,000."
+        tasks:
+          type:
+          - object
+          - "null"
+          additionalProperties:
+            $ref: "#/components/schemas/DeclaredTask"
+          description: "A task worker's tasks by name. With this member, a queue gets\
+            \ the defaults of the task libraries that nobody has set."
+    Declared:
+      type: object
+      properties:
+        changes:
+          type: array
+          items:
+            $ref: "#/components/schemas/DeclaredChange"
+        options:
+          type: object
+          additionalProperties:
+            type: string
+          description: "All options of the group, as they are now."
+        repeat_after:
+          type: string
+          description: A worker repeats its declaration after this time.
+          example: 15s
+        task_defaults:
+          type: object
+          additionalProperties:
+            type: string
+          description: The max_deliveries and backoff that the group does not enforce.
+            The worker uses them for each task without its own.
+        warnings:
+          type: array
+          description: Sentences for the program's log.
+          items:
+            type: string
+    DeclaredChange:
+      type: object
+      properties:
+        from:
+          type: string
+          description: "An option's value before. For a schedule: running, paused,\
+            \ or empty for none."
+        kind:
+          type: string
+          enum:
+          - option
+          - schedule
+        name:
+          type: string
+        text:
+          type: string
+          description: A sentence for the program's log.
+        to:
+          type: string
+          description: The same afterwards.
+    DeclaredSchedule:
+      type: object
+      description: "The settings of a schedule, as for setting one."
+      properties:
+        content_type:
+          type:
+          - string
+          - "null"
+        cron:
+          type:
+          - string
+          - "null"
+        every:
+          type:
+          - string
+          - "null"
+        expires:
+          type:
+          - string
+          - "null"
+        headers:
+          type:
+          - object
+          - "null"
+          additionalProperties:
+            type: string
+        key:
+          type:
+          - string
+          - "null"
+        payload:
+          type:
+          - string
+          - "null"
+        task:
+          type:
+          - string
+          - "null"
+        unique:
+          type:
+          - boolean
+          - "null"
+        zone:
+          type:
+          - string
+          - "null"
+    DeclaredTask:
+      type: object
+      properties:
+        max_deliveries:
+          type:
+          - integer
+          - "null"
+          format: int32
+          description: The task's own limit of tries.
+        on_dead:
+          type:
+          - boolean
+          - "null"
+          description: "Whether it has a hook, which needs one more delivery."
     DecommissionReply:
       type: object
       description: "What the loss of a bookie would mean, based on the metadata of\
@@ -11359,7 +11763,8 @@ components:
         held:
           type: integer
           format: int64
-          description: Jobs behind an earlier one of their key that is dead or retrying.
+          description: "Jobs behind an earlier one of their key that is dead or retrying,\
+            \ or of their name."
         hindered:
           type: boolean
           description: Whether there is a hindrance in a partition.
@@ -11513,7 +11918,8 @@ components:
         held:
           type: integer
           format: int64
-          description: Jobs behind an earlier one of their key that is dead or retrying.
+          description: "Jobs behind an earlier one of their key that is dead or retrying,\
+            \ or of their name."
         hindered:
           type: boolean
           description: Whether there is a hindrance in a partition.
@@ -11642,7 +12048,8 @@ components:
         held:
           type: integer
           format: int64
-          description: Jobs behind an earlier one of their key that is dead or retrying.
+          description: "Jobs behind an earlier one of their key that is dead or retrying,\
+            \ or of their name."
         hindered:
           type: boolean
           description: Whether there is a hindrance in a partition.
@@ -11765,7 +12172,8 @@ components:
         held:
           type: integer
           format: int64
-          description: Jobs behind an earlier one of their key that is dead or retrying.
+          description: "Jobs behind an earlier one of their key that is dead or retrying,\
+            \ or of their name."
         hindered:
           type: boolean
           description: Whether there is a hindrance in a partition.
@@ -11936,6 +12344,10 @@ components:
           - string
           - "null"
           description: Null if that user was deleted.
+        dropped:
+          type: boolean
+          description: "Whether its URL is switched off, because its definitions file\
+            \ has dropped it."
         events_without_key:
           type: integer
           format: int64
@@ -12055,8 +12467,12 @@ components:
           gave_way_to:
             type: integer
             format: int64
-            description: "The offset of the job, in the same partition, to which this\
-              \ job gave way. It is kept for the last 10,000 such jobs."
+            description: "The offset of the job, in the same partition, that has stayed\
+              \ in this job's place. It is kept for the last 10,000 such jobs, or\
+              \ for fewer while memory is short."
+          gave_way_to_id:
+            type: string
+            description: "The message_id of that job, unless its message is gone."
           group:
             type: string
             description: The name of the job's group.
@@ -12092,6 +12508,10 @@ components:
           result:
             description: The JSON with which the job was acknowledged. Not in lists
               and searches.
+          result_error:
+            type: string
+            description: Why the result of a job that is done could not be stored.
+              Not in lists and searches.
           result_gone:
             type: boolean
             description: "Only if true: the job's result may have expired or been\
@@ -14326,6 +14746,10 @@ components:
           type: integer
           format: int64
           description: The copies that the queue has stored.
+        dropped:
+          type: boolean
+          description: "Whether it filters out every message, because its definitions\
+            \ file has dropped it."
         filtered:
           type: integer
           format: int64
