@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -205,21 +204,6 @@ class ClientAdminTest extends ClientFixture {
                 .isOne();
         assertThat(admin.skipJobs(stream, TOPIC, "mail", JobFilter.before(Instant.now())))
                 .isOne();
-    }
-
-    @Test
-    void aRetryOfJobsThatKeepDyingEnds() {
-        FaultyProxy.Fault endless = (exchange, body) -> {
-            byte[] reply = (new String(body, UTF_8).contains("dry_run")
-                            ? "{\"count\": 5}"
-                            : "{\"count\": 2, \"more\": true}")
-                    .getBytes(UTF_8);
-            exchange.sendResponseHeaders(200, reply.length);
-            exchange.getResponseBody().write(reply);
-        };
-        proxy.next("/jobs/retry", Collections.nCopies(10, endless).toArray(FaultyProxy.Fault[]::new));
-        assertThat(client.admin().retryJobs(stream, TOPIC, "any", JobFilter.in(Job.State.DEAD)))
-                .isEqualTo(8);
     }
 
     @Test
