@@ -91,7 +91,7 @@ class JobPermissionsTest {
 
         user.delete(groups + "/plain").expect(204);
         assertThat(user.delete(groups + "/working").refused(403).text("/reason"))
-                .contains("manage_topic", "has claimed");
+                .contains("manage_topic", "protects its jobs");
         user.post(groups + "/working/reset", "{'to': 'first'}").refused(403);
         root.delete(groups + "/working").expect(204);
     }

@@ -97,7 +97,7 @@ class RevokedCallerTest {
     private static final String WITH_THE_WAIT_OF_ANOTHER =
             """
             applyDefinitions createConsumerGroup getConsumerGroup listAllConsumerGroups sns:PUBLISH_BATCH
-            updateConsumerGroup
+            declareGroup updateConsumerGroup
             """;
 
     private record Route(String name, String waitsFor, Consumer<RevokedCallerTest> isRefused) {
