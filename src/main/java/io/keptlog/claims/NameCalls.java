@@ -8,7 +8,6 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.CurrentJob;
 import io.keptlog.domain.claims.Decided;
-import io.keptlog.domain.claims.NamedBacklog;
 import io.keptlog.storage.PartitionLog;
 import java.util.Objects;
 import java.util.function.Predicate;
@@ -41,15 +40,6 @@ final class NameCalls {
                     Job job = machine.names.current(id, JobFetcher.hash(call.key()));
                     return job == null ? CurrentJob.NONE : new CurrentJob(job.offset);
                 })
-                .result();
-    }
-
-    NamedBacklog inspect(Deadline deadline) {
-        boolean unused = operators.refresh(Caller.READ_ONLY, deadline, operators::mayReadAhead);
-        return executor.step(
-                        Caller.READ_ONLY,
-                        deadline,
-                        machine -> new NamedBacklog(!machine.state().window.names.isEmpty(), machine.intake.nextOffset()))
                 .result();
     }
 

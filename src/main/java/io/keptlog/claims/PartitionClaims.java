@@ -161,7 +161,6 @@ final class PartitionClaims {
                     case ClaimCall.CancelJobs c -> operators.cancel(c.offsets(), deadline);
                     case ClaimCall.CancelName c -> names.cancel(c, deadline);
                     case ClaimCall.FindName c -> names.find(c, deadline);
-                    case ClaimCall.InspectNames c -> names.inspect(deadline);
                     case ClaimCall.ClearLost c -> operators.clearLost(deadline);
                     case ClaimCall.Unblock c -> operators.unblock(c, deadline);
                     case ClaimCall.OldestNeededCopy c -> copies.oldestNeededCopy(c.place(), deadline);

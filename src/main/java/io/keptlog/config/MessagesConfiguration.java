@@ -14,6 +14,7 @@ import io.keptlog.lifecycle.LiveReadersStop;
 import io.keptlog.lifecycle.Stage;
 import io.keptlog.metrics.ServiceMeters;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.service.ResizeGate;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.read.LiveReaders;
 import io.keptlog.service.read.OffsetService;
@@ -39,10 +40,11 @@ class MessagesConfiguration {
             Catalog catalog,
             OpenLogs openLogs,
             AppendGate gate,
+            ResizeGate resizes,
             DurabilityStrategies strategies,
             ServiceObserver observer,
             KeptlogProperties properties) {
-        return new ProduceService(catalog, openLogs, gate, strategies, observer, properties.writeTimeout());
+        return new ProduceService(catalog, openLogs, gate, resizes, strategies, observer, properties.writeTimeout());
     }
 
     @Bean

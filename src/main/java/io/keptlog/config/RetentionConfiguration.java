@@ -22,6 +22,7 @@ import io.keptlog.service.retention.ResultRetention;
 import io.keptlog.service.retention.RetentionPreview;
 import io.keptlog.service.retention.RetentionService;
 import io.keptlog.service.retention.SpaceGate;
+import io.keptlog.service.retention.UnprotectedConsumers;
 import io.keptlog.service.status.ExplainService;
 import io.keptlog.service.status.HealthService;
 import io.keptlog.settings.KeptlogProperties;
@@ -44,6 +45,7 @@ import org.springframework.context.annotation.Primary;
     Carrier.class,
     DeletionGuard.class,
     UnfinishedJobs.class,
+    UnprotectedConsumers.class,
     RetentionPreview.class,
     ResultLogs.class,
     AwaitedResults.class,

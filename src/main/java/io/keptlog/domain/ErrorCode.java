@@ -201,7 +201,7 @@ public enum ErrorCode {
     CLAIM_EXPIRED(409),
     /** An earlier message of the same key or partition is not acknowledged. Nothing was changed. */
     ACK_OUT_OF_ORDER(409),
-    /** The partitions to remove have unfinished jobs, or keys or names would move while an ordered group or a name has any. Finish or skip them. Nothing was changed. */
+    /** The partitions to remove have unfinished jobs, or an unfinished job's name would move, or its key in an ordered group. Finish or skip them. Nothing was changed. */
     UNFINISHED_JOBS(409),
     /** A dead letter was posted back to its own topic, whose other groups would run it again. Retry the job in its group instead. */
     SEVERAL_GROUPS(409),

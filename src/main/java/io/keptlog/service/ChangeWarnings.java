@@ -42,7 +42,8 @@ public final class ChangeWarnings {
         RUNS_CAN_OVERLAP,
         ORDERED_BY_DEFAULT,
         UNEVEN_STEP,
-        SENDERS_STOPPED
+        SENDERS_STOPPED,
+        CONSUMERS_UNPROTECTED
     }
 
     public record Notice(Code code, String text) {}

@@ -111,6 +111,7 @@ public final class CatalogJson {
         @JsonSubTypes.Type(value = CatalogChange.ScheduleSaved.class, name = "schedule_saved"),
         @JsonSubTypes.Type(value = CatalogChange.ScheduleDeleted.class, name = "schedule_deleted"),
         @JsonSubTypes.Type(value = CatalogChange.PartitionsRemovedAt.class, name = "partitions_removed_at"),
+        @JsonSubTypes.Type(value = CatalogChange.ResizeMarked.class, name = "resize_marked"),
         @JsonSubTypes.Type(value = CatalogChange.SnsTopicSaved.class, name = "sns_topic_saved"),
         @JsonSubTypes.Type(value = CatalogChange.SnsTopicDeleted.class, name = "sns_topic_deleted"),
         @JsonSubTypes.Type(value = CatalogChange.UserCreated.class, name = "user_created"),

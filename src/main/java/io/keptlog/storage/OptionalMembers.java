@@ -54,6 +54,7 @@ final class OptionalMembers {
         add(StreamEntry.class, "snsTopics", Map.of());
         add(TopicEntry.class, "inboxes", Map.of());
         add(TopicEntry.class, "schedules", Map.of());
+        add(TopicEntry.class, "resize", null);
         add(TopicEntry.PartitionEntry.class, "carryIncarnation", 0L);
         add(TopicEntry.PartitionEntry.class, "resultLogs", List.of());
         add(TopicEntry.PartitionEntry.class, "copiesAdopted", false);

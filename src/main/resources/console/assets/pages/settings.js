@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // A topic's options, and what changes or deletes it.
 import * as format from '../format.js';
-import {get, post, remove} from '../api.js';
+import {call, get, post, remove, warningsOf} from '../api.js';
 import {confirmDanger} from '../confirmation.js';
 import {effectsOnTopic} from '../deletion-effects.js';
 import {h} from '../dom.js';
 import {saveChanges} from '../edits.js';
 import {ICONS} from '../icons.js';
-import {saveWithRetention} from '../retention.js';
+import {limitsInWords, saveWithRetention} from '../retention.js';
 import {go} from '../router.js';
 import {readTopic, topicFrame} from '../topic-frame.js';
 import {NOT_AN_ID, WITH_UNIT, attempt, button, card, dialog, facts, field, form, input, notice} from '../ui.js';
@@ -80,21 +80,35 @@ function danger({stream, topic, at}, again) {
   return card('Delete data', h('div', {class: 'actions'}, button('Purge messages', purge, {kind: 'danger-quiet'}), button('Delete topic', drop, {kind: 'danger-quiet', picture: ICONS.trash})));
 }
 
+/** Names the consumers for which retention will not wait in the new partitions. It is empty if there are none. */
+async function warningOfAdding(at, body) {
+  const {headers} = await call('POST', `${at}/partitions`, {body: {...body, dry_run: true}});
+  return warningsOf(headers).join(' ');
+}
+
 function addPartitions({topic, at}, again) {
   let known = topic.partitions_count;
+  let shown = '';
   dialog('Add partitions', (close) =>
     form(
-      [field('Number of new partitions', input('partitions_count', {type: 'number', min: 1, max: 1000, value: 1, required: true}), 'Messages with the same key may go to a different partition afterwards, so groups that keep an order must first finish their jobs.')],
+      [field('Number of new partitions', input('partitions_count', {type: 'number', min: 1, max: 1000, value: 1, required: true}), 'Messages with the same key may go to a different partition afterwards, so jobs with names, and jobs with keys in groups that keep an order, may have to finish first.')],
       'Add',
       async (values) => {
         // The route takes no idempotency key, so only the count shows that a try without a reply has succeeded.
-        const {partitions_count: present} = await get(at);
+        const latest = await get(at);
+        const present = latest.partitions_count;
         if (present !== known) {
           known = present;
           again();
           throw new Error(`The topic now has ${format.plural(present, 'partition')}. Press Add again if you want more.`);
         }
-        await post(`${at}/partitions`, {partitions_count: Number(values.partitions_count)});
+        const body = {partitions_count: Number(values.partitions_count)};
+        const warning = limitsInWords(latest) === '' ? '' : await warningOfAdding(at, body);
+        if (warning !== '' && warning !== shown) {
+          shown = warning;
+          throw new Error(`${warning} Press Add again to go ahead.`);
+        }
+        await post(`${at}/partitions`, body);
         close();
         notice('The partitions were added.');
         again();

@@ -508,6 +508,7 @@ class ServerCommandsTest {
         reply("/topics$", 200, "{'partitions_count': 0}");
         reply("/partitions$", 200, "{}");
         assertThat(run("topic create shop orders -p 0").err()).contains("keptlog topic add-partitions");
+        assertThat(run("topic add-partitions shop orders 5 --dry-run").out()).startsWith("Would add 5 partitions");
         assertThat(run("topic add-partitions shop orders 2").out()).startsWith("Added 2 partitions to topic");
         assertThat(run("topic add-partitions shop orders 0").err()).contains("at least 1");
         assertThat(sent).endsWith(json("{'partitions_count': 2}"));

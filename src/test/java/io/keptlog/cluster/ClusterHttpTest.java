@@ -10,12 +10,16 @@ import io.keptlog.client.Producer;
 import io.keptlog.client.Reader;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.metadata.SharedSecrets;
+import io.keptlog.domain.Identifier;
 import io.keptlog.domain.SnsCounts;
 import io.keptlog.http.sns.FifoRace;
+import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.retention.RetentionService;
 import io.keptlog.service.sns.SnsActivity;
 import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.MovingKeys;
 import io.keptlog.system.harness.Reply;
+import io.keptlog.system.harness.ResizeRace;
 import io.keptlog.system.harness.SnsClient;
 import io.keptlog.system.harness.SqsClient;
 import io.keptlog.system.harness.WorkGroup;
@@ -97,6 +101,29 @@ class ClusterHttpTest {
                 .expect(200);
         client.createTopic(stream, "t", 1, "persisted");
         return Client.topic(stream, "t");
+    }
+
+    @Test
+    void sendsThroughAnotherBrokerWaitForAChangeOfThePartitions() {
+        try (ConfigurableApplicationContext second = startBroker("sending")) {
+            Client other = clientOf(second);
+            for (int round = 0; round < 4; round++) {
+                ResizeRace.run(client, other, round % 2 == 0);
+            }
+            String topic = createTopic("closed", "{}");
+            var reply = new CompletableFuture<Reply>();
+            server.getBean(CatalogService.class)
+                    .addPartitions(new Identifier.Name("closed"), new Identifier.Name("t"), 1, (entry, count) -> {
+                        if (entry.resize() != null) {
+                            reply.completeAsync(
+                                    () -> other.send("POST", topic + "/events?key=" + MovingKeys.MOVES, "job"),
+                                    Thread::startVirtualThread);
+                            Awaitility.await().during(Duration.ofMillis(300)).until(() -> !reply.isDone());
+                        }
+                    });
+            reply.join().expect(201);
+            client.get(topic).has("/partitions/1/messages_count", 1);
+        }
     }
 
     @Test

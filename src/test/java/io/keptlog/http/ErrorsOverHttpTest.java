@@ -8,6 +8,7 @@ import io.keptlog.http.edge.ErrorWriter;
 import io.keptlog.service.FormatGateTest;
 import io.keptlog.service.users.TokenService;
 import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.MovingKeys;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.WorkGroup;
 import java.util.EnumMap;
@@ -198,7 +199,7 @@ class ErrorsOverHttpTest {
                 () -> topicWith("t", "replication_factor", "2"));
         way(ErrorCode.UNFINISHED_JOBS, "partitions_count", () -> {
             WorkGroup group =
-                    WorkGroup.create(root, root.newTopic(1), "'order': 'key'").fill("anna");
+                    WorkGroup.create(root, root.newTopic(1), "'order': 'key'").fill(MovingKeys.MOVES);
             return root.post(group.topic() + "/partitions", "{'partitions_count': 1}");
         });
         way(ErrorCode.SEVERAL_GROUPS, "events[0].headers", () -> {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.MovingKeys;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.WorkGroup;
 import java.time.Duration;
@@ -122,16 +123,17 @@ class JobNamesTest {
     }
 
     @Test
-    void partitionsCannotChangeWhileJobsWithNamesWait() {
+    void partitionsCannotChangeWhileANameWouldMove() {
         WorkGroup group = group(1).fill("plain");
         String partitions = group.topic() + "/partitions";
-        root.post(partitions, "{'partitions_count': 1}").expect(200, 204);
-        root.send("POST", group.topic() + "/events?split=lines&key=a", "job\n".repeat(11_000))
+        String key = "key=" + MovingKeys.MOVES;
+        root.send("POST", group.topic() + "/events?split=lines&" + key, "job\n".repeat(11_000))
                 .expect(201);
-        send(group, "replace=reminder&key=a&deliver_after=1h");
+        send(group, "unique=" + MovingKeys.STAYS);
+        send(group, "replace=reminder&deliver_after=1h&" + key);
 
         root.post(partitions, "{'partitions_count': 1}").expect(409).has("/code", "unfinished_jobs");
-        get(group, "/named?name=reminder&key=a").has("/state", "scheduled");
+        get(group, "/named?name=reminder&" + key).has("/state", "scheduled");
         group.post("/jobs/cancel-waiting", "{'name': 'reminder'}").has("/count", 1);
         root.post(partitions, "{'partitions_count': 1}").expect(200, 204);
     }

@@ -4,8 +4,11 @@ package io.keptlog.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.MovingKeys;
 import io.keptlog.system.harness.Reply;
+import io.keptlog.system.harness.ResizeRace;
 import io.keptlog.system.harness.WorkGroup;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -60,18 +63,55 @@ class PartitionsWithJobsTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"key", "partition"})
-    void keysMoveOnlyWhileAnOrderedGroupHasNoJobs(String order) {
-        String topic = root.newTopic(2);
-        WorkGroup group = WorkGroup.create(root, topic, "'order': '" + order + "'");
-        root.send("POST", topic + "/events?key=anna&partition_id=0", "first").expect(201);
+    void aKeyMovesOnlyWhileAnOrderedGroupHasNoJobOfIt(String order) {
+        String topic = root.newTopic(1);
+        WorkGroup group = WorkGroup.create(root, topic, "'order': '" + order + "'")
+                .fill(MovingKeys.MOVES, MovingKeys.STAYS);
+        root.send("POST", topic + "/events?deliver_after=30d", "a reminder without a key")
+                .expect(201);
 
-        assertThat(refusal(add(topic))).contains(group.name(), "overtake");
-        assertThat(refusal(remove(topic))).contains(group.name(), "overtake");
-        root.get(topic).has("/partitions_count", 2);
+        assertThat(refusal(add(topic))).contains(group.name(), "has 1 unfinished job", "overtake");
+        Reply claim = group.claim("");
+        assertThat(refusal(root.post(topic + "/partitions", "{'partitions_count': 1, 'dry_run': true}")))
+                .contains("has 1 unfinished job");
+        root.get(topic).has("/partitions_count", 1);
 
-        group.say(group.claim(""), "ack", "").expect(200);
+        group.say(claim, "ack", "").expect(200);
         assertThat(add(topic).expect(200).header("Keptlog-Warning")).isEmpty();
         remove(topic).expect(204);
+    }
+
+    @Test
+    void aRemovalAlsoMovesKeysAmongThePartitionsThatStay() {
+        String topic = root.newTopic(3);
+        String key = IntStream.range(0, 100)
+                .mapToObj(number -> "k" + number)
+                .filter(one -> MovingKeys.partitionOf(one, 3) == 0 && MovingKeys.partitionOf(one, 2) == 1)
+                .findFirst()
+                .orElseThrow();
+        WorkGroup.create(root, topic, "'order': 'key'").fill(key);
+
+        assertThat(refusal(remove(topic))).contains("overtake");
+    }
+
+    @Test
+    void aGroupWithoutAnOrderCountsOnlyNames() {
+        String topic = root.newTopic(1);
+        WorkGroup group = WorkGroup.create(root, topic, "'order': 'none'").fill(MovingKeys.MOVES);
+        group.fillWith("unique=" + MovingKeys.STAYS, 1);
+        add(topic).expect(200);
+        remove(topic).expect(204);
+
+        group.fillWith("unique=" + MovingKeys.MOVES, 1);
+        assertThat(refusal(add(topic))).contains("has 1 unfinished job with a name");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void sendsThatRaceWithTheChangeAreNeitherLostNorLeftBehind(boolean adds) {
+        for (int round = 0; round < 3; round++) {
+            ResizeRace.run(root, root, adds);
+        }
     }
 
     @Test

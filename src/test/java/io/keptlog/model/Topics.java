@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.model;
 
+import io.keptlog.system.harness.MovingKeys;
 import io.keptlog.system.harness.Reply;
 import java.util.List;
 import java.util.Map;
@@ -98,6 +99,12 @@ final class Topics {
     static void resize(Topic topic, boolean adds) {
         Model model = topic.model;
         int last = topic.partitions - 1;
+        int newCount = adds ? last + 2 : last;
+        if (adds) {
+            model.api
+                    .http("POST", topic.path + "/partitions", Map.of("partitions_count", 1, "dry_run", true))
+                    .once(409, 503);
+        }
         Reply reply = adds
                 ? model.api
                         .http("POST", topic.path + "/partitions", Map.of("partitions_count", 1))
@@ -116,8 +123,8 @@ final class Topics {
                                     || topic.groups.stream()
                                             .filter(group -> group.protects || group.mayProtect)
                                             .flatMap(Group::jobs)
-                                            .filter(job -> !(adds && job.group.has("order", "none"))
-                                                    || job.message.jobName != null)
+                                            .filter(job -> (!adds && job.message.mayBeIn(last))
+                                                    || homeAfterMove(job, last + 1, newCount) >= 0)
                                             .findAny()
                                             .isPresent()),
                     "%s could not be resized, although no job depends on it: %s",
@@ -128,9 +135,7 @@ final class Topics {
             // A dead letter queue may have taken a job over.
             List<Job> harmed = topic.jobs()
                     .filter(job -> job.isOwed() && !job.copies.mayExist() && !job.mayBeLost)
-                    .filter(job -> !job.group.has("order", "none")
-                            || (!adds && job.message.isIn(last))
-                            || (job.message.jobName != null && !job.message.copy && !job.mayBeDead))
+                    .filter(job -> (!adds && job.message.isIn(last)) || isLeftBehind(job, last + 1, newCount))
                     .toList();
             Rule.RESIZING_WAITS.require(harmed.isEmpty(), "%s was resized beside %s", topic, harmed);
         }
@@ -140,6 +145,22 @@ final class Topics {
                     .filter(message -> message.mayBeIn(last))
                     .forEach(message -> topic.discard(message, message.isIn(last) && message.addressedAppends == 0));
         }
+    }
+
+    /** Returns the partition to which a resize moves the job's key or name, or -1 if it stays or does not matter. */
+    private static int homeAfterMove(Job job, int oldCount, int newCount) {
+        Names.Name name = job.message.jobName;
+        String key = job.message.key == null && name != null ? name.text() : job.message.key;
+        if (key == null || (name == null && job.group.has("order", "none"))) {
+            return -1;
+        }
+        int home = MovingKeys.partitionOf(key, newCount);
+        return home == MovingKeys.partitionOf(key, oldCount) ? -1 : home;
+    }
+
+    private static boolean isLeftBehind(Job job, int oldCount, int newCount) {
+        int home = homeAfterMove(job, oldCount, newCount);
+        return home >= 0 && !job.message.mayBeIn(home);
     }
 
     /** No job may suffer from it. An open recovery report refuses it. */

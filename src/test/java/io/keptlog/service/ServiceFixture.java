@@ -10,6 +10,7 @@ import io.keptlog.domain.Identifier;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.ServiceObserver;
+import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
@@ -84,12 +85,13 @@ public final class ServiceFixture implements AutoCloseable {
     public final OpenLogs openLogs = new OpenLogs(logs);
     public final DeletionWorker removals = new DeletionWorker(catalogStore, logs, offsetStore);
     public final PartitionCreator creator = new PartitionCreator(catalogStore, logs, openLogs);
+    public final ResizeGate resizes = new ResizeGate(catalogStore, CatalogLease.OF_ONE_NODE, clock);
     public final CatalogService catalog =
-            new CatalogService(catalogStore, openLogs, creator, removals, clock, Optional.empty());
+            new CatalogService(catalogStore, openLogs, creator, resizes, removals, clock, Optional.empty());
     public final DurabilityStrategies strategies =
             new DurabilityStrategies(new ReplicatedStrategy(), new PersistedStrategy());
-    public final ProduceService produce =
-            new ProduceService(catalogStore, openLogs, ArchiveService.NONE, strategies, ServiceObserver.NONE, TIMEOUT);
+    public final ProduceService produce = new ProduceService(
+            catalogStore, openLogs, ArchiveService.NONE, resizes, strategies, ServiceObserver.NONE, TIMEOUT);
     public final PollService poll =
             new PollService(catalogStore, openLogs, offsetStore, strategies, ServiceObserver.NONE, TIMEOUT);
     public final OffsetService offsets = new OffsetService(catalogStore, openLogs, offsetStore, strategies, TIMEOUT);

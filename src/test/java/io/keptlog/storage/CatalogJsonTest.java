@@ -16,6 +16,7 @@ import io.keptlog.domain.catalog.Identity;
 import io.keptlog.domain.catalog.InboxEntry;
 import io.keptlog.domain.catalog.IssuerKeys;
 import io.keptlog.domain.catalog.Permissions;
+import io.keptlog.domain.catalog.ResizeMark;
 import io.keptlog.domain.catalog.ScheduleEntry;
 import io.keptlog.domain.catalog.SnsTopicEntry;
 import io.keptlog.domain.catalog.StreamEntry;
@@ -83,6 +84,9 @@ class CatalogJsonTest {
                 new CatalogChange.CarryLogAdded(0, 0, 0, 61),
                 new CatalogChange.CarryLogAdded(0, 0, 2, -62),
                 new CatalogChange.CopiesAdopted(0, 0, 0),
+                new CatalogChange.ResizeMarked(List.of(new CatalogChange.ResizeMarked.Topic(0, 0)), null),
+                new CatalogChange.ResizeMarked(
+                        List.of(new CatalogChange.ResizeMarked.Topic(0, 0)), new ResizeMark(-7, 9, true)),
                 new CatalogChange.ResultLogAdded(0, 0, 0, new TopicEntry.ResultLogEntry(0, 0, 63)),
                 new CatalogChange.PartitionsRemoved(0, 0, 1),
                 new CatalogChange.GroupCreated(0, 0, new GroupEntry(0, 7, "g")),

@@ -339,13 +339,14 @@ public final class TopicCommand {
     @Command(
             name = "add-partitions",
             description =
-                    "Adds partitions to a topic. That moves keys to other partitions, so it is refused while an ordered group or a name has unfinished jobs.",
+                    "Adds partitions to a topic. That moves keys to other partitions, so it is refused while the name of an unfinished job would move, or its key in an ordered group. It warns of consumers for which retention will not wait in the new partitions.",
             footer = "Example: keptlog topic add-partitions shop orders 2")
     void addPartitions(
             @Mixin ServerOptions server,
             @Mixin OutputOption output,
             @Mixin TopicName topic,
-            @Parameters(index = "2", paramLabel = "COUNT", description = "How many partitions to add.") int count)
+            @Parameters(index = "2", paramLabel = "COUNT", description = "How many partitions to add.") int count,
+            @Option(names = "--dry-run", description = "Only check the jobs, and name the consumers.") boolean dryRun)
             throws IOException, InterruptedException {
         if (count < 1) {
             // The API's code for this is too_many_partitions.
@@ -353,6 +354,14 @@ public final class TopicCommand {
         }
         try (ServerClient client = server.connect()) {
             topic.requireUnambiguous(client);
+            if (dryRun) {
+                client.json("POST", topic.path() + "/partitions", Map.of("partitions_count", count, "dry_run", true));
+                output.printDone(
+                        "checked",
+                        topic.toString(),
+                        "Would add " + Output.count(count, "partition") + " to topic " + topic + ".");
+                return;
+            }
             client.json("POST", topic.path() + "/partitions", Map.of("partitions_count", count));
             output.printDone(
                     "updated",

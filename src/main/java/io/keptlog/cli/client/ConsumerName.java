@@ -67,6 +67,14 @@ public final class ConsumerName {
         return "?consumer_kind=" + kind() + "&partition_id=" + partition;
     }
 
+    /**
+     * Returns where to begin in a partition without a stored offset, as in the query of a poll. With {@code kind=next},
+     * which groups cannot use, the server reports what retention has deleted in a partition that was added.
+     */
+    public String startWithoutOffset() {
+        return group == null ? "kind=next&consumer_id=" + ServerClient.encoded(id()) : "kind=first";
+    }
+
     public JsonNode offset(ServerClient client, TopicName topic, int partition)
             throws IOException, InterruptedException {
         String path =

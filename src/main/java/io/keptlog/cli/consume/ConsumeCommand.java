@@ -198,7 +198,7 @@ public final class ConsumeCommand extends ServerCommand {
             } else if (!e.isNeverStored()) {
                 throw e;
             }
-            return "kind=first";
+            return consumer.startWithoutOffset();
         }
     }
 

@@ -19,6 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -75,6 +76,7 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
     /** Once this has passed without a refresh, requests are refused at once. It is null while no request waits. */
     private final AtomicReference<@Nullable Deadline> outageBegins = new AtomicReference<>();
 
+    private volatile Consumer<Deadline> beforeConfirming = deadline -> {};
     private volatile String lastFailure = "";
     private volatile boolean closed;
 
@@ -160,6 +162,12 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
                 throw ClusterErrors.unavailable("This broker's ZooKeeper server does not have the change yet.");
             }
         }
+        beforeConfirming.accept(deadline);
+    }
+
+    @Override
+    public void beforeConfirming(Consumer<Deadline> step) {
+        beforeConfirming = step;
     }
 
     private List<Long> versions() {

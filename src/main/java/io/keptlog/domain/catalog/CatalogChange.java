@@ -47,6 +47,15 @@ public sealed interface CatalogChange {
     /** Takes the place of {@link PartitionsRemoved} for a topic with schedules, which need the time. */
     record PartitionsRemovedAt(int streamId, int topicId, int count, long atMicros) implements CatalogChange {}
 
+    /** @param mark replaces that of each topic; null opens them to sends */
+    record ResizeMarked(List<Topic> topics, @Nullable ResizeMark mark) implements CatalogChange {
+        public record Topic(int streamId, int topicId) {
+            public static Topic of(TopicEntry topic) {
+                return new Topic(topic.streamId(), topic.id());
+            }
+        }
+    }
+
     record CarryLogAdded(int streamId, int topicId, int partitionId, long incarnation) implements CatalogChange {}
 
     /** The partition has no dead letter any more whose original a release before 0.3.0 has deleted. */

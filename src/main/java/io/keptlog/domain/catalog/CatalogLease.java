@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.catalog;
 
+import io.keptlog.domain.Deadline;
 import java.time.Duration;
+import java.util.function.Consumer;
 
 /**
  * Lets requests rely on this broker's copy of the catalog and of the signing key. A request begins only while the
@@ -39,4 +41,7 @@ public interface CatalogLease {
 
     /** Returns when every broker has the changes that this broker knows, or no longer trusts its copy. Never throws. */
     void awaitBrokers();
+
+    /** Sets a step that this broker runs when it has another broker's change, and before it tells that broker so. */
+    default void beforeConfirming(Consumer<Deadline> step) {}
 }

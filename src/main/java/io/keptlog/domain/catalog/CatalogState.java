@@ -215,6 +215,13 @@ public final class CatalogState {
             case CatalogChange.PartitionsRemoved c -> removePartitions(topic(c.streamId(), c.topicId()), c.count(), 0);
             case CatalogChange.PartitionsRemovedAt c ->
                 removePartitions(topic(c.streamId(), c.topicId()), c.count(), c.atMicros());
+            case CatalogChange.ResizeMarked c -> {
+                CatalogState state = this;
+                for (CatalogChange.ResizeMarked.Topic one : c.topics()) {
+                    state = state.put(state.topic(one.streamId(), one.topicId()).withResize(c.mark()));
+                }
+                yield state;
+            }
             case CatalogChange.CarryLogAdded c -> {
                 TopicEntry topic = topic(c.streamId(), c.topicId());
                 var all = new ArrayList<>(topic.partitions());

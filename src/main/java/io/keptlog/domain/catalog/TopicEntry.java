@@ -24,7 +24,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** A topic with its consumer groups, its inboxes and schedules by name, and its partitions, which are numbered from 0 without gaps. */
+/**
+ * A topic with its consumer groups, its inboxes and schedules by name, and its partitions, which are numbered from 0 without gaps.
+ *
+ * @param resize null unless the topic is closed to sends
+ */
 public record TopicEntry(
         int streamId,
         int id,
@@ -35,7 +39,8 @@ public record TopicEntry(
         int nextGroupId,
         SortedMap<Integer, GroupEntry> groups,
         SortedMap<String, InboxEntry> inboxes,
-        SortedMap<String, ScheduleEntry> schedules) {
+        SortedMap<String, ScheduleEntry> schedules,
+        @Nullable ResizeMark resize) {
     private static final LogOptions HIDDEN_LOG = new LogOptions(
             64 << 20,
             Durability.REPLICATED,
@@ -54,6 +59,21 @@ public record TopicEntry(
                         "partition " + partitions.get(i).id() + " is at position " + i);
             }
         }
+    }
+
+    /** A topic that is open to sends. */
+    public TopicEntry(
+            int streamId,
+            int id,
+            long createdAtMicros,
+            String name,
+            TopicOptions options,
+            List<PartitionEntry> partitions,
+            int nextGroupId,
+            SortedMap<Integer, GroupEntry> groups,
+            SortedMap<String, InboxEntry> inboxes,
+            SortedMap<String, ScheduleEntry> schedules) {
+        this(streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, inboxes, schedules, null);
     }
 
     /** A topic without schedules. */
@@ -78,6 +98,16 @@ public record TopicEntry(
     /** Whether the two entries have the same options and groups, which decide what retention may delete. */
     public boolean keepsMessagesLike(TopicEntry other) {
         return options.equals(other.options) && groups.equals(other.groups);
+    }
+
+    /** Returns the partitions that the topic had before this one was added. There are none if it has always had it. */
+    public List<PartitionEntry> partitionsOlderThan(int partitionId) {
+        long addedMicros = partitions.get(partitionId).createdAtMicros();
+        int first = partitionId;
+        while (first > 0 && partitions.get(first - 1).createdAtMicros() == addedMicros) {
+            first--;
+        }
+        return partitions.subList(0, first);
     }
 
     public List<PartitionSpec> specs() {
@@ -136,7 +166,13 @@ public record TopicEntry(
                 nextGroupId,
                 groups,
                 inboxes,
-                schedules);
+                schedules,
+                resize);
+    }
+
+    TopicEntry withResize(@Nullable ResizeMark mark) {
+        return new TopicEntry(
+                streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, inboxes, schedules, mark);
     }
 
     /** For partitions that were added, purged or given a hidden log. The newest one tells when that happened. */
@@ -146,7 +182,10 @@ public record TopicEntry(
                 newPartitions.isEmpty() ? 0 : newPartitions.getLast().createdAtMicros());
     }
 
-    /** Also moves the schedules whose key now belongs to another partition, or whose partition is gone. */
+    /**
+     * Also moves the schedules whose key now belongs to another partition, or whose partition is gone. Another number of
+     * partitions opens the topic to sends.
+     */
     TopicEntry with(List<PartitionEntry> newPartitions, long nowMicros) {
         int both = Math.min(partitions.size(), newPartitions.size());
         int kept = both > 0
@@ -158,8 +197,9 @@ public record TopicEntry(
         var moved = new TreeMap<>(schedules);
         moved.replaceAll((key, schedule) ->
                 schedule.afterPartitionsRemoved(kept, now).inPartitionOfKey(newPartitions.size(), now));
+        ResizeMark mark = newPartitions.size() == partitions.size() ? resize : null;
         return new TopicEntry(
-                streamId, id, createdAtMicros, name, options, newPartitions, nextGroupId, groups, inboxes, moved);
+                streamId, id, createdAtMicros, name, options, newPartitions, nextGroupId, groups, inboxes, moved, mark);
     }
 
     /** Adds or replaces a schedule, and gives it the partition of its key. */
@@ -179,7 +219,7 @@ public record TopicEntry(
 
     public TopicEntry withSchedules(SortedMap<String, ScheduleEntry> all) {
         return new TopicEntry(
-                streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, inboxes, all);
+                streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, inboxes, all, resize);
     }
 
     public TopicEntry with(GroupEntry group) {
@@ -187,7 +227,7 @@ public record TopicEntry(
         next.put(group.id(), group);
         int nextId = CatalogState.nextId(nextGroupId, next);
         return new TopicEntry(
-                streamId, id, createdAtMicros, name, options, partitions, nextId, next, inboxes, schedules);
+                streamId, id, createdAtMicros, name, options, partitions, nextId, next, inboxes, schedules, resize);
     }
 
     /** Also removes the group's result logs. */
@@ -198,21 +238,21 @@ public record TopicEntry(
                 .map(partition -> partition.withoutResultLog(groupId))
                 .toList();
         return new TopicEntry(
-                streamId, id, createdAtMicros, name, options, rest, nextGroupId, next, inboxes, schedules);
+                streamId, id, createdAtMicros, name, options, rest, nextGroupId, next, inboxes, schedules, resize);
     }
 
     public TopicEntry with(InboxEntry inbox) {
         var next = new TreeMap<>(inboxes);
         next.put(inbox.name(), inbox);
         return new TopicEntry(
-                streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, next, schedules);
+                streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, next, schedules, resize);
     }
 
     public TopicEntry withoutInbox(String inboxName) {
         var next = new TreeMap<>(inboxes);
         next.remove(inboxName);
         return new TopicEntry(
-                streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, next, schedules);
+                streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, next, schedules, resize);
     }
 
     /**

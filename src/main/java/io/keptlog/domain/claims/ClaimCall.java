@@ -540,13 +540,6 @@ public sealed interface ClaimCall<R> {
         }
     }
 
-    record InspectNames() implements ClaimCall<NamedBacklog> {
-        @Override
-        public Class<NamedBacklog> replyType() {
-            return NamedBacklog.class;
-        }
-    }
-
     /**
      * Makes the group remove the copies that must still leave its dead letter queues, and durably forget them. Always
      * returns true.

@@ -4,16 +4,20 @@ package io.keptlog.http.catalog;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.PartitionContext;
+import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.WireValues.U64;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.RouteExtras;
+import io.keptlog.http.headers.Warning;
+import io.keptlog.service.ChangeWarnings.Notice;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.catalog.CatalogService.PartitionView;
 import io.keptlog.service.groups.UnfinishedJobs;
 import io.keptlog.service.retention.RetentionService;
+import io.keptlog.service.retention.UnprotectedConsumers;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.Parameter;
 import io.swagger.v3.oas.annotations.media.Schema;
@@ -22,6 +26,7 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import jakarta.validation.Valid;
 import jakarta.validation.constraints.NotNull;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpStatus;
 import org.springframework.web.bind.annotation.DeleteMapping;
@@ -41,10 +46,16 @@ public class PartitionController {
     private final CatalogService catalog;
     private final RetentionService retention;
     private final UnfinishedJobs jobs;
+    private final UnprotectedConsumers consumers;
     private final ResourceAccess resources;
 
     PartitionController(
-            CatalogService catalog, RetentionService retention, UnfinishedJobs jobs, ResourceAccess resources) {
+            CatalogService catalog,
+            RetentionService retention,
+            UnfinishedJobs jobs,
+            UnprotectedConsumers consumers,
+            ResourceAccess resources) {
+        this.consumers = consumers;
         this.jobs = jobs;
         this.catalog = catalog;
         this.retention = retention;
@@ -55,18 +66,28 @@ public class PartitionController {
             summary = "Add partitions",
             description =
                     "Needs manage_topic. Messages with the same key may go to a different partition afterwards, so the"
-                            + " answer is 409 while an ordered group that protects its jobs has unfinished ones.")
+                            + " answer is 409 while an unfinished job's name would move, or its key in an ordered group. Sends wait"
+                            + " for the change. A warning names the consumers for which retention will not wait in the new partitions.")
     @PostMapping
-    void createPartitions(HttpServletRequest http, @Valid @RequestBody CreatePartitions request) {
+    void createPartitions(
+            HttpServletRequest http, HttpServletResponse response, @Valid @RequestBody CreatePartitions request) {
         Topic at = resources.topic(http, AccessControl::manageTopic);
-        catalog.addPartitions(at.stream(), at.topic(), request.partitionsCount(), jobs::requireResizable);
+        TopicEntry before = catalog.entry(at.stream(), at.topic());
+        List<Notice> notices = consumers.ofAddedPartitions(before, before.options());
+        if (Boolean.TRUE.equals(request.dryRun())) {
+            catalog.checkAddition(at.stream(), at.topic(), request.partitionsCount(), jobs.newCheck());
+        } else {
+            catalog.addPartitions(at.stream(), at.topic(), request.partitionsCount(), jobs.newCheck());
+        }
+        Warning.addEach(response, notices);
     }
 
     @Operation(
             summary = "Remove the last partitions",
             description =
                     "Needs manage_topic. Their messages and stored offsets have been deleted when the reply arrives. The answer is"
-                            + " 409 while they have unfinished jobs, or while an ordered group has any. Only groups that protect their jobs count.")
+                            + " 409 while they have unfinished jobs, or while a job's key or name would move, as for adding partitions."
+                            + " Only groups that protect their jobs count. Sends wait for the change.")
     @DeleteMapping
     @ResponseStatus(HttpStatus.NO_CONTENT)
     @ChecksExtras
@@ -81,7 +102,7 @@ public class PartitionController {
                 response,
                 () -> DeletionExtras.ofLastPartitions(
                         catalog.topic(at.stream(), at.topic()).entry(), last));
-        catalog.removePartitions(at.stream(), at.topic(), last, jobs::requireResizable);
+        catalog.removePartitions(at.stream(), at.topic(), last, jobs.newCheck());
     }
 
     @Operation(
@@ -102,7 +123,10 @@ public class PartitionController {
                 WireValues.u32(count, "segments_count"));
     }
 
-    public record CreatePartitions(@NotNull @Schema(description = "1 to 1000.", example = "2") Long partitionsCount) {}
+    public record CreatePartitions(
+            @NotNull @Schema(description = "1 to 1000.", example = "2") Long partitionsCount,
+            @Schema(description = "Changes nothing, but gets the same refusal or warning.", example = "false") @Nullable
+                    Boolean dryRun) {}
 
     /** Only the incarnation tells anything here; Iggy's clients need all three members. */
     @Schema(

@@ -27,6 +27,9 @@ public enum Warning {
     SENDERS_STOPPED(
             "A user was deactivated or restricted, and inboxes, schedules or dead letters were sent with that user's"
                     + " permissions. The reason names the first few, and `GET /attention` lists them."),
+    CONSUMERS_UNPROTECTED(
+            "Partitions are added to a topic with retention, which does not wait there for a consumer until it has stored an"
+                    + " offset. The reason names the first few, and `GET …/retention` lists them all afterwards."),
     DEAD_LETTER_QUEUE_NOT_NAMED(
             "The `dead_letter_topic` of a queue has a queue that is not its `dead_letter_queue`. That one gets only notices, so"
                     + " deleting a message there does not end its job."),

@@ -18,6 +18,8 @@ import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.Micros;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.service.Resize;
+import io.keptlog.service.ResizeGate;
 import io.keptlog.service.catalog.PartitionCreator.Creation;
 import io.keptlog.service.catalog.PartitionCreator.Incarnations;
 import io.keptlog.service.catalog.TopicOption.OptionSpec;
@@ -69,6 +71,7 @@ public final class CatalogService {
     private final Catalog catalog;
     private final OpenLogs openLogs;
     private final PartitionCreator creator;
+    private final ResizeGate resizes;
     private final DeletionWorker deletions;
     private final InstantSource clock;
     private final StreamOptions streamOptions;
@@ -78,12 +81,14 @@ public final class CatalogService {
             Catalog catalog,
             OpenLogs openLogs,
             PartitionCreator creator,
+            ResizeGate resizes,
             DeletionWorker deletions,
             InstantSource clock,
             Optional<Replication> replication) {
         this.catalog = catalog;
         this.openLogs = openLogs;
         this.creator = creator;
+        this.resizes = resizes;
         this.deletions = deletions;
         this.clock = clock;
         this.streamOptions = new StreamOptions(replication.map(Replication::defaultPolicy));
@@ -292,18 +297,35 @@ public final class CatalogService {
 
     // Partitions
 
-    /** @param guard gets the topic and its new number of partitions before the change, and may throw */
+    /**
+     * @param guard gets the topic and its new number of partitions, and may throw. It runs before the topic is closed to
+     *     sends, so that most refusals hold back no send, and again afterwards
+     */
     public void addPartitions(Identifier stream, Identifier topic, long count, ObjIntConsumer<TopicEntry> guard) {
+        TopicEntry before = checkAddition(stream, topic, count, guard);
+        try (Resize resize = resizes.newResize()) {
+            creator.create(
+                    (state, incarnations) -> {
+                        TopicEntry current = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+                        resize.requireAsCounted(current);
+                        List<PartitionEntry> added = morePartitions(current, (int) count, incarnations);
+                        return new Creation<>(
+                                new CatalogChange.PartitionsAdded(current.streamId(), current.id(), added),
+                                added.stream().map(current::spec).toList());
+                    },
+                    () -> {
+                        TopicEntry closed = resize.holdSends(List.of(before)).getFirst();
+                        guard.accept(closed, countWith(closed, (int) count));
+                    });
+        }
+    }
+
+    /** Throws what {@link #addPartitions} would throw now, and changes nothing. Returns the topic. */
+    public TopicEntry checkAddition(Identifier stream, Identifier topic, long count, ObjIntConsumer<TopicEntry> guard) {
         requirePartitionsCount(count, 1);
         TopicEntry before = CatalogLookup.topic(catalog.latest(), stream, topic, Missing.SPECIFIC);
         guard.accept(before, countWith(before, (int) count));
-        creator.create((state, incarnations) -> {
-            TopicEntry current = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
-            List<PartitionEntry> added = morePartitions(current, (int) count, incarnations);
-            return new Creation<>(
-                    new CatalogChange.PartitionsAdded(current.streamId(), current.id(), added),
-                    added.stream().map(current::spec).toList());
-        });
+        return before;
     }
 
     /** The entries of the partitions that a topic would gain. Changes nothing. */
@@ -335,23 +357,19 @@ public final class CatalogService {
     public void removePartitions(Identifier stream, Identifier topic, long count, ObjIntConsumer<TopicEntry> guard) {
         requirePartitionsCount(count, 1);
         TopicEntry before = CatalogLookup.topic(catalog.latest(), stream, topic, Missing.SPECIFIC);
-        int left = countWithout(before, (int) count);
-        guard.accept(before, left);
-        catalog.change(state -> {
-            TopicEntry current = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
-            if (countWithout(current, (int) count) != left
-                    && current.groups().values().stream().anyMatch(TopicEntry.GroupEntry::protectsJobs)) {
-                // The guard has not looked for the jobs of the partitions that would go now.
-                throw KeptlogException.retryable(
-                        ErrorCode.TRANSIENT_NOT_ACCEPTED,
-                        "Another request has just changed the topic's partitions. Nothing was removed.",
-                        1);
-            }
-            return current.schedules().isEmpty()
-                    ? new CatalogChange.PartitionsRemoved(current.streamId(), current.id(), (int) count)
-                    : new CatalogChange.PartitionsRemovedAt(
-                            current.streamId(), current.id(), (int) count, Micros.now(clock));
-        });
+        guard.accept(before, countWithout(before, (int) count));
+        try (Resize resize = resizes.newResize()) {
+            TopicEntry closed = resize.holdSends(List.of(before)).getFirst();
+            guard.accept(closed, countWithout(closed, (int) count));
+            catalog.change(state -> {
+                TopicEntry current = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+                resize.requireAsCounted(current);
+                return current.schedules().isEmpty()
+                        ? new CatalogChange.PartitionsRemoved(current.streamId(), current.id(), (int) count)
+                        : new CatalogChange.PartitionsRemovedAt(
+                                current.streamId(), current.id(), (int) count, Micros.now(clock));
+            });
+        }
         deletions.wake();
     }
 

@@ -118,11 +118,17 @@ public final class PartitionCreator {
      *     SYNC_FAILED: the change may have been recorded
      */
     <C extends CatalogChange> C create(BiFunction<CatalogState, Incarnations, Creation<C>> decide) {
-        return create(decide, timeout);
+        return create(decide, () -> {});
+    }
+
+    /** @param beforeRecording runs when the files have been created, and may refuse the change too */
+    <C extends CatalogChange> C create(
+            BiFunction<CatalogState, Incarnations, Creation<C>> decide, Runnable beforeRecording) {
+        return create(decide, beforeRecording, timeout);
     }
 
     private <C extends CatalogChange> C create(
-            BiFunction<CatalogState, Incarnations, Creation<C>> decide, Duration forFiles) {
+            BiFunction<CatalogState, Incarnations, Creation<C>> decide, Runnable beforeRecording, Duration forFiles) {
         if (!Deadline.in(timeout).tryLock(creating)) {
             throw KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY, "The server is still creating other partitions; nothing was changed.", 1);
@@ -137,6 +143,7 @@ public final class PartitionCreator {
                 } catch (OtherFilesNeeded e) {
                     prepare(e.specs, deadline, forFiles);
                     prepared = e.specs;
+                    runOrDiscard(beforeRecording, prepared);
                 }
             }
         } finally {
@@ -144,14 +151,26 @@ public final class PartitionCreator {
         }
     }
 
+    private void runOrDiscard(Runnable step, List<PartitionSpec> prepared) {
+        try {
+            step.run();
+        } catch (RuntimeException e) {
+            discard(prepared);
+            throw e;
+        }
+    }
+
     /** Records all that a definitions file changes, with the files of its new partitions. Works and fails like {@link #create}. */
     public void apply(
-            int expectedPartitions, BiFunction<CatalogState, Incarnations, CatalogChange.DefinitionsApplied> decide) {
+            int expectedPartitions,
+            BiFunction<CatalogState, Incarnations, CatalogChange.DefinitionsApplied> decide,
+            Runnable beforeRecording) {
         create(
                 (state, incarnations) -> {
                     CatalogChange.DefinitionsApplied change = decide.apply(state, incarnations);
                     return new Creation<>(change, change.newPartitions(state));
                 },
+                beforeRecording,
                 timeout.multipliedBy(1 + expectedPartitions / DECLARED_PER_TIMEOUT));
     }
 

@@ -10,17 +10,23 @@ import io.keptlog.domain.catalog.AppliedDefinitions;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.service.ChangeWarnings.Notice;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.service.Resize;
+import io.keptlog.service.ResizeGate;
 import io.keptlog.service.catalog.PartitionCreator;
 import io.keptlog.service.catalog.PartitionCreator.Incarnations;
+import io.keptlog.service.definitions.Outcome.Resource;
 import io.keptlog.service.groups.GroupStarts;
 import io.keptlog.service.groups.UnfinishedJobs;
+import io.keptlog.service.retention.UnprotectedConsumers;
 import io.keptlog.service.users.UserService.PasswordHashing;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.Format;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -32,6 +38,7 @@ import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.ObjIntConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -57,6 +64,8 @@ public final class DefinitionsService {
     private final SnsPlanner snsTopics;
     private final UserPlanner users;
     private final UnfinishedJobs jobs;
+    private final ResizeGate resizes;
+    private final UnprotectedConsumers consumers;
     private final boolean isForDevelopment;
 
     /** A parsed file takes a hundred times its length in memory, so there is one at a time. */
@@ -77,6 +86,8 @@ public final class DefinitionsService {
             SnsPlanner snsTopics,
             UserPlanner users,
             UnfinishedJobs jobs,
+            ResizeGate resizes,
+            UnprotectedConsumers consumers,
             Optional<DevelopmentMode> development) {
         this.isForDevelopment = development.isPresent();
         this.catalog = catalog;
@@ -90,6 +101,8 @@ public final class DefinitionsService {
         this.snsTopics = snsTopics;
         this.users = users;
         this.jobs = jobs;
+        this.resizes = resizes;
+        this.consumers = consumers;
     }
 
     /** @throws KeptlogException BAD_REQUEST or UNAUTHORIZED, with the line; UNFINISHED_JOBS. Nothing was changed, unless the code is SYNC_FAILED */
@@ -161,29 +174,69 @@ public final class DefinitionsService {
             boolean dryRun) {
         CatalogState latest = catalog.latest();
         Draft first = drafts.apply(latest, Incarnations.forDryRun());
-        for (TopicEntry drafted : first.change(latest.definitions()).topics()) {
-            TopicEntry old = latest.findTopic(drafted.streamId(), drafted.id());
-            if (old != null && old.partitions().size() != drafted.partitions().size()) {
-                jobs.requireResizable(old, drafted.partitions().size());
-            }
+        ObjIntConsumer<TopicEntry> check = jobs.newCheck();
+        var notices = new LinkedHashMap<Resource, List<Notice>>();
+        for (Resized one : Resized.by(first)) {
+            check.accept(one.old, one.newCount());
+            String stream = Objects.requireNonNull(latest.streams().get(one.old.streamId()))
+                    .name();
+            notices.put(
+                    Resource.stream(stream).topic(one.old.name()),
+                    consumers.ofAddedPartitions(one.old, one.drafted.options()));
         }
         if (dryRun || (first.isEmpty() && memory.apply(latest).equals(latest.definitions()))) {
+            notices.forEach(first::warnOfChange);
             return first.outcome();
         }
         // The decision may be repeated on a later state; the last one counts.
         var recorded = new AtomicReference<Draft>();
         int partitions =
                 first.change(latest.definitions()).newPartitions(latest).size();
-        creator.apply(partitions, (state, incarnations) -> {
-            Draft draft = drafts.apply(state, incarnations);
-            recorded.set(draft);
-            return draft.change(memory.apply(state));
-        });
+        try (Resize resize = resizes.newResize()) {
+            creator.apply(
+                    partitions,
+                    (state, incarnations) -> {
+                        Draft draft = drafts.apply(state, incarnations);
+                        recorded.set(draft);
+                        Resized.by(draft).forEach(one -> resize.requireAsCounted(one.old));
+                        return draft.change(memory.apply(state));
+                    },
+                    () -> closeAndCount(Resized.by(Objects.requireNonNull(recorded.get())), resize, check));
+        }
         CatalogState now = catalog.state();
         latest.streams()
                 .values()
                 .forEach(stream -> stream.topics().values().forEach(topic -> openLogs.topicChanged(topic, now)));
-        return Objects.requireNonNull(recorded.get()).outcome();
+        Draft applied = Objects.requireNonNull(recorded.get());
+        notices.forEach(applied::warnOfChange);
+        return applied.outcome();
+    }
+
+    /** A topic to which a draft adds partitions. */
+    private record Resized(TopicEntry old, TopicEntry drafted) {
+        static List<Resized> by(Draft draft) {
+            var all = new ArrayList<Resized>();
+            for (TopicEntry drafted : draft.change(draft.before.definitions()).topics()) {
+                TopicEntry old = draft.before.findTopic(drafted.streamId(), drafted.id());
+                if (old != null
+                        && old.partitions().size() != drafted.partitions().size()) {
+                    all.add(new Resized(old, drafted));
+                }
+            }
+            return all;
+        }
+
+        int newCount() {
+            return drafted.partitions().size();
+        }
+    }
+
+    private static void closeAndCount(List<Resized> topics, Resize resize, ObjIntConsumer<TopicEntry> check) {
+        List<TopicEntry> closed =
+                resize.holdSends(topics.stream().map(Resized::old).toList());
+        for (int i = 0; i < closed.size(); i++) {
+            check.accept(closed.get(i), topics.get(i).newCount());
+        }
     }
 
     private Draft plan(

@@ -260,7 +260,8 @@ public final class DeadLetterService implements DeadLetterActions {
                 // then come after it. On one node, this returns at once.
                 var unused = earlier.appended().awaitReplicated(Deadline.inMillis(CONFIRMING_MAX_MILLIS));
             }
-            Pending pending = appendCopy(message, attributes, partitionId, target, identity);
+            Pending pending =
+                    produce.whileOpen(target, open -> appendCopy(message, attributes, partitionId, open, identity));
             if (key != null) {
                 newestByKey.put(key, pending);
             }

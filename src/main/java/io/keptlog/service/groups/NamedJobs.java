@@ -10,9 +10,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.TopicEntry;
-import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
-import io.keptlog.domain.claims.NamedBacklog;
 import io.keptlog.domain.claims.Skip;
 import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.RecordReader;
@@ -26,9 +24,7 @@ import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -160,41 +156,6 @@ public final class NamedJobs {
 
     private static KeptlogException notFound(String reason) {
         return new KeptlogException(ErrorCode.NOT_FOUND, reason, "name");
-    }
-
-    /**
-     * Returns whether the group has a running or waiting job with a name. Of a backlog that it has not read, this sees
-     * what a scan reaches by the deadline.
-     */
-    boolean hasAny(TopicEntry topic, GroupEntry group, Deadline deadline) {
-        if (!catalog.uses(Format.BEGUN_JOBS)) {
-            return false;
-        }
-        Map<PartitionSpec, Long> unread = new LinkedHashMap<>();
-        for (PartitionSpec partition : topic.specs()) {
-            NamedBacklog backlog = lookup.call(partition, group, new ClaimCall.InspectNames());
-            if (backlog.hasNames()) {
-                return true;
-            }
-            unread.put(partition, backlog.unreadOffset());
-        }
-        return LongComputation.run(() -> unread.entrySet().stream()
-                .anyMatch(from -> hasName(lookup.open(from.getKey()), from.getValue(), deadline)));
-    }
-
-    private boolean hasName(PartitionLog log, long fromOffset, Deadline deadline) {
-        var scan = new BackwardScan(
-                scan(log),
-                fromOffset,
-                log.status().visibleEnd(),
-                message -> message.jobOptions().name() != null,
-                NamedJobs::notePassed);
-        while (scan.hasMore() && !deadline.passed()) {
-            if (!scan.next().isEmpty()) {
-                return true;
-            }
-        }
-        return false;
     }
 
     private static void notePassed(String damage) {

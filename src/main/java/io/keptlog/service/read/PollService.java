@@ -240,13 +240,14 @@ public final class PollService {
             slice = nothing(from, request.visibility(), place.log());
         }
         Gap gap = takenBack != null ? takenBack : missed(request, slice);
-        if (slice.count() > 0) {
+        long lastSeen = lastSeen(request, slice, gap);
+        if (lastSeen >= 0) {
             try {
                 // The read may have waited for the partition's owner. Check the caller before the commit, so that a
                 // refused poll skips no messages.
                 check.accept(CallerCheck.current());
                 if (request.autoCommit() && request.isSatisfiedBy(slice, gap)) {
-                    commit(place, request.consumer(), slice.nextOffset() - 1);
+                    commit(place, request.consumer(), lastSeen);
                 }
             } catch (RuntimeException e) {
                 slice.close();
@@ -260,6 +261,20 @@ public final class PollService {
                 slice,
                 Math.max(0, slice.endOffset() - 1),
                 gap);
+    }
+
+    /**
+     * Returns the offset that auto-commit stores, or -1. A consumer also passes deleted messages that no others follow,
+     * so that it gets their gap once.
+     */
+    private static long lastSeen(PollRequest request, Slice slice, @Nullable Gap gap) {
+        if (slice.count() > 0) {
+            return slice.nextOffset() - 1;
+        }
+        if (gap == null || request.start().kind() != PollStart.Kind.NEXT) {
+            return -1;
+        }
+        return gap.reason() == Gap.Reason.RECOVERY || gap.reason() == Gap.Reason.DAMAGE ? -1 : gap.toOffset() - 1;
     }
 
     /** When no message was as late as the timestamp, the read begins at the end, where earlier messages may have arrived since. */
@@ -303,9 +318,33 @@ public final class PollService {
             }
             case NEXT -> {
                 OptionalLong stored = offsets.get(place.partition(), request.consumer());
-                yield stored.isPresent() ? stored.getAsLong() + 1 : log.status().firstOffset();
+                yield stored.isPresent() ? stored.getAsLong() + 1 : startWithoutOffset(request.consumer(), place);
             }
         };
+    }
+
+    /**
+     * A new consumer begins at the oldest message. But one that reads the partitions that the topic had before this one
+     * was added begins at 0, so that it gets a gap for what retention has deleted before it came.
+     */
+    private long startWithoutOffset(ConsumerKey consumer, Place place) {
+        long first = place.log().status().firstOffset();
+        TopicEntry topic = place.topic();
+        return first > 0
+                        && topic.partitionsOlderThan(place.partition().ref().partitionId()).stream()
+                                .anyMatch(older -> mayHaveOffset(topic.spec(older), consumer))
+                ? 0
+                : first;
+    }
+
+    /** A partition that cannot tell must neither fail the poll of another one nor hide its gap. */
+    private boolean mayHaveOffset(PartitionSpec partition, ConsumerKey consumer) {
+        try {
+            return offsets.get(partition, consumer).isPresent();
+        } catch (KeptlogException e) {
+            LOG.debug("A consumer's offset cannot be read: partition={}: {}", partition.ref(), e.reason());
+            return true;
+        }
     }
 
     /**

@@ -202,6 +202,16 @@ public final class JobStore {
      */
     @Nullable
     Pending append(PartitionSpec partition, ScheduleEntry schedule, MessageBatch job, Deadline deadline) {
+        TopicEntry topic =
+                catalog.state().findTopic(partition.ref().streamId(), partition.ref().topicId());
+        return topic == null
+                ? null
+                : produce.whileOpen(topic, open -> appendUnlessChanged(partition, schedule, job, deadline))
+                        .orElse(null);
+    }
+
+    private Optional<Pending> appendUnlessChanged(
+            PartitionSpec partition, ScheduleEntry schedule, MessageBatch job, Deadline deadline) {
         Supplier<Optional<Pending>> unlessChanged = () -> {
             CatalogState state = catalog.current();
             TopicEntry topic =
@@ -212,8 +222,7 @@ public final class JobStore {
                     ? Optional.of(produce.append(JobMessage.route(topic, partition), job))
                     : Optional.empty();
         };
-        return locked(partition.ref(), schedule.newestId(), deadline, unlessChanged)
-                .orElse(null);
+        return locked(partition.ref(), schedule.newestId(), deadline, unlessChanged);
     }
 
     private <T> T locked(PartitionRef partition, long id, Deadline deadline, Supplier<T> work) {

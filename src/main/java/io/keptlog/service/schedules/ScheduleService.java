@@ -269,18 +269,24 @@ public final class ScheduleService {
     public ExtraJob runNow(Identifier stream, Identifier topic, String name, byte @Nullable [] idempotencyKey) {
         TopicEntry found = CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC);
         ScheduleEntry schedule = require(found, name);
-        ScheduleEntry.Place place = schedule.place();
-        int partitionId = place == null ? 0 : place.partitionId();
         long now = clock.millis();
-        MessageBatch job = JobMessage.of(found, schedule, now, now, catalog.uses(Format.BEGUN_JOBS));
-        ProduceService.Pending pending = produce.append(
-                JobMessage.route(found, CatalogLookup.partition(found, partitionId)),
-                idempotencyKey == null ? job : job.once(storedKey(found, name, idempotencyKey)));
+        ProduceService.Pending pending = produce.whileOpen(found, open -> appendExtra(open, name, now, idempotencyKey));
+        int partitionId = pending.route().partition().ref().partitionId();
         long offset = produce.await(pending).baseOffset();
         String time = JobMessage.formatTime(schedule.settings(), now);
         return new ExtraJob(
                 new Job(pending.duplicate() ? storedTime(pending).orElse(time) : time, partitionId, offset, Map.of()),
                 pending.duplicate());
+    }
+
+    private ProduceService.Pending appendExtra(
+            TopicEntry topic, String name, long nowMillis, byte @Nullable [] idempotencyKey) {
+        ScheduleEntry schedule = require(topic, name);
+        ScheduleEntry.Place place = schedule.place();
+        MessageBatch job = JobMessage.of(topic, schedule, nowMillis, nowMillis, catalog.uses(Format.BEGUN_JOBS));
+        return produce.append(
+                JobMessage.route(topic, CatalogLookup.partition(topic, place == null ? 0 : place.partitionId())),
+                idempotencyKey == null ? job : job.once(storedKey(topic, name, idempotencyKey)));
     }
 
     /**

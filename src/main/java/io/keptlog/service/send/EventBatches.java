@@ -18,6 +18,7 @@ import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.RecordLayout;
+import io.keptlog.domain.message.RecordReader;
 import io.keptlog.service.FormatGate;
 import io.keptlog.service.Micros;
 import io.keptlog.service.send.EventSendService.SendRequest;
@@ -51,7 +52,9 @@ public final class EventBatches implements EventSink, AutoCloseable {
 
     private static final int NO_KEY = -1;
 
-    private final TopicEntry topic;
+    /** The entry whose number of partitions {@link #places} is for. */
+    private TopicEntry topic;
+
     private final SendRequest request;
     private final PartitionAppends appends;
     private final IntFunction<BatchBuilder> builders;
@@ -355,6 +358,31 @@ public final class EventBatches implements EventSink, AutoCloseable {
 
     private void flush(BatchBuilder builder) {
         MessageBatch all = builder.build();
+        topic = appends.whileOpen(present -> {
+            if (present.partitions().size() != topic.partitions().size()) {
+                divideAgain(all, present);
+            }
+            append(all);
+            return present;
+        });
+        spansPartitions = false;
+        now = null;
+        builder.reset();
+    }
+
+    /** Chooses the partitions of the collected events again, because the topic was resized while they arrived. */
+    private void divideAgain(MessageBatch all, TopicEntry resized) {
+        topic = resized;
+        partition = partitionOf(attributes.routingKey());
+        spansPartitions = false;
+        RecordReader event = RepeatedMessages.reader(all);
+        for (int i = 0; event.next(); i++) {
+            places[i] = (long) partitionOf(event.routingKey()) << Integer.SIZE | (int) places[i];
+            spansPartitions |= partitionAt(i) != partitionAt(0);
+        }
+    }
+
+    private void append(MessageBatch all) {
         if (idempotencyKey != null) {
             appendOnce(all.once(idempotencyKey, fence), Objects.requireNonNull(id));
         } else if (spansPartitions) {
@@ -364,9 +392,6 @@ public final class EventBatches implements EventSink, AutoCloseable {
         } else {
             appends.append(partitionAt(0), all);
         }
-        spansPartitions = false;
-        now = null;
-        builder.reset();
     }
 
     private void appendOnce(MessageBatch all, byte[] sentKey) {

@@ -42,7 +42,7 @@ public final class KeyedAppends {
     public void append(MessageBatch batch) {
         byte[] own = batches == 0 ? key : Bytes.concat(key, ("\0" + batches).getBytes(US_ASCII));
         var once = IdempotencyKey.of(own, fingerprint(batch), IdempotencyWindow.ofOwnKeys(topic));
-        appends.appendOnce(topic, partitioning, batch.once(once, null), Micros.now(clock));
+        appends.appendOnce(partitioning, batch.once(once, null), Micros.now(clock));
         batches++;
     }
 

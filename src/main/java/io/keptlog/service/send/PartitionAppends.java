@@ -14,6 +14,7 @@ import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.ResizeGate;
 import io.keptlog.service.send.EventBatches.Stored;
 import io.keptlog.service.send.EventBatches.StoredEvent;
 import io.keptlog.service.send.ProduceService.Content;
@@ -33,6 +34,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -49,6 +51,9 @@ public final class PartitionAppends {
     private final Runnable beforeAppend;
     private final SortedMap<Integer, Written> written = new TreeMap<>();
     private @Nullable Route withoutKey;
+    /** The topic as the open pass has it, or null outside {@link #whileOpen}. */
+    private @Nullable TopicEntry open;
+
     private long events;
     /** The events before a batch that has reached only some of its partitions; null if there is none. */
     private @Nullable Long beforeSplit;
@@ -82,12 +87,58 @@ public final class PartitionAppends {
         this.beforeAppend = beforeAppend;
     }
 
-    /** Appends to the request's own partition, which the first call chooses. */
-    public void append(MessageBatch batch) {
-        withoutKey = add(send(withoutKey, own, batch), batch).route();
+    /**
+     * Runs appends with one pass of the {@link ResizeGate}, so that they all see the same number of partitions. Calls may
+     * be nested. Only the public methods take a pass by themselves.
+     */
+    <T> T whileOpen(Function<TopicEntry, T> appends) {
+        if (open != null) {
+            return appends.apply(open);
+        }
+        long before = events;
+        try (ResizeGate.Pass pass = produce.enter(stream, topic)) {
+            try {
+                open = pass.topic();
+                if (withoutKey != null && !isStillOwn(withoutKey, open)) {
+                    withoutKey = null;
+                }
+                return appends.apply(open);
+            } finally {
+                open = null;
+                // A request that has failed still gets receipts for what it has appended, so it needs this check too.
+                if (events > before) {
+                    confirm(pass);
+                }
+            }
+        }
     }
 
-    public Pending append(int partition, MessageBatch batch) {
+    private boolean isStillOwn(Route route, TopicEntry present) {
+        int partition = route.partition().ref().partitionId();
+        int count = present.partitions().size();
+        return partition < count
+                && (!(own instanceof Partitioning.MessagesKey routing)
+                        || partition == Integer.remainderUnsigned(ConsumerKey.hash(routing.key()), count));
+    }
+
+    /** If the pass is not confirmed, none of the request's events count as stored. */
+    private void confirm(ResizeGate.Pass pass) {
+        try {
+            pass.confirm();
+        } catch (KeptlogException e) {
+            written.clear();
+            beforeSplit = 0L;
+            throw e;
+        }
+    }
+
+    /** Appends to the request's own partition. The first call chooses it, and only a resize changes it. */
+    public void append(MessageBatch batch) {
+        withoutKey =
+                whileOpen(present -> add(send(withoutKey, own, batch), batch)).route();
+    }
+
+    Pending append(int partition, MessageBatch batch) {
         return add(send(partition, batch), batch);
     }
 
@@ -201,8 +252,8 @@ public final class PartitionAppends {
     }
 
     /** Appends a batch with an idempotency key, unless it is stored where it would have gone before partitions were added. */
-    public Pending appendOnce(TopicEntry topic, Partitioning partitioning, MessageBatch batch, long nowMicros) {
-        return appendOnce(topic, partitioning, batch, nowMicros, null);
+    public Pending appendOnce(Partitioning partitioning, MessageBatch batch, long nowMicros) {
+        return whileOpen(present -> appendOnce(present, partitioning, batch, nowMicros, null));
     }
 
     /** @param retraced recognises a repeat whose body differs; null if the body of a repeat must be the same */

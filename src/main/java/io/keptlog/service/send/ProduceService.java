@@ -22,6 +22,7 @@ import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.service.ResizeGate;
 import io.keptlog.storage.Archive;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
@@ -32,6 +33,7 @@ import java.util.Locale;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,6 +48,7 @@ public final class ProduceService {
     private final DurabilityStrategies strategies;
     private final OpenLogs openLogs;
     private final AppendGate gate;
+    private final ResizeGate resizes;
     private final ServiceObserver observer;
     private final Duration writeTimeout;
     private final HeldBatches held = new HeldBatches(HeldBatches.HOLD, HeldBatches.PER_USER_MAX);
@@ -57,6 +60,7 @@ public final class ProduceService {
             Catalog catalog,
             OpenLogs openLogs,
             AppendGate gate,
+            ResizeGate resizes,
             DurabilityStrategies strategies,
             ServiceObserver observer,
             Duration writeTimeout) {
@@ -64,6 +68,7 @@ public final class ProduceService {
         this.catalog = catalog;
         this.openLogs = openLogs;
         this.gate = gate;
+        this.resizes = resizes;
         this.observer = observer;
         this.writeTimeout = writeTimeout;
     }
@@ -80,18 +85,36 @@ public final class ProduceService {
             Partitioning partitioning,
             MessageBatch batch,
             @Nullable Durability wanted) {
-        Deadline deadline = Deadline.in(writeTimeout);
-        return await(appendAnywhere(stream, topic, partitioning, batch, wanted, deadline), deadline);
+        Deadline deadline;
+        Pending pending;
+        try (ResizeGate.Pass pass = resizes.enter(stream, topic)) {
+            deadline = writeDeadline();
+            pending = appendAnywhere(stream, topic, partitioning, batch, wanted, deadline);
+            pass.confirm();
+        }
+        return await(pending, deadline);
     }
 
     /** Appends a batch without waiting for it ({@code ack=none}); where sends are synced, this also requests an fsync. */
     public Content dispatch(Identifier stream, Identifier topic, Partitioning partitioning, MessageBatch batch) {
-        Pending pending = appendAnywhere(stream, topic, partitioning, batch, null, Deadline.in(writeTimeout));
+        Pending pending = resizes.whileOpen(stream, topic, open -> append(stream, topic, partitioning, batch, null));
         begin(pending);
         return pending.content();
     }
 
-    /** Chooses a partition as {@link #produce} does, and appends the batch to it. */
+    /**
+     * Waits until the topic is open to sends, and runs appends while it keeps its number of partitions. They must choose
+     * their partitions from the entry that they get. See {@link ResizeGate#whileOpen}.
+     */
+    public <T> T whileOpen(TopicEntry topic, Function<TopicEntry, T> appends) {
+        return resizes.whileOpen(new Identifier.Numeric(topic.streamId()), new Identifier.Numeric(topic.id()), appends);
+    }
+
+    ResizeGate.Pass enter(Identifier stream, Identifier topic) {
+        return resizes.enter(stream, topic);
+    }
+
+    /** Chooses a partition as {@link #produce} does, and appends the batch to it. The caller must have a pass. */
     Pending append(
             Identifier stream,
             Identifier topic,
@@ -285,7 +308,7 @@ public final class ProduceService {
     }
 
     /**
-     * Appends a batch to the route's partition.
+     * Appends a batch to the route's partition. Call it inside {@link #whileOpen}, unless the topic has no jobs.
      *
      * @throws KeptlogException PARTITION_NOT_FOUND (this incarnation was deleted or purged), PARTITION_FENCED, NO_SPACE,
      *     TRANSIENT_NOT_ACCEPTED, SEQUENCE_GAP, SEQUENCE_REUSED, PRODUCER_FENCED, OFFSET_MISMATCH, SERVER_BUSY, SHUTTING_DOWN: nothing was stored

@@ -277,11 +277,7 @@ public final class CopyWriter {
                 batch.end(id.getMostSignificantBits(), id.getLeastSignificantBits(), Micros.of(now));
                 repeated.set(
                         copy.index,
-                        appends.appendOnce(
-                                        queue.topic(),
-                                        copy.partitioning,
-                                        batch.build().once(key),
-                                        Micros.of(now))
+                        appends.appendOnce(copy.partitioning, batch.build().once(key), Micros.of(now))
                                 .duplicate());
             }
         }

@@ -150,7 +150,7 @@ public final class QueueSender {
                             IdempotencyWindow.seconds(queue.topic().options())));
             var partitioning = new Partitioning.MessagesKey(
                     Objects.requireNonNullElse(first.event().key(), key));
-            return new Frame(indexes, ids, appends.appendOnce(queue.topic(), partitioning, once, Micros.of(now)));
+            return new Frame(indexes, ids, appends.appendOnce(partitioning, once, Micros.of(now)));
         }
     }
 

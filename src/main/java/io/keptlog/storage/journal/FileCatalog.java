@@ -295,6 +295,7 @@ public final class FileCatalog implements Catalog {
             case CatalogChange.TopicsPurged c -> true;
             case CatalogChange.PartitionsRemoved c -> true;
             case CatalogChange.PartitionsRemovedAt c -> true;
+            case CatalogChange.ResizeMarked c -> true;
             case CatalogChange.ScheduleDeleted c -> true;
             case CatalogChange.RemovalsDone c -> true;
             case CatalogChange.GroupDeleted c -> true;

@@ -11,6 +11,7 @@ import io.keptlog.domain.ServiceObserver;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.service.ResizeGate;
 import io.keptlog.service.send.AppendGate;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.sns.CopyWriter;
@@ -61,6 +62,7 @@ class FailedPublishTest extends SnsFixture {
                 catalog,
                 beans.getBean(OpenLogs.class),
                 gate,
+                beans.getBean(ResizeGate.class),
                 beans.getBean(DurabilityStrategies.class),
                 beans.getBean(ServiceObserver.class),
                 timeout);

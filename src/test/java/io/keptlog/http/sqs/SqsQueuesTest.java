@@ -133,7 +133,7 @@ class SqsQueuesTest extends SqsFixture {
             TopicEntry plain = catalog.newTopic(parent, parent.nextTopicId(), "half", 1, Map.of(), incarnations);
             TopicEntry half = plain.with("half", plain.options().madeForQueue());
             return new CatalogChange.DefinitionsApplied(List.of(), List.of(half), List.of(), state.definitions());
-        });
+        }, () -> {});
         sqs.create("half", "'MessageRetentionPeriod': '120'").expect(200);
         attributes("half").has("/Attributes/MessageRetentionPeriod", "120");
 

@@ -18,6 +18,7 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.ServiceObserver;
 import io.keptlog.domain.StoreObserver;
 import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
@@ -36,6 +37,7 @@ import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
 import io.keptlog.durability.DurabilityStrategy.PersistedStrategy;
 import io.keptlog.durability.DurabilityStrategy.ReplicatedStrategy;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.service.ResizeGate;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.catalog.CatalogService;
@@ -177,10 +179,12 @@ final class CarryNode implements AutoCloseable {
         var strategies = new DurabilityStrategies(new ReplicatedStrategy(), new PersistedStrategy());
         openLogs = new OpenLogs(store.store);
         var creator = new PartitionCreator(store.catalog, store.store, openLogs);
+        var resizes = new ResizeGate(store.catalog, CatalogLease.OF_ONE_NODE, clock);
         catalog = new CatalogService(
                 store.catalog,
                 openLogs,
                 creator,
+                resizes,
                 new DeletionWorker(store.catalog, store.store, store.offsets),
                 clock,
                 Optional.empty());
@@ -201,7 +205,7 @@ final class CarryNode implements AutoCloseable {
                 store.catalog,
                 openLogs,
                 new ProduceService(
-                        store.catalog, openLogs, ArchiveService.NONE, strategies, ServiceObserver.NONE, PATIENCE),
+                        store.catalog, openLogs, ArchiveService.NONE, resizes, strategies, ServiceObserver.NONE, PATIENCE),
                 POOL);
         var services = new GroupServices(
                 store.catalog, openLogs, router, store.reports, deadLetters, creator, POOL, DiskSpace.AMPLE);

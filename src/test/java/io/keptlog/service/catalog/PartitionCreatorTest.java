@@ -8,8 +8,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CatalogLease;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.Refusal;
+import io.keptlog.service.ResizeGate;
 import io.keptlog.storage.PartitionLogs;
 import io.keptlog.storage.StoreNode;
 import io.keptlog.storage.file.FaultyFiles;
@@ -75,7 +77,7 @@ class PartitionCreatorTest {
         creator = new PartitionCreator(node.catalog, logs, openLogs, patience);
         removals = new DeletionWorker(node.catalog, logs, node.offsets);
         catalog =
-                new CatalogService(node.catalog, openLogs, creator, removals, InstantSource.system(), Optional.empty());
+                new CatalogService(node.catalog, openLogs, creator, new ResizeGate(node.catalog, CatalogLease.OF_ONE_NODE, InstantSource.system()), removals, InstantSource.system(), Optional.empty());
     }
 
     private void requireNothingLeftOver() throws IOException {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.service.Refusal;
 import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.MovingKeys;
 import io.keptlog.system.harness.WorkGroup;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
@@ -47,7 +48,7 @@ class DeclaredTopicsTest extends DefinitionsFixture {
     @Test
     void partitionsAreAddedOnlyOnceAnOrderedGroupHasNoJobs() {
         apply(PARTITIONS.formatted(1));
-        var group = new WorkGroup(root, orders, "billing").fill("anna");
+        var group = new WorkGroup(root, orders, "billing").fill(MovingKeys.MOVES);
         DefinitionsFile more = file(PARTITIONS.formatted(2));
 
         for (boolean dryRun : new boolean[] {true, false}) {
@@ -63,5 +64,19 @@ class DeclaredTopicsTest extends DefinitionsFixture {
         group.say(group.claim(""), "ack", "").expect(200);
         send(root, more, false).expect(200);
         root.get(orders).has("/partitions_count", 2);
+    }
+
+    @Test
+    void aFileThatAddsPartitionsNamesTheConsumersForWhichRetentionWillNotWait() {
+        String topic = "streams: {shop: {topics: {orders: {partitions: %d, options: {message_expiry: 7d}}}}}";
+        apply(topic.formatted(1));
+        root.produce(orders, 0, "read");
+        root.storeOffset(orders, 0, "audit", 0).expect(200, 204);
+
+        for (boolean dryRun : new boolean[] {true, false}) {
+            assertThat(send(root, file(topic.formatted(2)), dryRun).expect(200).text("/warnings/0"))
+                    .contains("orders", "consumer 'audit'");
+        }
+        root.produce(orders, 1, "open to sends");
     }
 }

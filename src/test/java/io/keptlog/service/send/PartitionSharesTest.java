@@ -20,6 +20,7 @@ import io.keptlog.service.send.ProduceService.Partitioning;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -104,10 +105,27 @@ class PartitionSharesTest {
 
     @Test
     void aFirstTryThatItsRepeatHasOvertakenStoresNothing() {
+        // Without the mark, partitions can be added in the middle of a send.
+        server.catalogStore.upgrading(true);
+        var isFirstCall = new AtomicBoolean(true);
+        Refusal.expect(
+                ErrorCode.TRANSIENT_NOT_ACCEPTED,
+                () -> send(() -> {
+                    if (isFirstCall.getAndSet(false)) {
+                        addTwoPartitions();
+                        assertThat(send(() -> {})).hasSize(EVENTS).noneMatch(StoredEvent::isRepeat);
+                    }
+                }));
+        assertThat(stored(5)).isEqualTo(EVENTS);
+    }
+
+    @Test
+    void aFirstTryThatWasCollectedBeforeAResizeFindsItsRepeat() {
         try (EventBatches delayed = collected(() -> {})) {
             addTwoPartitions();
             assertThat(send(() -> {})).hasSize(EVENTS).noneMatch(StoredEvent::isRepeat);
-            Refusal.expect(ErrorCode.TRANSIENT_NOT_ACCEPTED, delayed::finish);
+            delayed.finish();
+            assertThat(delayed.await().listed()).hasSize(EVENTS).allMatch(StoredEvent::isRepeat);
         }
         assertThat(stored(5)).isEqualTo(EVENTS);
     }

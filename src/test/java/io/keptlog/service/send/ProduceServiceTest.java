@@ -173,6 +173,7 @@ class ProduceServiceTest {
                 late,
                 server.openLogs,
                 ArchiveService.NONE,
+                server.resizes,
                 server.strategies,
                 ServiceObserver.NONE,
                 ServiceFixture.TIMEOUT);

@@ -106,7 +106,7 @@ public final class Admin {
         update(ClientContext.topicPath(stream, topic), Require.units(options));
     }
 
-    /** Adds partitions, which moves keys, and so is refused while an ordered group has unfinished jobs. This call is not repeated after a lost reply. */
+    /** Adds partitions, which moves keys, and so is refused while an unfinished job's name would move, or its key in an ordered group. This call is not repeated after a lost reply. */
     public void addPartitions(String stream, String topic, int count) {
         Request request = request(
                 "POST", ClientContext.topicPath(stream, topic) + "/partitions", Map.of("partitions_count", count));
