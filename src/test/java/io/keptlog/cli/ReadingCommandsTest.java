@@ -4,11 +4,14 @@ package io.keptlog.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.http.ServerTest;
+import io.keptlog.service.retention.RetentionService;
 import io.keptlog.system.harness.Client;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -55,6 +58,25 @@ class ReadingCommandsTest {
         assertThat(run(0, "offset show TOPIC --consumer g")).asString().contains("use --group", "(none)");
         assertThat(run(0, "consume TOPIC --group g")).singleElement().asString().contains("does not share work");
         assertThat(run(0, "tail TOPIC --partition 1 --no-follow")).containsExactly("d");
+    }
+
+    @Test
+    void aConsumerIsNamedBeforePartitionsAreAddedAndToldWhatItMissedThere(@Autowired RetentionService retention) {
+        topic = root.newTopic(1, "message_expiry", "1ms", "durability", "persisted");
+        root.produce(topic, 0, "read");
+        root.storeOffset(topic, 0, "billing", 0).expect(200, 204);
+        assertThat(run(0, "topic add-partitions TOPIC 1 --dry-run")).asString().contains("consumer 'billing'");
+        assertThat(run(0, "topic add-partitions TOPIC 1")).asString().contains("consumer 'billing'");
+        root.produce(topic, 1, "never read");
+        Awaitility.await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
+            retention.round();
+            root.get(topic).has("/partitions/1/messages_count", 0);
+        });
+
+        assertThat(run(0, "consume TOPIC --consumer new --no-follow")).isEmpty();
+        assertThat(run(0, "consume TOPIC --consumer billing --no-follow"))
+                .asString()
+                .contains("retention");
     }
 
     @Test
