@@ -4,6 +4,7 @@ import * as bytes from './bytes.js';
 import {warningsOf} from './api.js';
 import {h} from './dom.js';
 import {valueText} from './event.js';
+import {headersAfterEdit, headersForAnotherTask} from './job-marks.js';
 import {jobAddress} from './job-names.js';
 import {postOnce, wasStoredBefore} from './post-once.js';
 import {go} from './router.js';
@@ -38,7 +39,7 @@ export function sendJob(at, original) {
   const key = input('key', {value: valueText(original?.key ?? '')});
   const task = input('task', {value: headers.some(([name]) => TASK_HEADER.test(name)) ? original.task : ''});
   // A text area changes line ends, and a key that is not text is shown as hex. So only edited values are taken from the form.
-  const [shownPayload, shownKey] = [payload.value, key.value];
+  const [shownPayload, shownKey, shownTask] = [payload.value, key.value, task.value];
 
   function readPayload() {
     if (original && payload.value === shownPayload) {
@@ -57,11 +58,17 @@ export function sendJob(at, original) {
     return edited;
   }
 
+  function readHeaders() {
+    const own = Object.fromEntries(headers.filter(([name]) => !TASK_HEADER.test(name) && !ARRIVAL_HEADERS.test(name)));
+    const kept = payload.value === shownPayload ? own : headersAfterEdit(own, shownPayload, payload.value);
+    return task.value === shownTask ? kept : headersForAnotherTask(kept);
+  }
+
   async function send(close) {
     const event = {
       key: original && key.value === shownKey ? original.key : key.value.trim() || undefined,
       content_type: original ? original.content_type : contentTypeOf(payload.value),
-      headers: Object.fromEntries(headers.filter(([name]) => !TASK_HEADER.test(name) && !ARRIVAL_HEADERS.test(name))),
+      headers: readHeaders(),
       other_headers: original?.other_headers,
       base64: bytes.toBase64(readPayload()),
     };

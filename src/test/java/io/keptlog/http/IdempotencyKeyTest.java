@@ -101,12 +101,14 @@ class IdempotencyKeyTest extends EventsFixture {
                 retraced,
                 retraced.replace("'id'", "'deliver_at': '2020-01-01T00:00:00Z', 'id'"),
                 events.replace(", 'traceparent': 'one'", ""),
+                events.replace("'region'", "'keptlog-members': '{}', 'region'"),
                 events.replace("'traceparent'", "'tracestate': 's', 'X-B3-SpanId': '1', 'Traceparent'"))) {
             assertThat(place(traced("", "k", same).expect(200))).isEqualTo(first);
         }
         for (String other : List.of(
                 retraced.replace("'b'", "'c'"),
                 retraced.replace("eu", "us"),
+                retraced.replace("'region'", "'keptlog-marks': '[]', 'region'"),
                 retraced.replace("7", "8"),
                 retraced.replace("'id'", "'content_type': 'text/html', 'id'"),
                 retraced + ", {'text': 'c'}")) {

@@ -7,6 +7,7 @@ import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.EventAttributes.Header;
 import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.PayloadHeaders;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.carry.CarryLog;
@@ -27,6 +28,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The same comparison recognises a repeat whose task is the stored one, but was not part of the stored hash. Releases
  * before 0.8.0 stored the task's header like any other.
+ *
+ * <p>The header {@value PayloadHeaders#MEMBERS} counts as a trace header here, because it changes with the sender's code.
  */
 final class RetracedEvents {
     /** The headers of W3C, also as CloudEvents names them, and those that the common tracers add instead. */
@@ -102,7 +105,7 @@ final class RetracedEvents {
             if (isSame(stored, sent, index)) {
                 same++;
                 explainsTheHash |= stored.deliverAtMillis() != sent.deliverAtMillis()
-                        || !headers(stored, RetracedEvents::isTrace).equals(headers(sent, RetracedEvents::isTrace));
+                        || !headers(stored, RetracedEvents::mayDiffer).equals(headers(sent, RetracedEvents::mayDiffer));
             }
         }
     }
@@ -117,11 +120,11 @@ final class RetracedEvents {
                 && first.jobOptions()
                         .meantFor(JobOptions.ON_ARRIVAL)
                         .equals(second.jobOptions().meantFor(JobOptions.ON_ARRIVAL))
-                && headers(stored, name -> !isTrace(name)).equals(headers(sent, name -> !isTrace(name)));
+                && headers(stored, name -> !mayDiffer(name)).equals(headers(sent, name -> !mayDiffer(name)));
     }
 
-    private static boolean isTrace(String name) {
-        return TRACE_HEADER.matcher(name).matches();
+    private static boolean mayDiffer(String name) {
+        return TRACE_HEADER.matcher(name).matches() || name.equals(PayloadHeaders.MEMBERS);
     }
 
     /** The name and the value of each header that passes, with one char for each byte. */

@@ -174,6 +174,32 @@ class ConsoleSupportIT extends ConsoleFixture {
     }
 
     @Test
+    void sendingAgainAdaptsTheHeadersOfTheLibrariesToAnEditedPayload() {
+        WorkGroup group = WorkGroup.create(client, client.newTopic(1), "'order': 'none', 'lease': '1h'");
+        client.send(
+                        "POST",
+                        group.topic() + "/events?task=pack",
+                        "{\"dpi\": 72, \"lines\": [{\"gift\": null}, {\"gift\": null}]}",
+                        "Content-Type",
+                        "application/json",
+                        "Keptlog-Header-keptlog-members",
+                        "{\"dpi\":{},\"lines\":{\"*\":{\"gift\":{}}}}",
+                        "Keptlog-Header-keptlog-marks",
+                        "[[\"unset\",[\"lines\",\"*\",\"gift\"]]]")
+                .expect(201);
+        logIn();
+        browser.page(boardOf(group) + "/jobs/0/0");
+        browser.button("Send again");
+        browser.type("payload", "{\"lines\": [{\"gift\": true}, {\"gift\": null}]}");
+        browser.button("dialog", "Send");
+        browser.awaitTrue("return location.hash.includes('/jobs/0/1')");
+
+        group.claim("max_messages=2")
+                .has("/events/1/headers/keptlog-members", "{\"lines\":{\"*\":{\"gift\":{}}}}")
+                .has("/events/1/headers/keptlog-marks", "[[\"unset\",[\"lines\",\"*\",\"gift\"],[1,1]]]");
+    }
+
+    @Test
     void sendingAgainKeepsEveryByteButNotTheDeduplicationId() {
         WorkGroup group = WorkGroup.create(client, client.newTopic(1), "'order': 'none', 'lease': '1h'");
         String events =
