@@ -13,7 +13,7 @@ from unittest import mock
 lazy from decimal import Decimal
 
 import pytest
-from test_values import VIENNA, Page, as_argument, as_result, exactly, signature_of
+from test_values import VIENNA, Page, as_argument, as_result, assert_arrives, from_json, signature_of
 
 import keptlog
 
@@ -116,8 +116,8 @@ VISIT = Visit(VIENNA)
 def test_the_value_arrives(hint, value, caplog):
     signature = signature_of(hint)
 
-    for arrived in (as_argument(signature, value), as_result(signature, value)):
-        assert (type(arrived), exactly(arrived)) == (type(value), exactly(value))
+    assert_arrives(signature, value)
+    assert type(as_argument(signature, value)) is type(as_result(signature, value)) is type(value)
     assert not caplog.records
 
 
@@ -169,8 +169,7 @@ def test_a_lazy_import_waits_for_the_first_use_of_the_task(first, tmp_path, monk
         task = importlib.import_module(first).bill
         assert ("lazy_models" in sys.modules) == (first == "lazy_models")
 
-        arrived = task._signature().decode_arguments({"value": {"cents": 950}})
-        assert arrived == {"value": sys.modules["lazy_models"].Invoice(950)}
+        assert from_json(task._signature(), {"cents": 950}) == sys.modules["lazy_models"].Invoice(950)
     finally:
         for name in ("lazy_tasks", "lazy_models"):
             sys.modules.pop(name, None)

@@ -18,6 +18,7 @@ from zoneinfo import ZoneInfo
 import pydantic
 import pytest
 from support import APPS
+from test_values import received
 
 import keptlog
 from keptlog._signature import Signature
@@ -294,7 +295,7 @@ def test_a_dataclass_keeps_every_field_and_every_type(keptlog_server, queue):
         repr((Upload(1.5, None, date(2020, 2, 29)), Decimal("7.0"), 1)),
         repr((upload, 7, True)),
     ]
-    assert "owner: this name is not expected" in unknown.status().reason
+    assert "upload.owner, which the task store does not take" in unknown.status().reason
 
 
 @pytest.mark.parametrize(
@@ -309,8 +310,10 @@ def test_a_time_is_sent_also_in_the_hour_in_which_the_clocks_change(at):
     def remind(at: datetime) -> datetime: ...
 
     signature = Signature("remind", remind)
+    payload = signature.encode_arguments([at], {})
 
-    assert json.loads(signature.encode_arguments([at], {})) == {"at": f"{at.isoformat()}[Europe/Vienna]"}
+    assert json.loads(payload.data) == {"at": at.isoformat()}
+    assert repr(received(signature, payload).values["at"]) == repr(at)
     assert signature.decode_result(json.loads(signature.encode_result(at))).isoformat() == at.isoformat()
 
 
@@ -318,9 +321,9 @@ def test_an_infinite_decimal_arrives():
     def cap(limit: Decimal) -> None: ...
 
     signature = Signature("cap", cap)
-    members = json.loads(signature.encode_arguments([Decimal("Infinity")], {}))
+    payload = signature.encode_arguments([Decimal("Infinity")], {})
 
-    assert signature.decode_arguments(members) == {"limit": Decimal("Infinity")}
+    assert received(signature, payload).values == {"limit": Decimal("Infinity")}
 
 
 @dataclass
@@ -353,7 +356,7 @@ def test_any_sequence_will_do_for_an_annotated_one_and_a_model_needs_no_annotati
     file = Attachment("a", {1})
     arguments = [{"new": range(2), "old": {2}}, file, [pydantic.RootModel[list[int]]([3]), file]]
 
-    assert json.loads(Signature("store", store).encode_arguments(arguments, {})) == {
+    assert json.loads(Signature("store", store).encode_arguments(arguments, {}).data) == {
         "ids": {"new": [0, 1], "old": [2]},
         "file": {"content": "a", "sizes": [1]},
         "extra": [[3], {"content": "a", "sizes": [1]}],

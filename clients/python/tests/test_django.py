@@ -12,6 +12,7 @@ import pytest
 from django.db import connection, transaction
 from django.tasks import default_task_backend, signals, task
 from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist, TaskResultMismatch
+from django.utils.functional import lazystr
 from support import APPS, PATIENCE, eventually, program
 
 import keptlog
@@ -142,6 +143,23 @@ def test_arguments_that_do_not_fit_are_put_off(tasks, drain, signalled):
     status = keptlog.Queue("default").job(result.id).status()
     assert (status.ended, status.delivery_count, len(signalled)) == (False, 0, 1)
     assert "newer" in status.reason
+
+
+def test_an_overdue_job_with_a_surplus_argument_is_dead_unless_the_backend_ignores_that(tasks, drain, monkeypatch):
+    monkeypatch.setattr("keptlog._worker._outcomes._UNKNOWN_TASK_PATIENCE", timedelta(0))
+    results = [tasks.add.enqueue(1, newer=2), tasks.add.enqueue(1, removed=2)]
+    drain()
+
+    surplus, ignored = (keptlog.Queue("default").job(result.id).status() for result in results)
+    assert (surplus.state, surplus.delivery_count, ignored.state) == ("dead", 1, "done")
+    assert surplus.reason.startswith("The job has newer,")
+
+
+def test_a_lazy_text_is_sent_as_its_text(tasks, drain):
+    result = tasks.add.enqueue([lazystr("a")], [{"b": lazystr("c")}])
+    drain()
+
+    assert tasks.add.get_result(result.id).return_value == ["a", {"b": "c"}]
 
 
 def test_a_decorator_may_supply_arguments(tasks, drain):

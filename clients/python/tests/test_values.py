@@ -8,13 +8,14 @@ import functools
 import json
 import os
 import random
+import re
 import uuid
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from pathlib import Path, PurePosixPath
-from typing import Any, Literal, NamedTuple, NewType
+from typing import Any, Literal, NamedTuple, NewType, TypedDict
 from zoneinfo import ZoneInfo
 
 import dateutil.tz
@@ -26,6 +27,7 @@ from pydantic import BaseModel, Field
 from keptlog._signature import Signature
 
 VIENNA = datetime(2026, 10, 24, 9, tzinfo=ZoneInfo("Europe/Vienna"))
+INLINE = "2026-10-24T09:00:00+02:00[Europe/Vienna]"
 UserId = NewType("UserId", int)
 
 
@@ -170,29 +172,48 @@ def signature_of(hint):
     return Signature("task", task)
 
 
+def received(signature, payload, ignores=()):
+    return signature.decode_arguments(json.loads(payload.data), payload.headers, ignores)
+
+
 def as_argument(signature, value):
-    return signature.decode_arguments(json.loads(signature.encode_arguments([value], {})))["value"]
+    values, surplus = received(signature, signature.encode_arguments([value], {}))
+    assert surplus is None
+    return values["value"]
+
+
+def from_json(signature, written):
+    """Returns the argument of a job that has none of the library's headers, as one from curl or from 0.9.0."""
+    values, surplus = signature.decode_arguments({"value": written}, {})
+    assert surplus is None
+    return values["value"]
 
 
 def as_result(signature, value):
     return signature.decode_result(json.loads(signature.encode_result(value)))
 
 
-def exactly(value):
-    """Describes all that a handler can see of a value, also what equality ignores."""
+def exactly(value, marks=True):
+    """Describes all that a handler can see of a value, also what equality ignores. A result has no marks."""
     if isinstance(value, BaseModel):
-        return type(value), exactly(dict(value)), sorted(value.model_fields_set)
+        return type(value), exactly(dict(value), marks), marks and sorted(value.model_fields_set)
     if dataclasses.is_dataclass(value):
-        return type(value), exactly(vars(value))
-    if isinstance(value, dict):
-        return [(exactly(key), exactly(member)) for key, member in value.items()]
+        return type(value), exactly(vars(value), marks)
+    if isinstance(value, dict | frozendict):
+        return [(exactly(key, marks), exactly(member, marks)) for key, member in value.items()]
     if isinstance(value, set | frozenset):
-        return type(value), sorted(repr(exactly(item)) for item in value)
-    if isinstance(value, list | tuple):
-        return type(value), [exactly(item) for item in value]
+        return type(value), sorted(repr(exactly(item, marks)) for item in value)
+    if isinstance(value, list | tuple | collections.deque):
+        return type(value), [exactly(item, marks) for item in value]
     if isinstance(value, datetime):
-        return value.isoformat(), (value + timedelta(days=180)).isoformat(), getattr(value.tzinfo, "key", None)
+        zone = (value + timedelta(days=180)).isoformat(), getattr(value.tzinfo, "key", None)
+        return value.isoformat(), marks and zone
     return repr(value)
+
+
+def assert_arrives(signature, value):
+    assert exactly(as_argument(signature, value)) == exactly(value)
+    assert exactly(as_result(signature, value), marks=False) == exactly(value, marks=False)
 
 
 @pytest.mark.parametrize(
@@ -230,9 +251,7 @@ def exactly(value):
     ],
 )
 def test_the_value_arrives(hint, value, caplog):
-    signature = signature_of(hint)
-
-    assert exactly(as_argument(signature, value)) == exactly(as_result(signature, value)) == exactly(value)
+    assert_arrives(signature_of(hint), value)
     assert not caplog.records
 
 
@@ -249,7 +268,6 @@ def test_the_value_arrives(hint, value, caplog):
         (Patch, BiggerPatch(age=3), "Name the subclass"),
         (Meeting, Meeting(at=VIENNA, patches={"a": BiggerPatch(age=3)}), "Name the subclass"),
         (Decimal | str, "007", "annotate exactly its type"),
-        (datetime, VIENNA.replace(tzinfo=dateutil.tz.gettz("Europe/Vienna")), "ZoneInfo"),
         (time, VIENNA.timetz(), "without its time zone"),
         (Any, {7: "pear", "7": "plum"}, "keys of one type"),
         (Any, [iter([1])], "Make a list"),
@@ -322,10 +340,22 @@ class Alarm:
         (dict[float, dict[int, int]], {"1.5": {"-7": 1}}, {1.5: {-7: 1}}),
         (Tagged, {"kind": "tagged"}, Tagged(kind="tagged")),
         (Point, [1, None], Point(1)),
+        (datetime, INLINE, VIENNA),
+        (dict[datetime, set[datetime]], {INLINE: [INLINE]}, {VIENNA: {VIENNA}}),
+        (Reminder | Alarm, {"at": INLINE}, Alarm(VIENNA)),
+        (Page[datetime], {"items": [INLINE], "number": 1, "keptlog-unset": ["number"]}, Page[datetime](items={VIENNA})),
+        (
+            Meeting,
+            {"at": INLINE, "others": [INLINE], "note": INLINE, "patches": {}, "keptlog-unset": ["patches"]},
+            Meeting(at=VIENNA, others=(VIENNA,), note=INLINE),
+        ),
+        (Tagged | Envelope, {"kind": "tagged", "keptlog-unset": ["kind"]}, Tagged()),
     ],
 )
 def test_what_the_last_release_has_sent_still_arrives(hint, written, value):
-    assert exactly(signature_of(hint).decode_arguments({"value": written})["value"]) == exactly(value)
+    signature = signature_of(hint)
+
+    assert exactly(from_json(signature, written)) == exactly(signature.decode_result(written)) == exactly(value)
 
 
 def test_the_json_of_times_and_sets_is_the_same_in_every_process():
@@ -333,10 +363,10 @@ def test_the_json_of_times_and_sets_is_the_same_in_every_process():
     page = Page[str](items=set("fedcba"))
 
     assert json.loads(signature.encode_result((VIENNA, VIENNA.astimezone(UTC), page.items, page))) == [
-        "2026-10-24T09:00:00+02:00[Europe/Vienna]",
+        "2026-10-24T09:00:00+02:00",
         "2026-10-24T07:00:00Z",
         list("abcdef"),
-        {"items": list("abcdef"), "number": 1, "keptlog-unset": ["number"]},
+        {"items": list("abcdef"), "number": 1},
     ]
 
 
@@ -345,9 +375,7 @@ def test_a_zone_arrives_under_each_name_that_a_model_accepts(key):
     class Shift(BaseModel, populate_by_name=True):
         start_at: datetime = Field(validation_alias="startAt", serialization_alias="start")
 
-    arrived = signature_of(Shift).decode_arguments({"value": {key: "2026-10-24T09:00:00+02:00[Europe/Vienna]"}})
-
-    assert exactly(arrived["value"].start_at) == exactly(VIENNA)
+    assert exactly(from_json(signature_of(Shift), {key: INLINE}).start_at) == exactly(VIENNA)
 
 
 @pytest.mark.parametrize(
@@ -356,7 +384,7 @@ def test_a_zone_arrives_under_each_name_that_a_model_accepts(key):
         (pydantic.AwareDatetime, datetime(2026, 1, 2), "needs a time zone"),
         (pydantic.NaiveDatetime, VIENNA, "must have no time zone"),
         (bytes, b"\xff", "base64"),
-        (pydantic.HttpUrl, pydantic.HttpUrl("https://example.com"), "make it a field of a Pydantic model"),
+        (datetime, VIENNA.replace(tzinfo=dateutil.tz.gettz("Europe/Vienna")), "ZoneInfo"),
     ],
 )
 def test_the_advice_fits_a_value_that_has_exactly_its_annotation(hint, value, advice):
@@ -365,14 +393,14 @@ def test_the_advice_fits_a_value_that_has_exactly_its_annotation(hint, value, ad
 
 
 def test_a_model_that_was_sent_as_plain_json_fits_its_annotation_despite_computed_fields():
-    written = json.loads(signature_of(Any).encode_arguments([Square(side=3)], {}))
+    payload = signature_of(Any).encode_arguments([Square(side=3)], {})
 
-    assert signature_of(Square).decode_arguments(written) == {"value": Square(side=3)}
+    assert received(signature_of(Square), payload) == ({"value": Square(side=3)}, None)
 
 
 def test_an_unknown_zone_does_not_fit():
     with pytest.raises(TypeError, match="does not know the zone Europe/Atlantis"):
-        signature_of(datetime).decode_arguments({"value": "2026-10-24T09:00:00+02:00[Europe/Atlantis]"})
+        from_json(signature_of(datetime), "2026-10-24T09:00:00+02:00[Europe/Atlantis]")
 
 
 def test_a_value_that_contains_itself_is_refused():
@@ -440,8 +468,8 @@ DOUBTFUL = {
 
 def generate(chance, depth):
     """Returns an annotation, a value of it, and whether that value must arrive."""
-    shape = chance.choice(["list", "tuple", "set", "dict", "union", "dataclass", "model"]) if depth else "leaf"
-    if shape == "leaf":
+    shape = chance.choice(["list", "tuple", "set", "dict", "union", "dataclass", "typed dict", "model"])
+    if not depth:
         hint, make = chance.choice(list((LEAVES | DOUBTFUL).items()))
         return hint, make(chance), hint in LEAVES
     hint, value, must = generate(chance, chance.randrange(depth))
@@ -462,6 +490,9 @@ def generate(chance, depth):
         case "dataclass":
             kind = dataclasses.make_dataclass("Generated", [("member", hint)])
             return kind, kind(value), must
+        case "typed dict":
+            members = {"member": value, "other": make(chance)}
+            return TypedDict("Generated", {"member": hint, "other": other}), members, must
     kind = pydantic.create_model("Generated", member=(hint, ...), unset=(int, 0))
     try:
         return kind, kind(member=value), False
@@ -482,8 +513,10 @@ def test_generated_values_arrive_equal_or_are_refused():
             assert not must_arrive, f"seed {seed}: {error}"
             outcomes["refused"] += 1
             continue
-        assert exactly(signature.decode_arguments(json.loads(payload))["value"]) == exactly(value), f"seed {seed}"
-        assert exactly(as_result(signature, value)) == exactly(value), f"seed {seed}"
+        values, surplus = received(signature, payload)
+        assert (exactly(values["value"]), surplus) == (exactly(value), None), f"seed {seed}"
+        assert exactly(as_result(signature, value), marks=False) == exactly(value, marks=False), f"seed {seed}"
+        assert not re.search(rb"keptlog|\[[A-Z]", payload.data + signature.encode_result(value)), f"seed {seed}"
         outcomes["arrived"] += 1
 
     assert outcomes["arrived"] > 3 * outcomes["refused"] > 0

@@ -13,7 +13,8 @@ from ._job import Decode, Job, result_of, wait_for
 from ._lookups import Place
 from ._options import SendOptions, event_members
 from ._remote import RemoteQueue
-from ._sends import NO_ID, Event, Receipt
+from ._sends import NO_ID, Receipt, event_of
+from ._signature import Payload
 from ._status import JobStatus, status_of
 from ._steps import Steps, run, run_async
 
@@ -24,11 +25,12 @@ class PreparedJob[R]:
     __slots__ = ("_decode", "_event", "_remote")
 
     def __init__(
-        self, remote: Callable[[], RemoteQueue], decode: Decode[R], task: str, arguments: bytes, options: SendOptions
+        self, remote: Callable[[], RemoteQueue], decode: Decode[R], task: str, payload: Payload, options: SendOptions
     ) -> None:
         self._remote = remote
         self._decode = decode
-        self._event = Event(event_members(task, options), arguments, _checked_key(options.get("idempotency_key")))
+        key = _checked_key(options.get("idempotency_key"))
+        self._event = event_of(event_members(task, options), payload, key)
 
     def __repr__(self) -> str:
         return f"<PreparedJob of the task {self._event.members['task']}>"

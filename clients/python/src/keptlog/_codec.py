@@ -19,14 +19,29 @@ import types
 import typing
 import uuid
 from collections import abc
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Annotated, Any, NamedTuple
 
 import pydantic
 import pydantic_core
 
-from . import _models, _times
-from ._hints import CONTAINERS, Hints, alternatives, field_hints, fields, has_fields, is_named_tuple, meaning, origin
+from . import _foreign, _marks, _models, _times
+from ._hints import (
+    CONTAINERS,
+    NO_HINTS,
+    Hints,
+    alternatives,
+    extra_items,
+    field_hints,
+    fields,
+    generic_origin,
+    has_fields,
+    is_named_tuple,
+    is_typed_dict,
+    meaning,
+    origin,
+    required_keys,
+)
 
 type Converter = Callable[[Any], Any]
 """Converts a value in one direction, and raises TypeError or ValueError if it does not fit."""
@@ -42,7 +57,8 @@ _JSON_TYPES = _JSON_SCALARS | {list, dict}
 # A value that contains itself would have no end, and no job can have more members than this.
 _MEMBERS_MAX = 1 << 20
 _DEPTH_MAX = 100
-_NO_HINTS = Hints()
+# A float gives back the digits that it was read from only if they are no more than these.
+_FLOAT_DIGITS = 15
 
 
 class Change(NamedTuple):
@@ -51,9 +67,19 @@ class Change(NamedTuple):
     text: str
     is_loss: bool
     """False if only a type changes, as from a set to a list."""
+    needs_mark: bool = False
+    """Whether only a zone or the state of being unset is lost, neither of which a result keeps."""
 
     def within(self, name: str) -> Change:
-        return Change(f"{name}: {self.text}", self.is_loss)
+        return self._replace(text=f"{name}: {self.text}")
+
+
+class Written(NamedTuple):
+    json: Any
+    """The value in JSON's types."""
+    marks: Sequence[_marks.Mark] = ()
+    change: Change | None = None
+    """The worst change."""
 
 
 class Codec:
@@ -73,35 +99,33 @@ class Codec:
         return None if checked is Any else pydantic.TypeAdapter(checked)
 
     @functools.cached_property
-    def _names_only_json(self) -> bool:
+    def names_only_json(self) -> bool:
         """Whether reading only checks a value, and neither converts it nor runs the user's code."""
         return _names_only_json(self._hint)
 
-    def dump(self, value: Any) -> Any:
-        """Returns the value in JSON's types, or raises TypeError if it would not arrive unchanged."""
+    def dump(self, value: Any) -> Written:
+        """Raises TypeError if the value would not arrive unchanged."""
         if type(value) in _JSON_SCALARS and (self._hint is type(value) or self._hint is Any):
-            return value
-        written, change = self.try_out(value)
-        if change:
-            raise TypeError(change.text)
+            return Written(value)
+        written = self.try_out(value)
+        if written.change:
+            raise TypeError(written.change.text)
         return written
 
-    def try_out(self, value: Any) -> tuple[Any, Change | None]:
-        """Returns the value in JSON's types with its worst change. It raises TypeError if the value cannot be JSON."""
-        if self._names_only_json and type(value) is not float and _is_json(value):
+    def try_out(self, value: Any, is_result: bool = False) -> Written:
+        """Raises TypeError only if the value cannot be JSON."""
+        if self.names_only_json and type(value) is not float and _is_json(value):
             try:
-                return self.load(value), None
+                return Written(self.load(value))
             except TypeError as error:
-                return value, Change(str(error), False)
+                return Written(value, (), Change(str(error), False))
         try:
-            written = _write(value, self.hints, omits_defaults=False)
-            change = self._worst_change(value, written)
-            if change:
-                # A model does not validate its defaults, so it may refuse or change one that is sent.
-                shorter = _write(value, self.hints, omits_defaults=True)
-                if shorter != written and not self._worst_change(value, shorter):
-                    return shorter, None
-            return written, change
+            written = self._read_back(value, _write(value, self.hints, omits_defaults=False), is_result)
+            # A model does not validate its defaults, so it may refuse or change one that is sent.
+            if written.change and (json := _write(value, self.hints, omits_defaults=True)) != written.json:
+                shorter = self._read_back(value, json, is_result)
+                return written if shorter.change else shorter
+            return written
         except RecursionError:
             raise TypeError("the value contains itself, or is nested too deeply") from None
 
@@ -109,37 +133,33 @@ class Codec:
         if self._adapter is None or (type(value) is self._hint and self._hint in _JSON_SCALARS):
             return value
         try:
-            if self._names_only_json:
+            if self.names_only_json:
                 return self._adapter.validate_python(value, strict=True)
             # The strict mode accepts a text for a date, or an array for a set, only if it comes as JSON.
             return self._adapter.validate_json(json.dumps(value), strict=True)
         except pydantic.ValidationError as error:
             raise TypeError(_problem(error)) from None
 
-    def load_whole(self, value: Any) -> Any:
-        """Works like `load`, but also refuses a member that a model would ignore."""
-        loaded = self.load(value)
-        if loaded is not value and not self._names_only_json:
-            _models.refuse_unknown(loaded, value)
-        return loaded
-
-    def _worst_change(self, value: Any, written: Any) -> Change | None:
+    def _read_back(self, value: Any, written: Any, is_result: bool) -> Written:
+        marks = list(_marks.find(value, written, self.hints))
+        tree = _marks.tree_of(marks)
         try:
-            changes = list(_changes(value, self.load(written), self.hints))
+            arrived = _marks.apply(self.load(_marks.with_zones(written, self.hints, tree)), written, self.hints, tree)
+            changes = [one for one in _changes(value, arrived, self.hints) if not (is_result and one.needs_mark)]
         except TypeError as error:
             # A result that does not fit its annotation arrives as plain JSON.
-            plain = _changes(value, _write(value, _NO_HINTS), _NO_HINTS)
-            losses = [Change(f"{error}, and {change.text}", True) for change in plain if change.is_loss]
-            return losses[0] if losses else Change(str(error), False)
-        return max(changes, key=lambda change: change.is_loss, default=None)
+            plain = () if self.hints.writers else _changes(value, _write(value, NO_HINTS), NO_HINTS)
+            changes = [Change(f"{error}, and {one.text}", True) for one in plain if one.is_loss and not one.needs_mark]
+            changes.append(Change(str(error), False))
+        return Written(written, marks, max(changes, key=lambda change: change.is_loss, default=None))
 
 
 PLAIN = Codec(Any)
 
 
 def _plain(value: Any) -> Any:
-    """Lets dataclasses and Pydantic models be progress too."""
-    return _write(value, _NO_HINTS) if has_fields(type(value)) else _no_json(value)
+    """Lets dataclasses, Pydantic models and lazy texts be progress too."""
+    return _write(value, NO_HINTS) if has_fields(type(value)) else _models.text_if_lazy(value)
 
 
 _ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain)
@@ -176,6 +196,13 @@ def convert_members(members: Mapping[str, Any], converters: Mapping[str, Convert
     return converted
 
 
+def known_members(members: Mapping[str, Any], known: abc.Container[str]) -> Mapping[str, Any]:
+    """Returns all members, except while DROPS_UNKNOWN is set."""
+    if not _models.DROPS_UNKNOWN.get():
+        return members
+    return {name: member for name, member in members.items() if name in known}
+
+
 def unexpected(value: Any) -> Any:
     raise TypeError("this name is not expected")
 
@@ -207,47 +234,51 @@ def _is_json(value: Any) -> bool:
 
 
 def _write(value: Any, hints: Hints, omits_defaults: bool = False) -> Any:
-    """Returns the value in JSON's types. Zones and unset fields are written only where an annotation will read them."""
+    """Returns the value in JSON's types."""
     kind: Any = type(value)
+    for classes, adapter in hints.writers:
+        if isinstance(value, classes):
+            _models.refuse_secrets(value)
+            written = adapter.dump_python(value, mode="json", by_alias=True, round_trip=True, warnings=False)
+            return _models.tidy(value, written, omits_defaults)
     if kind in _JSON_SCALARS:
-        return value
+        is_decimal = decimal.Decimal in hints.classes and kind in (int, float) and _is_short(value)
+        return repr(value) if is_decimal and {kind, float}.isdisjoint(hints.classes) else value
     if isinstance(value, enum.Enum):
-        return _write(value.value, _NO_HINTS)
+        return _write(value.value, NO_HINTS)
     if kind is not dict and kind is not list and has_fields(kind):
         return _write_fields(value, hints, omits_defaults)
     if isinstance(value, Mapping):
         written = {
-            key if type(key) is str else _write_key(key, hints.keys): (
-                member if type(member) in _JSON_SCALARS else _write(member, hints.values, omits_defaults)
-            )
+            key if type(key) is str else _write_key(key, hints.keys): _write(member, hints.member(key), omits_defaults)
             for key, member in value.items()
         }
         if len(written) < len(value):
             raise TypeError("two keys of a dict have the same text in JSON, so one would be lost. Use keys of one type")
         return written
     if _is_array(value):
-        return [
-            item if type(item) in _JSON_SCALARS else _write(item, hints.item(index), omits_defaults)
-            for index, item in enumerate(_in_order(value))
-        ]
-    if isinstance(value, datetime.datetime) and any(issubclass(one, datetime.datetime) for one in hints.classes):
-        return _times.to_text(value) + _times.zone_suffix(value)
+        return [_write(item, hints.item(index), omits_defaults) for index, item in enumerate(_in_order(value))]
     if isinstance(value, datetime.date | datetime.time):
         return _times.to_text(value)
-    if isinstance(value, pathlib.PurePath):
+    if isinstance(value, pathlib.PurePath) or _models.is_lazy_text(value):
         return str(value)
     _models.refuse_secrets(value)
     if isinstance(value, Iterator):
         raise TypeError(f"a value of the type {kind.__name__} cannot be JSON. Make a list of it")
     try:
-        return pydantic_core.to_jsonable_python(value, fallback=_no_json)
+        return pydantic_core.to_jsonable_python(value, fallback=_models.text_if_lazy)
     except UnicodeDecodeError:
         raise TypeError("bytes cannot be JSON. Send them as a text in base64, or store them and send a path") from None
 
 
+def _is_short(number: float) -> bool:
+    """Says whether a number surely has the digits that somebody has written for it."""
+    return isinstance(number, int) or (math.isfinite(number) and float(f"{number:.{_FLOAT_DIGITS}g}") == number)
+
+
 def _write_fields(value: Any, hints: Hints, omits_defaults: bool) -> Any:
     kind: Any = type(value)
-    is_annotated = _models.generic_origin(kind) in map(_models.generic_origin, hints.classes)
+    is_annotated = generic_origin(kind) in map(generic_origin, hints.classes)
     if not is_annotated and (bases := [one for one in hints.classes if has_fields(one) and isinstance(value, one)]):
         declared = bases[0].model_fields if issubclass(bases[0], pydantic.BaseModel) else _field_codecs(bases[0])
         if fields(value).keys() - declared.keys():
@@ -255,10 +286,10 @@ def _write_fields(value: Any, hints: Hints, omits_defaults: bool) -> Any:
             raise TypeError(f"the {kind.__name__} would arrive as {bases[0].__name__}, and lose fields. {advice}")
         is_annotated = True
     if isinstance(value, pydantic.BaseModel):
-        return _models.mark(value, _models.write(value), omits_defaults) if is_annotated else _models.write_plain(value)
+        return _models.tidy(value, _models.write(value), omits_defaults) if is_annotated else _models.write_plain(value)
     codecs = _field_codecs(hints.of_class(kind))
     return {
-        name: _write(member, codecs[name].hints if is_annotated else _NO_HINTS, omits_defaults)
+        name: _write(member, codecs[name].hints if is_annotated else NO_HINTS, omits_defaults)
         for name, member in fields(value).items()
     }
 
@@ -266,10 +297,6 @@ def _write_fields(value: Any, hints: Hints, omits_defaults: bool) -> Any:
 def _write_key(key: Any, hints: Hints) -> str:
     written = _write(key, hints)
     return written if isinstance(written, str) else _ENCODER.encode(written)
-
-
-def _no_json(value: Any) -> Any:
-    raise TypeError(f"a value of the type {type(value).__name__} cannot be JSON")
 
 
 def _is_array(value: Any) -> bool:
@@ -294,11 +321,13 @@ def _names_only_json(hint: Any) -> bool:
 
 
 def _checked_part(hint: Any) -> Any:
-    """Returns the annotation that Pydantic checks. It has Any for every type that the manual leaves open."""
+    """Returns the annotation that Pydantic checks. It has Any for a type that Pydantic does not know either."""
     kind, parameters = origin(hint), typing.get_args(hint)
     if (meant := meaning(hint)) is not hint:
         # An alias may refer to itself, so its value is looked into only when it is needed.
         return _read_by(Codec(meant).load) if isinstance(kind, typing.TypeAliasType) else _checked_part(meant)
+    if kind is typing.Annotated:
+        return _with_rules(hint)
     if kind is typing.Union:
         return _union(parameters)
     if kind is typing.Literal:
@@ -322,21 +351,55 @@ def _checked_part(hint: Any) -> Any:
         return _read_by(functools.partial(_models.read, kind))
     if dataclasses.is_dataclass(kind):
         return _read_by(_dataclass_reader(hint))
+    if is_typed_dict(kind):
+        return _read_by(_typed_dict_reader(hint))
     if is_named_tuple(kind):
         return _read_by(functools.partial(_read_named_tuple, hint))
     if issubclass(kind, pathlib.PurePath):
         return Annotated[str, pydantic.AfterValidator(lambda text: kind(text))]
     # freezegun replaces the classes of times, so an annotation need not be the very class that this module sees.
-    if kind is decimal.Decimal or issubclass(kind, datetime.date | datetime.time):
+    if issubclass(kind, datetime.date | datetime.time):
         return Annotated[str, pydantic.AfterValidator(functools.partial(_parsed, kind, hint))]
-    return kind if issubclass(kind, enum.Enum) else _SCALARS.get(kind, Any)
+    if kind is decimal.Decimal:
+        return _read_by(_read_decimal)
+    if issubclass(kind, enum.Enum) or kind in _SCALARS:
+        return _SCALARS.get(kind, kind)
+    adapter = _foreign.adapter_of(hint)
+    return _read_by(functools.partial(_models.validate, adapter.validate_json, Hints(hint))) if adapter else Any
+
+
+def _with_rules(hint: Any) -> Any:
+    """Reads an `Annotated`. Unless it has its own JSON, the value is read as usual, and Pydantic then checks it."""
+    plain = Codec(hint.__origin__)
+    # A class in the annotation may refer to itself, so the adapter is built at the first use.
+    adapter_of = functools.cache(lambda: _foreign.adapter_of(hint))
+    has_own_json, hints = _foreign.has_own_json(hint), Hints(hint)
+
+    def read(value: Any) -> Any:
+        if (adapter := adapter_of()) is None:
+            return plain.load(value)
+        if has_own_json:
+            return _models.validate(adapter.validate_json, hints, value)
+        return adapter.validate_python(plain.load(value))
+
+    return _read_by(read)
+
+
+def _read_decimal(value: Any) -> decimal.Decimal:
+    """Pydantic would refuse an infinite Decimal, and round a long number."""
+    if type(value) is float and not _is_short(value):
+        raise TypeError(f"a number with more than {_FLOAT_DIGITS} digits is not exact. Send the Decimal as a text")
+    with contextlib.suppress(decimal.InvalidOperation):
+        if type(value) in (str, int, float):
+            return decimal.Decimal(str(value))
+    raise TypeError("the value is not a valid Decimal")
 
 
 def _parsed(kind: Any, hint: Any, text: str) -> Any:
-    """Pydantic would take a text of digits for a Unix time and a number for a Decimal, and refuse an infinite one."""
+    """Pydantic would take a text of digits for a Unix time."""
     try:
-        value: Any = kind(text) if kind is decimal.Decimal else _times.parse(kind, text)
-    except ValueError, OverflowError, decimal.InvalidOperation:
+        value = _times.parse(kind, text)
+    except ValueError, OverflowError:
         zoned = _times.ZONED.fullmatch(text)
         unknown = f", or this machine does not know the zone {zoned[2]}" if zoned else ""
         raise ValueError(f"the text is not a valid {kind.__name__}{unknown}") from None
@@ -359,7 +422,7 @@ def _read_key(codec: Codec, text: str) -> Any:
 
 def _read_choice(choices: tuple[Any, ...], value: Any) -> Any:
     for choice in choices:
-        if _write(choice, _NO_HINTS) == value:
+        if _write(choice, NO_HINTS) == value:
             return choice
     raise TypeError(f"Input should be one of {choices}")
 
@@ -394,15 +457,23 @@ def _union(members: tuple[Any, ...]) -> Any:
     # Every text would fit a path, and some a timedelta, so those come last.
     members = tuple(sorted(members, key=lambda kind: (_is_class(kind, pathlib.PurePath), kind is datetime.timedelta)))
     checked: Any = tuple(map(_checked_part, members))
+    if decimal.Decimal in members:
+        # A number is a Decimal only if it fits no other member.
+        place = members.index(decimal.Decimal)
+        of_text = Annotated[str, *checked[place].__metadata__]
+        checked = (*checked[:place], of_text, *checked[place + 1 :], checked[place])
     if all(one in (Any, types.NoneType) for one in checked):
         return Any
-    classes = [Codec(member) for member in members if has_fields(origin(member))]
+    classes = [Codec(member) for member in members if has_fields(origin(member)) or is_typed_dict(origin(member))]
 
-    def exact_class(value: Any) -> Any:
+    def exact_class(marked: Any) -> Any:
+        value = _marks.split_inline(marked)[0] if _marks.has_inline(json.dumps(marked)) else marked
         with_same_names = []
         for codec in classes:
             with contextlib.suppress(TypeError):
-                written = _write(loaded := codec.load(value), codec.hints)
+                written = _write(loaded := codec.load(marked), codec.hints)
+                if codec.hints.declared and not value.keys() <= codec.hints.declared.keys():
+                    continue
                 if written == value:
                     return loaded
                 # Another sender may spell a time differently, or order a set in another way.
@@ -438,12 +509,29 @@ def _dataclass_reader(hint: Any) -> Converter:
     def read(value: Any) -> Any:
         if not isinstance(value, dict):
             raise TypeError(f"Input should be an object with the fields of {kind.__name__}")
-        fields = convert_members(value, readers, unexpected)
+        fields = convert_members(known_members(value, readers), readers, unexpected)
         later = {name: fields.pop(name) for name in computed if name in fields}
         instance = kind(**fields)
         for name, member in later.items():
             object.__setattr__(instance, name, member)
         return instance
+
+    return read
+
+
+def _typed_dict_reader(hint: Any) -> Converter:
+    """Pydantic's own reader would drop the keys that a TypedDict does not declare, which is no error in Python."""
+    kind = origin(hint)
+    readers = {name: codec.load for name, codec in _field_codecs(hint).items()}
+    required, is_closed, extra = required_keys(kind), getattr(kind, "__closed__", False), extra_items(kind)
+    rest = unexpected if is_closed else Codec(Any if extra is None else extra).load
+
+    def read(value: Any) -> Any:
+        if not isinstance(value, dict):
+            raise TypeError(f"Input should be an object with the keys of {kind.__name__}")
+        if missing := required - value.keys():
+            raise TypeError(f"{', '.join(sorted(missing))} is missing")
+        return convert_members(known_members(value, readers) if is_closed else value, readers, rest)
 
     return read
 
@@ -471,19 +559,24 @@ def _changes(sent: Any, arrived: Any, hints: Hints) -> Iterator[Change]:
     if has_fields(type(sent)):
         yield from _changes_of_fields(sent, arrived, hints)
     elif isinstance(sent, Mapping) and isinstance(arrived, Mapping) and len(sent) == len(arrived):
-        for (key, member), (new_key, new_member) in zip(sent.items(), arrived.items(), strict=True):
+        # Pydantic puts the keys of a TypedDict in the order of their declaration.
+        is_reordered = list(sent) != list(arrived) and sent.keys() == arrived.keys()
+        items = [(key, arrived[key]) for key in sent] if is_reordered else arrived.items()
+        for (key, member), (new_key, new_member) in zip(sent.items(), items, strict=True):
             if not _is_same_builtin(key, new_key):
                 for change in _changes(key, new_key, hints.keys):
                     is_respelled = isinstance(new_key, str) and type(key) in _JSON_SCALARS
-                    yield Change(change.text, change.is_loss and not is_respelled)
-            yield from _changes(member, new_member, hints.values)
+                    yield change._replace(is_loss=change.is_loss and not is_respelled)
+            yield from _changes(member, new_member, hints.member(key))
     elif _is_array(sent) and _is_array(arrived):
         yield from _changes_of_items(sent, arrived, hints)
-    elif isinstance(sent, datetime.datetime | datetime.time) and _loses_zone(sent, arrived):
-        advice = "Use UTC, or a datetime with a ZoneInfo and an annotation"
-        yield Change(f"the {type(sent).__name__} would arrive without its time zone. {advice}", True)
-    elif not _is_same_scalar(sent, arrived, hints):
-        yield _replacement(sent, arrived)
+    else:
+        if isinstance(sent, datetime.datetime | datetime.time) and _loses_zone(sent, arrived):
+            advice = "Use UTC, or a datetime with a ZoneInfo and an annotation"
+            text = f"the {type(sent).__name__} would arrive without its time zone. {advice}"
+            yield Change(text, True, needs_mark=sent.utcoffset() is not None)
+        if not _is_same_scalar(sent, arrived, hints):
+            yield _replacement(sent, arrived)
 
 
 def _is_same_builtin(sent: Any, arrived: Any) -> bool:
@@ -510,11 +603,15 @@ def _is_same_scalar(sent: Any, arrived: Any, hints: Hints) -> bool:
         return sent.isoformat() == arrived.isoformat()
     if isinstance(sent, decimal.Decimal) and isinstance(arrived, decimal.Decimal):
         return str(sent) == str(arrived) or (sent.is_finite() and arrived.is_finite() and sent == arrived)
-    if isinstance(sent, enum.Enum) and type(sent) in hints.classes:
+    if isinstance(sent, enum.Enum) and (type(sent) in hints.classes or not isinstance(sent, type(arrived))):
         return sent is arrived
-    # An int will do for a float, and a member of a StrEnum for a str.
-    is_related = isinstance(sent, type(arrived)) or isinstance(arrived, type(sent))
-    return (is_related or (type(sent), type(arrived)) == (int, float)) and bool(sent == arrived)
+    if type(sent) is float and isinstance(arrived, decimal.Decimal):
+        return arrived.is_finite() and decimal.Decimal(repr(sent)) == arrived
+    # An int will do for a float or a Decimal, and a member of a StrEnum or a lazy text for a str.
+    if (sent == arrived) is True:
+        return True
+    # A class that only its annotation can write may lack ==, or return an array from it as those of NumPy do.
+    return type(sent) is type(arrived) and bool(hints.writers) and _write(sent, hints) == _write(arrived, hints)
 
 
 def _changes_of_items(sent: Any, arrived: Any, hints: Hints) -> Iterator[Change]:
@@ -536,11 +633,11 @@ def _changes_of_items(sent: Any, arrived: Any, hints: Hints) -> Iterator[Change]
 def _changes_of_fields(sent: Any, arrived: Any, hints: Hints) -> Iterator[Change]:
     kind: Any = type(sent)
     is_model = isinstance(sent, pydantic.BaseModel)
-    if _models.generic_origin(kind) is _models.generic_origin(type(arrived)):
+    if generic_origin(kind) is generic_origin(type(arrived)):
         theirs = fields(arrived)
         for name, member in fields(sent).items():
             if not _is_same_builtin(member, theirs.get(name)):
-                inner = _NO_HINTS if is_model else _field_codecs(hints.of_class(kind))[name].hints
+                inner = NO_HINTS if is_model else _field_codecs(hints.of_class(kind))[name].hints
                 yield from (change.within(name) for change in _changes(member, theirs.get(name), inner))
         if is_model:
             yield from _changes_of_state(sent, arrived)
@@ -550,7 +647,7 @@ def _changes_of_fields(sent: Any, arrived: Any, hints: Hints) -> Iterator[Change
     elif not is_model and isinstance(arrived, dict):
         # The dataclass arrives as plain JSON, in which each field must still fit its own annotation.
         for name, member in fields(sent).items():
-            if change := _field_codecs(kind)[name].try_out(member)[1]:
+            if change := _field_codecs(kind)[name].try_out(member).change:
                 yield change.within(name)
     else:
         yield _replacement(sent, arrived)
@@ -560,7 +657,8 @@ def _changes_of_state(sent: pydantic.BaseModel, arrived: pydantic.BaseModel) -> 
     """Compares what a model has besides the values of its fields."""
     if not isinstance(sent, pydantic.RootModel):
         for name in sorted(sent.model_fields_set ^ arrived.model_fields_set):
-            yield Change(f"{name}: the model's JSON does not keep whether this field is set. Send a dataclass", True)
+            text = f"{name}: the model's JSON does not keep whether this field is set. Send a dataclass"
+            yield Change(text, True, needs_mark=True)
     # The handler computes such fields again. Only a cached one has a value of its own, which could get lost.
     for name in type(sent).model_computed_fields:
         if name in vars(sent) and vars(sent)[name] != getattr(arrived, name):
@@ -589,5 +687,5 @@ def _replacement(sent: Any, arrived: Any) -> Change:
         advice = "Name the subclass in the annotation, and tell the classes apart with a Literal field"
     else:
         advice = "Tell the classes apart with a Literal field"
-    is_loss = _write(sent, _NO_HINTS) != _write(arrived, _NO_HINTS)
+    is_loss = _write(sent, NO_HINTS) != _write(arrived, NO_HINTS)
     return Change(f"the {name} would arrive as {type(arrived).__name__}. {advice}", is_loss)

@@ -23,6 +23,12 @@ _UNITS = {
 _PART = re.compile(r"\s*(\d+(?:\.\d+)?)\s*([a-z]+)\s*")
 
 
+def delay_seconds(delay: Duration) -> float:
+    """A delay is often the difference to a time, which may just have passed. So a negative one counts as none."""
+    length = delay.total_seconds() if isinstance(delay, timedelta) else delay
+    return 0 if not isinstance(length, str) and -math.inf < length < 0 else seconds(delay)
+
+
 def seconds(duration: Duration) -> float:
     if isinstance(duration, timedelta):
         length = duration.total_seconds()

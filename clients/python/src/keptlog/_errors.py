@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import Any
 
-from ._durations import Duration, seconds
+from ._durations import Duration, delay_seconds
 
 _DELAY_MAX_SECONDS = 30 * 86_400
 
@@ -89,7 +89,7 @@ class Retry(Exception):
         if isinstance(reason, int | float | timedelta):
             raise TypeError(f"The first argument of Retry is its reason. Write Retry(delay={reason!r}).")
         super().__init__(reason)
-        self.delay = None if delay is None else min(seconds(delay), _DELAY_MAX_SECONDS)
+        self.delay = None if delay is None else min(delay_seconds(delay), _DELAY_MAX_SECONDS)
 
 
 class Snooze(Exception):
@@ -97,4 +97,4 @@ class Snooze(Exception):
 
     def __init__(self, delay: Duration) -> None:
         super().__init__(delay)
-        self.delay = min(seconds(delay), _DELAY_MAX_SECONDS)
+        self.delay = min(delay_seconds(delay), _DELAY_MAX_SECONDS)

@@ -2,6 +2,7 @@
 """What annotations say about a value and its members."""
 
 import annotationlib
+import collections
 import dataclasses
 import datetime
 import functools
@@ -14,6 +15,8 @@ from typing import Any
 
 import pydantic
 
+from . import _foreign
+
 # Each container's annotation, and the class in which its values arrive.
 CONTAINERS: dict[Any, Any] = {
     **dict.fromkeys((list, abc.Sequence, abc.MutableSequence, abc.Collection, abc.Iterable), list),
@@ -23,6 +26,13 @@ CONTAINERS: dict[Any, Any] = {
     frozenset: frozenset,
     tuple: tuple,
 }
+# Pydantic reads these, but their members are written and compared as those of the containers above.
+_FOREIGN_CONTAINERS: dict[Any, Any] = {
+    collections.deque: list,
+    **dict.fromkeys((collections.OrderedDict, collections.defaultdict, collections.Counter), dict),
+}
+_SHAPES = CONTAINERS | _FOREIGN_CONTAINERS
+_QUALIFIERS = (typing.Final, typing.Required, typing.NotRequired, typing.ReadOnly)
 # These annotations are classes without instances. Past and future are not checked, because a job may wait for long.
 _PYDANTIC_TIMES: dict[Any, type] = {
     **dict.fromkeys((pydantic.PastDate, pydantic.FutureDate), datetime.date),
@@ -35,9 +45,54 @@ class Hints:
     """The annotations that may apply at one place in a value. A union gives it several."""
 
     def __init__(self, *hints: Any) -> None:
-        self._hints = [one for hint in hints for one in alternatives(hint)]
+        self._hints: list[Any] = []
+        self._with_own_json: list[Any] = []
+        for hint in hints:
+            self._add(hint)
         self.classes = tuple(kind for hint in self._hints if isinstance(kind := origin(hint), type) and kind is not Any)
-        self.has_array = any(CONTAINERS.get(kind, dict) is not dict or is_named_tuple(kind) for kind in self.classes)
+        self.has_array = any(_SHAPES.get(kind, dict) is not dict or is_named_tuple(kind) for kind in self.classes)
+
+    def _add(self, hint: Any) -> None:
+        for one in alternatives(hint):
+            if _foreign.has_own_json(one):
+                self._with_own_json.append(one)
+            if typing.get_origin(one) is typing.Annotated:
+                self._add(one.__origin__)
+            else:
+                self._hints.append(one)
+
+    @functools.cached_property
+    def writers(self) -> list[tuple[tuple[type, ...], pydantic.TypeAdapter[Any]]]:
+        """The classes whose annotations tell Pydantic how to write them."""
+        own = [hint for hint in self._hints if hasattr(origin(hint), "__get_pydantic_core_schema__")]
+        hints = [*self._with_own_json, *(hint for hint in own if not has_fields(origin(hint)))]
+        found = ((Hints(hint).classes, _foreign.adapter_of(hint)) for hint in hints)
+        return [(tuple(filter(_has_instances, classes)), adapter) for classes, adapter in found if adapter]
+
+    @functools.cached_property
+    def declared(self) -> dict[str, Hints]:
+        """The keys of the TypedDicts."""
+        owners = tuple(hint for hint in self._hints if is_typed_dict(origin(hint)))
+        return _hints_by_name(owners, *(parameters[-1] for parameters in self._of_mappings())) if owners else {}
+
+    @functools.cached_property
+    def is_closed(self) -> bool:
+        return any(is_typed_dict(kind) and getattr(kind, "__closed__", False) for kind in self.classes)
+
+    @functools.cached_property
+    def takes_any_name(self) -> bool:
+        return any(_SHAPES.get(kind) is dict or extra_items(kind) is not None for kind in self.classes)
+
+    def member(self, key: Any) -> Hints:
+        return self.declared.get(key) or self.values
+
+    def field(self, kind: Any, name: str) -> Hints:
+        """Returns the annotation of a field of a dataclass or a model."""
+        if not issubclass(kind, pydantic.BaseModel):
+            return _hints_by_name((self.of_class(kind),)).get(name, NO_HINTS)
+        # The annotation Page[datetime] says more than the class of a plain Page.
+        annotated = next((one for one in self.classes if generic_origin(one) is kind), kind)
+        return _model_hints(annotated).get(name, NO_HINTS)
 
     @functools.cached_property
     def keys(self) -> Hints:
@@ -45,7 +100,8 @@ class Hints:
 
     @functools.cached_property
     def values(self) -> Hints:
-        return Hints(*(parameters[-1] for parameters in self._of_mappings()))
+        extras = (extra for kind in self.classes if (extra := extra_items(kind)) is not None)
+        return Hints(*(parameters[-1] for parameters in self._of_mappings()), *extras)
 
     def of_class(self, kind: type) -> Any:
         """Returns the class with the type arguments that it has here, such as `Box[int]` for `Box`."""
@@ -65,14 +121,38 @@ class Hints:
                 rows.append(tuple(field_hints(hint).values()))
             elif kind is tuple and ... not in parameters:
                 rows.append(parameters)
-            elif isinstance(kind, type) and CONTAINERS.get(kind, dict) is not dict:
+            elif isinstance(kind, type) and _SHAPES.get(kind, dict) is not dict:
                 anywhere += parameters[:1]
         positions = range(max(map(len, rows), default=0) + 1)
         return [Hints(*anywhere, *(row[index] for row in rows if index < len(row))) for index in positions]
 
     def _of_mappings(self) -> list[tuple[Any, ...]]:
         mappings = (hint for hint in self._hints if isinstance(origin(hint), type) and typing.get_args(hint))
-        return [typing.get_args(hint) for hint in mappings if CONTAINERS.get(origin(hint)) is dict]
+        return [typing.get_args(hint) for hint in mappings if _SHAPES.get(origin(hint)) is dict]
+
+
+NO_HINTS = Hints()
+
+
+@functools.lru_cache(1_024)
+def _model_hints(kind: type[pydantic.BaseModel]) -> dict[str, Hints]:
+    return {name: Hints(field.annotation) for name, field in kind.model_fields.items()}
+
+
+@functools.lru_cache(1_024)
+def _hints_by_name(owners: tuple[Any, ...], *of_any_name: Any) -> dict[str, Hints]:
+    """The cache lets all levels of a recursive class share their Hints."""
+    each = list(map(field_hints, owners))
+    return {key: Hints(*(one[key] for one in each if key in one), *of_any_name) for keys in each for key in keys}
+
+
+def generic_origin(kind: Any) -> Any:
+    """Returns Page for Page[int]. Pydantic makes a class for each, but counts their instances as equal."""
+    return getattr(kind, "__pydantic_generic_metadata__", {}).get("origin") or kind
+
+
+def _has_instances(kind: type) -> bool:
+    return not is_typed_dict(kind) and not typing.is_protocol(kind)
 
 
 def resolve(hint: Any, namespace: dict[str, Any]) -> Any:
@@ -80,19 +160,22 @@ def resolve(hint: Any, namespace: dict[str, Any]) -> Any:
     if hint is inspect.Parameter.empty:
         return Any
     try:
-        return typing.get_type_hints(types.SimpleNamespace(__annotations__={"hint": hint}), namespace)["hint"]
+        holder = types.SimpleNamespace(__annotations__={"hint": hint})
+        return typing.get_type_hints(holder, namespace, include_extras=True)["hint"]
     except NameError, AttributeError, TypeError:
         return Any
 
 
 def field_hints(hint: Any) -> dict[str, Any]:
-    """Returns the annotation of each field of a dataclass or a named tuple, which may have type arguments."""
+    """Returns the annotation of each field of a dataclass, TypedDict or named tuple, which may be generic."""
     kind = origin(hint)
     namespace = {kind.__name__: kind}
     for base in reversed(kind.__mro__):
         namespace |= getattr(sys.modules.get(base.__module__), "__dict__", {})
     if dataclasses.is_dataclass(kind):
         declared = {field.name: field.type for field in dataclasses.fields(kind)}
+    elif is_typed_dict(kind):
+        declared = annotationlib.get_annotations(kind, format=annotationlib.Format.FORWARDREF)
     else:
         declaring = next(base for base in kind.__mro__ if "_fields" in vars(base))
         annotations = annotationlib.get_annotations(declaring, format=annotationlib.Format.FORWARDREF)
@@ -123,16 +206,34 @@ def is_named_tuple(kind: Any) -> bool:
     return isinstance(kind, type) and issubclass(kind, tuple) and hasattr(kind, "_fields")
 
 
+def is_typed_dict(kind: Any) -> bool:
+    """Unlike typing's own test, this also knows the TypedDict of typing_extensions."""
+    return isinstance(kind, type) and issubclass(kind, dict) and hasattr(kind, "__required_keys__")
+
+
+def required_keys(kind: Any) -> set[str]:
+    """Python cannot see a Required or NotRequired in an annotation that is kept as text."""
+    declared = annotationlib.get_annotations(kind, format=annotationlib.Format.FORWARDREF)
+    return {key for key in kind.__required_keys__ if "NotRequired[" not in str(declared[key])}
+
+
+def extra_items(kind: Any) -> Any:
+    """Returns the annotation that a TypedDict has for the keys that it does not declare, or None."""
+    extra = getattr(kind, "__extra_items__", typing.NoExtraItems)
+    return None if extra is typing.NoExtraItems or not is_typed_dict(kind) else extra
+
+
 def has_fields(kind: Any) -> bool:
     return isinstance(kind, type) and (dataclasses.is_dataclass(kind) or issubclass(kind, pydantic.BaseModel))
 
 
-def fields(value: Any) -> dict[str, Any]:
+def fields(value: Any, skips_missing: bool = False) -> dict[str, Any]:
     """Returns the fields of a dataclass or a model. It raises TypeError for a field that has no value."""
     try:
         if isinstance(value, pydantic.BaseModel):
             return {name: getattr(value, name) for name in type(value).model_fields} | (value.model_extra or {})
-        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+        names = (field.name for field in dataclasses.fields(value))
+        return {name: getattr(value, name) for name in names if not skips_missing or hasattr(value, name)}
     except AttributeError as error:
         raise TypeError(str(error)) from None
 
@@ -147,9 +248,10 @@ def alternatives(hint: Any) -> list[Any]:
 
 
 def meaning(hint: Any) -> Any:
-    """Returns what an alias, a NewType, a Final or a type parameter stands for, and otherwise the annotation."""
+    """Returns what an alias, a NewType, a qualifier or a type parameter stands for, and otherwise the annotation."""
     named = origin(hint)
-    if named is typing.Final and typing.get_args(hint):
+    is_only_a_note = named is typing.Annotated and not _foreign.rules_of(hint)
+    if is_only_a_note or (any(named is one for one in _QUALIFIERS) and typing.get_args(hint)):
         return typing.get_args(hint)[0]
     if isinstance(named, typing.NewType):
         return named.__supertype__

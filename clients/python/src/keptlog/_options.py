@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Literal, TypedDict
 
-from ._durations import Duration, seconds, to_wire
+from ._durations import Duration, delay_seconds, seconds, to_wire
 
 _NAME_MAX_BYTES = 255
 _EXPIRES_MAX_SECONDS = 366 * 86_400
@@ -58,7 +58,7 @@ def event_members(task: str, options: SendOptions) -> dict[str, Any]:
     if delay is not None and at is not None:
         raise ValueError("Give a job either delay or at, but not both.")
     if delay is not None:
-        members["deliver_after"] = to_wire(delay)
+        members["deliver_after"] = to_wire(delay_seconds(delay))
     if at is not None:
         if at.utcoffset() is None:
             raise ValueError("The option at needs a time zone, as in datetime.now(UTC).")

@@ -12,6 +12,7 @@ from ._durations import Duration, to_wire
 from ._errors import RequestFailed
 from ._options import SendOptions, event_members
 from ._remote import RemoteQueue
+from ._signature import Payload
 from ._steps import Steps
 
 NAME_TAKEN = "schedule_name_taken"
@@ -68,7 +69,7 @@ def schedule_of(
     cron: str | None,
     every: Duration | None,
     zone: str,
-    payload: bytes,
+    payload: Payload,
     unique: bool,
     options: SendOptions,
 ) -> Schedule:
@@ -84,7 +85,7 @@ def schedule_of(
     members = event_members(task, options)
     interval = None if every is None else to_wire(every)
     key, headers, expires = members.get("key"), members.get("headers", {}), members.get("expires")
-    return Schedule(task, cron, interval, zone, key, payload.decode(), headers, expires, unique)
+    return Schedule(task, cron, interval, zone, key, payload.data.decode(), headers | payload.headers, expires, unique)
 
 
 def set_schedule(remote: RemoteQueue, name: str, schedule: Schedule) -> Steps[None]:
@@ -115,9 +116,10 @@ def _status_of(schedule: Any) -> ScheduleStatus:
     except ValueError:  # A schedule from a file or a command can have any text.
         arguments = None
     texts = ("name", "task", "cron", "every", "zone", "key", "expires", "declared_by", "problem")
+    headers = schedule.get("headers") or {}
     return ScheduleStatus(
         arguments=arguments,
-        headers=schedule.get("headers") or {},
+        headers={name: text for name, text in headers.items() if not name.startswith("keptlog-")},
         unique=schedule.get("unique", False),
         paused=schedule["paused"],
         next=tuple(map(datetime.fromisoformat, schedule["next"])),

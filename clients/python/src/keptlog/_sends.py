@@ -11,10 +11,11 @@ from urllib.parse import quote
 
 import pydantic_core
 
-from . import _tracing
+from . import _members, _tracing
 from ._batcher import UNSHARED_REQUESTS_MAX, Batcher, Question
 from ._errors import JobFailed, RequestFailed, SendUnconfirmed
 from ._http import NOT_JSON, Reply, Request, header_lines
+from ._signature import Payload
 from ._steps import Steps, retrying
 
 if TYPE_CHECKING:
@@ -28,6 +29,8 @@ _EVENTS_MAX = 5_000
 # A proxy often allows 1 MiB.
 _EVENTS_MAX_BYTES = 1_000_000
 _OWN_KEYS_AT_ONCE = 1_000
+# The head of a send can have 8 KiB, of which a trace takes up to half.
+_LIST_IN_HEAD_MAX = 1_024
 _CALLS = {"Content-Type": "application/vnd.keptlog.calls"}
 _EVENTS = "application/vnd.keptlog.events+json"
 _SAFE_IN_HEADERS = string.punctuation.replace("%", "")
@@ -44,9 +47,21 @@ class Event(NamedTuple):
     """The task and the options, under the names that the server has for them."""
     data: bytes
     idempotency_key: str | None
+    listed: str | None
+    """The header that lists the payload's members. Unlike the other headers, it may differ in a repeat."""
 
-    def encode(self) -> bytes:
-        return b'%s,"data":%s}' % (pydantic_core.to_json(self.members)[:-1], self.data)
+    def encode(self, shared: str | None) -> bytes:
+        """`shared` is the list of members that the request has for all its events."""
+        members = self.members
+        if self.listed != shared:
+            members = {**members, "headers": {**members.get("headers", {}), _members.HEADER: self.listed}}
+        return b'%s,"data":%s}' % (pydantic_core.to_json(members)[:-1], self.data)
+
+
+def event_of(members: dict[str, Any], payload: Payload, idempotency_key: str | None) -> Event:
+    if marks := {name: text for name, text in payload.headers.items() if name != _members.HEADER}:
+        members["headers"] = members.get("headers", {}) | marks
+    return Event(members, payload.data, idempotency_key, payload.headers.get(_members.HEADER))
 
 
 class Receipt(NamedTuple):
@@ -63,13 +78,15 @@ class _Post:
 
     __slots__ = ("body", "doubts", "has_own_key", "headers", "query")
 
-    def __init__(self, query: str, body: bytes, content_type: str, own_key: str | None) -> None:
+    def __init__(self, query: str, body: bytes, content_type: str, own_key: str | None, listed: str | None) -> None:
         self.query = query
         self.body = body
         self.has_own_key = own_key is not None
         self.headers = {"Content-Type": content_type}
         if own_key is not None:
             self.headers["Idempotency-Key"] = quote(own_key, safe=_SAFE_IN_HEADERS)
+        if listed is not None:
+            self.headers[f"Keptlog-Header-{_members.HEADER}"] = listed
         for name, value in _tracing.trace_headers().items():
             self.headers[f"Keptlog-Header-{name}"] = value
         self.doubts = 0
@@ -92,7 +109,9 @@ class Sends:
 
     def batch(self, events: Sequence[Event], key: str | None) -> Steps[list[Receipt]]:
         """Stores all events or none. The last one waits for the others."""
-        post = _Post("ids=true&last=true", _body_of(map(Event.encode, events)), _EVENTS, key and f":batch:{key}")
+        shared = _shared_list(events)
+        body = _body_of([event.encode(shared) for event in events])
+        post = _Post("ids=true&last=true", body, _EVENTS, key and f":batch:{key}", shared)
         (answer,) = yield from self._store(self._unshared, [post], "A batch")
         receipts = _receipts_of(answer)
         # The last job runs even if others are cancelled, so only its own cancellation fails a repeat.
@@ -104,9 +123,9 @@ class Sends:
         if any(event.idempotency_key is not None for event in events):
             yield from self._each_alone(events, stored)
             return
-        first = 0
-        for number, part in enumerate(_parts([event.encode() for event in events])):
-            post = _Post("ids=true", _body_of(part), _EVENTS, key and f":batch{-number or ''}:{key}")
+        first, shared = 0, _shared_list(events)
+        for number, part in enumerate(_parts([event.encode(shared) for event in events])):
+            post = _Post("ids=true", _body_of(part), _EVENTS, key and f":batch{-number or ''}:{key}", shared)
             (answer,) = yield from self._store(self._unshared, [post], f"A send of {len(part)} jobs")
             receipts = _receipts_of(answer)
             for index, receipt in enumerate(receipts, first):
@@ -188,14 +207,22 @@ class Sends:
 
 def _post_of(event: Event) -> _Post:
     key = None if event.idempotency_key is None else f"{event.members['task']}:{event.idempotency_key}"
-    if "headers" in event.members:
+    shared = _shared_list([event])
+    if "headers" in event.members or event.listed != shared:
         # As headers of the request, they would lose their case and all but ASCII.
-        return _Post("ids=true", _body_of([event.encode()]), _EVENTS, key)
+        return _Post("ids=true", _body_of([event.encode(shared)]), _EVENTS, key, shared)
     query = "&".join([f"{name}={_quoted(value)}" for name, value in event.members.items()])
-    return _Post(query, event.data, "application/json", key)
+    return _Post(query, event.data, "application/json", key, shared)
 
 
-def _body_of(events: Iterator[bytes] | Sequence[bytes]) -> bytes:
+def _shared_list(events: Sequence[Event]) -> str | None:
+    """Returns the list of members if all events have the same, and it is short enough for the request's head."""
+    listed = events[0].listed if events else None
+    is_shared = listed and len(listed) <= _LIST_IN_HEAD_MAX and all(event.listed == listed for event in events)
+    return listed if is_shared else None
+
+
+def _body_of(events: Sequence[bytes]) -> bytes:
     return b'{"events":[%s]}' % b",".join(events)
 
 

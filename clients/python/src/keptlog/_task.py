@@ -16,7 +16,7 @@ from ._named import NamedJob
 from ._options import SendOptions, check_names, job_name
 from ._signature import Signature, check_parameters
 from ._steps import Steps, run, run_async
-from ._task_options import TaskOptions, limits_of, on_dead_of, retry_on_of, switch_of
+from ._task_options import TaskOptions, ignores_of, limits_of, on_dead_of, retry_on_of, switch_of
 lazy from ._queue import Queue
 
 
@@ -36,6 +36,7 @@ class Task[**P, R, C]:
         self._retry_on = retry_on_of(options)
         self._on_dead = on_dead_of(options, name, function)
         self._after_failures = switch_of(options, "after_failures")
+        self._ignores = ignores_of(options.get("ignores", ()))
         self._guards_itself = False
         """Whether the function is an adapter of ours, which lets only the user's code in it be interrupted."""
         self._hooks = queue._hooks

@@ -3,7 +3,7 @@
 
 import functools
 import math
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Literal, NamedTuple, TypedDict
 
 from ._durations import Duration, seconds
@@ -29,6 +29,8 @@ class TaskOptions(TypedDict, total=False):
     """Whether a cancellation raises Interrupted in a plain handler, as a time limit does."""
     after_failures: bool
     """Whether the task also runs as the last job of a batch in which jobs have failed."""
+    ignores: Sequence[str]
+    """The members that you have removed and older jobs may have, such as "dpi" or "order.lines.*.gift"."""
 
 
 class TaskLimits(NamedTuple):
@@ -80,6 +82,13 @@ def switch_of(options: TaskOptions, name: Literal["interrupt", "after_failures"]
     if not isinstance(value := options.get(name, False), bool):
         raise TypeError(f"A task's {name} must be True or False, but it is {value!r}.")
     return value
+
+
+def ignores_of(given: Sequence[str]) -> list[tuple[str, ...]]:
+    is_list = isinstance(given, list | tuple | set | frozenset)
+    if not is_list or not all(isinstance(path, str) and all(path.split(".")) for path in given):
+        raise TypeError(f'ignores must be a list of members, such as ["dpi", "order.gift"], but it is {given!r}.')
+    return [tuple(path.split(".")) for path in given]
 
 
 def retry_on_of(options: TaskOptions) -> tuple[type[BaseException], ...]:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Times as texts. A zone follows the offset in brackets, as RFC 9557 says: 2026-10-24T09:00:00+02:00[Europe/Vienna]."""
+"""Times as texts. A text that is read may have a zone, as in 2026-10-24T09:00:00+02:00[Europe/Vienna] (RFC 9557)."""
 
 import datetime
 import re
@@ -16,9 +16,10 @@ def to_text(value: datetime.date | datetime.time) -> str:
     return text[:-6] + "Z" if text.endswith("+00:00") else text
 
 
-def zone_suffix(value: datetime.datetime) -> str:
-    zone = value.tzinfo
-    return f"[{zone.key}]" if isinstance(zone, zoneinfo.ZoneInfo) and zone.key and zone.key not in _UTC else ""
+def zone_name(value: object) -> str | None:
+    """Returns the name of a datetime's ZoneInfo, unless that is UTC."""
+    zone = value.tzinfo if isinstance(value, datetime.datetime) else None
+    return zone.key if isinstance(zone, zoneinfo.ZoneInfo) and zone.key not in _UTC else None
 
 
 def changing_zone(value: datetime.datetime | datetime.time) -> object:

@@ -16,7 +16,7 @@ from .._running import CURRENT, RunningJob
 from .._transport import log
 from . import _outcomes
 from ._channel import BEGUN, GIVING_UP, Channel, Jobs
-from ._outcomes import Misfit, Outcome, Release
+from ._outcomes import Misfit, Outcome, Release, Surplus
 from ._queues import WorkerQueue, task_of
 
 _OWN_MODULES = (__name__, "keptlog._stops", "keptlog._worker._handlers")
@@ -73,9 +73,12 @@ class Delivery:
         try:
             signature = task._signature()
             try:
-                arguments = job.arguments = signature.decode_arguments(members)
+                arguments, surplus = signature.decode_arguments(members, job._event["headers"], task._ignores)
             except TypeError as error:
                 raise Misfit(str(error)) from None
+            if surplus:
+                raise Surplus(surplus)
+            job.arguments = arguments
             if job.batch is not None and job.batch.failed and not task._after_failures:
                 return self._logged(_outcomes.batch_failed(job.batch.failed, job.batch.total))
             function = task.function if task._guards_itself else stop.guard(task.function)
@@ -87,7 +90,7 @@ class Delivery:
             else:
                 result = self._call(function, arguments)
         except Misfit as error:
-            return self._logged(_outcomes.for_newer_code(str(error), job._event))
+            return self._logged(_outcomes.for_newer_code(str(error), job._event, isinstance(error, Surplus)))
         except BaseException as error:  # noqa: BLE001 - It becomes the job's outcome.
             text, text_for_log = _traceback_of(error)
             release = _outcomes.of_exception(error, text, task._retry_on)
@@ -119,14 +122,16 @@ class Delivery:
         if task._on_dead is None:
             return verdict
         self._channel.write((GIVING_UP, verdict))
-        job.reason = release["reason"]
+        job.reason, event = release["reason"], job._event
         try:
             try:
-                job.arguments = task._signature().decode_arguments(members)
+                job.arguments, surplus = task._signature().decode_arguments(members, event["headers"], task._ignores)
             except TypeError as error:
                 if task._limits.with_defaults(self._jobs.task_defaults).is_spent(job._event, self._jobs.queue_limit):
                     return self._logged(_outcomes.for_newer_code(str(error), job._event))
                 raise
+            if surplus and (later := _outcomes.for_newer_code(surplus, event, True))["outcome"] != "reject":
+                return self._logged(later)
             self._call(job._stop.guard(task._on_dead), job.arguments)
         except BaseException as error:  # noqa: BLE001 - It is logged, and the job is still dead.
             traceback = _traceback_of(error)[1]

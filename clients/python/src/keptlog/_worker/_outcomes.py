@@ -30,6 +30,10 @@ class Misfit(Exception):
     """A job's arguments do not fit its task."""
 
 
+class Surplus(Misfit):
+    """A job has a member that its task does not take, and would fit without it."""
+
+
 def returned() -> Release:
     """The handler has begun. The job comes again at once, and its delivery does not count."""
     return {"outcome": "return"}
@@ -62,12 +66,15 @@ def batch_failed(failed: int, total: int) -> Release:
     return rejected(f"{failed} of the {total} jobs of its batch {'has' if failed == 1 else 'have'} failed.")
 
 
-def for_newer_code(reason: str, event: Any) -> Release:
-    """During a deployment, a newer worker may be able to run the job, so tries count only once it is overdue."""
+def for_newer_code(reason: str, event: Any, is_surplus: bool = False) -> Release:
+    """During a deployment, a newer worker may be able to run the job, so tries count only once it is overdue.
+
+    An overdue job with a surplus member is rejected, because its `on_dead` can run without that member.
+    """
     due = max(datetime.fromisoformat(event[member]) for member in ("time", "deliver_at") if member in event)
     if datetime.now(UTC) - due < _UNKNOWN_TASK_PATIENCE:
         return put_off(reason, _UNKNOWN_TASK_DELAY)
-    return failed(reason) | {"min_delay": _UNKNOWN_TASK_DELAY}
+    return rejected(reason) if is_surplus else failed(reason) | {"min_delay": _UNKNOWN_TASK_DELAY}
 
 
 def spent(last_reason: str | None) -> Release:

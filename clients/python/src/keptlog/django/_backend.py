@@ -10,7 +10,7 @@ import pkgutil
 import re
 import socket
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from datetime import datetime
 from types import ModuleType
 from typing import Any
@@ -25,9 +25,11 @@ from django.tasks.base import TaskError
 from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist
 from django.tasks.signals import task_enqueued, task_finished, task_started
 from django.utils import timezone
+from django.utils.functional import Promise
 from django.utils.json import normalize_json
 from django.utils.module_loading import autodiscover_modules, import_string
 
+from .. import _members
 from .._client import Client
 from .._codec import to_json
 from .._errors import JobNotFound, Reject
@@ -37,11 +39,11 @@ from .._running import current_job
 from .._signature import RESULT_MAX_BYTES, bare_signature
 from .._status import JobStatus
 from .._stops import Stop
-from .._task_options import TIME_LIMIT
-from .._worker._outcomes import Misfit, of_exception, tracebacks
+from .._task_options import TIME_LIMIT, ignores_of
+from .._worker._outcomes import Misfit, Surplus, of_exception, tracebacks
 from ._connections import like_a_request
 
-_OPTIONS = ("around", "client", "imports", "queue_options", "stream", "time_limit")
+_OPTIONS = ("around", "client", "ignores", "imports", "queue_options", "stream", "time_limit")
 _STATUSES = {
     "running": TaskResultStatus.RUNNING,
     "done": TaskResultStatus.SUCCESSFUL,
@@ -72,6 +74,9 @@ class KeptlogBackend(BaseTaskBackend):
         for name in self.options.get("queue_options", {}):
             if name not in self.queues:
                 raise ImproperlyConfigured(f"queue_options names the queue {name!r}, which is not in QUEUES.")
+        for path, names in self.options.get("ignores", {}).items():
+            if any(len(name) > 1 for name in ignores_of(names)):
+                raise ImproperlyConfigured(f"ignores can name only keyword arguments of {path}, but has {names!r}.")
         if alias not in _senders or _senders[alias][0] != params:
             _senders[alias] = (params, self._new_queues())
         self._senders = _senders[alias][1]
@@ -140,7 +145,7 @@ class KeptlogBackend(BaseTaskBackend):
                     f"No worker would find the task {task.module_path}. Move it into the module or package `tasks` "
                     "of an installed app, or add its module to the backend's option `imports`."
                 )
-        arguments = {"args": normalize_json(args), "kwargs": normalize_json(kwargs)}
+        arguments = {"args": _normalized(args), "kwargs": _normalized(kwargs)}
         at = task.run_after
         if at is not None and timezone.is_naive(at):
             at = timezone.make_aware(at)
@@ -150,13 +155,18 @@ class KeptlogBackend(BaseTaskBackend):
     def _handler(self, task: Task[..., Any]) -> Callable[..., Any]:
         # A decorator may supply or take arguments, so only its own signature says which ones fit.
         signature = bare_signature(task.func, follow_wrapped=False)
+        takes_any = any(one.kind is one.VAR_KEYWORD for one in signature.parameters.values())
+        ignored = set(self.options.get("ignores", {}).get(task.module_path, ())) - signature.parameters.keys()
 
         def handle(args: list[Any] | None = None, kwargs: dict[str, Any] | None = None) -> Any:
+            kwargs = {name: value for name, value in (kwargs or {}).items() if name not in ignored}
+            if not takes_any and (surplus := [(name,) for name in kwargs if name not in signature.parameters]):
+                raise Surplus(_members.explanation(task.module_path, surplus))
             try:
-                signature.bind(*[None] * task.takes_context, *args or [], **kwargs or {})
+                signature.bind(*[None] * task.takes_context, *args or [], **kwargs)
             except TypeError as error:
                 raise Misfit(f"The arguments do not fit the task {task.module_path}: {error}") from None
-            return self._run(task, {"args": args or [], "kwargs": kwargs or {}})
+            return self._run(task, {"args": args or [], "kwargs": kwargs})
 
         return handle
 
@@ -280,10 +290,19 @@ def _guarded(task: Task[..., Any], stop: Stop) -> Callable[..., Any]:
     return stop.guard(task.call)
 
 
+def _normalized(value: Any) -> Any:
+    """Works like Django's own conversion, but also takes lazy texts, which it translates in the sender's language."""
+    if isinstance(value, Mapping):
+        return {_normalized(key): _normalized(member) for key, member in value.items()}
+    if isinstance(value, list | tuple):
+        return [_normalized(item) for item in value]
+    return str(value) if isinstance(value, Promise) else normalize_json(value)
+
+
 def _checked(value: Any) -> Any:
     """Returns a task's result as JSON's types. A result that cannot be stored makes a dead letter at once."""
     try:
-        value = normalize_json(value)
+        value = _normalized(value)
         to_json(value, "It", RESULT_MAX_BYTES)
     except (TypeError, ValueError) as error:
         raise _Unstorable(f"TypeError: The result cannot be stored. {error}") from error

@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Pairs the fields, members and items of a value with their places in its JSON."""
+
+import collections
+import json
+from collections import abc
+from typing import Any, NamedTuple
+
+import pydantic
+import pydantic_core
+
+from ._hints import Hints, fields, has_fields
+
+EACH = "*"
+"""In a path, this stands for each item of an array, and for each member of an object whose names are data."""
+
+
+class Part(NamedTuple):
+    place: Any
+    """The field's name, the mapping's key or the item's index. For an item of a set, it is the item."""
+    value: Any
+    key: Any
+    """The name or the index in the JSON."""
+    hints: Hints
+    step: str
+    """The name in the JSON if a schema declares it, and otherwise EACH."""
+
+
+def unwrapped(value: Any, hints: Hints) -> tuple[Any, Hints]:
+    """A RootModel has no level of its own in JSON."""
+    while isinstance(value, pydantic.RootModel):
+        value, hints = value.root, hints.field(type(value), "root")
+    return value, hints
+
+
+def parts(value: Any, written: Any, hints: Hints) -> list[Part]:
+    """Leaves out the parts that are not in the JSON, as after a serializer has changed the value's form."""
+    if isinstance(written, list):
+        if isinstance(value, set | frozenset):
+            indexes = {_canonical(item): index for index, item in enumerate(written)}
+            found = ((item, indexes.get(_canonical(item))) for item in value)
+            return [Part(item, item, index, hints.item(0), EACH) for item, index in found if index is not None]
+        if isinstance(value, list | tuple | collections.deque) and len(value) == len(written):
+            return [Part(index, item, index, hints.item(index), EACH) for index, item in enumerate(value)]
+    elif isinstance(written, dict):
+        if has_fields(type(value)):
+            return [
+                Part(name, member, key, hints.field(type(value), name), key)
+                for name, member in fields(value, skips_missing=True).items()
+                if (key := next((key for key in keys_of(value, name) if key in written), None)) is not None
+            ]
+        if isinstance(value, abc.Mapping) and hints.declared:
+            # Pydantic puts the keys of a TypedDict in the order of their declaration.
+            steps = {key: key if key in hints.declared else EACH for key in value if key in written}
+            return [Part(key, value[key], key, hints.member(key), step) for key, step in steps.items()]
+        if isinstance(value, abc.Mapping) and len(value) == len(written):
+            pairs = zip(value.items(), written, strict=True)
+            return [Part(place, member, key, hints.values, EACH) for (place, member), key in pairs]
+    return []
+
+
+def keys_of(value: Any, name: str) -> list[str]:
+    """Returns the name under which a field is written, and then those that another sender may use."""
+    field = getattr(type(value), "__pydantic_fields__", {}).get(name)
+    if field is None or (field.validation_alias is None and field.serialization_alias is None):
+        return [name]
+    aliases = getattr(field.validation_alias, "choices", [field.validation_alias])
+    return [field.serialization_alias or name, *(one for one in aliases if isinstance(one, str)), name]
+
+
+def _canonical(value: Any) -> str:
+    """Returns a text that a value shares with its JSON, whatever the order of the sets in it is."""
+    value = pydantic_core.to_jsonable_python(value, round_trip=True, fallback=str)
+    if isinstance(value, dict):
+        return repr(sorted((key, _canonical(member)) for key, member in value.items()))
+    return repr(sorted(map(_canonical, value))) if isinstance(value, list) else json.dumps(value)
