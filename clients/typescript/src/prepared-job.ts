@@ -64,6 +64,8 @@ export class PreparedJob<Result = unknown> {
   readonly data: string;
   /** @internal */
   readonly idempotencyKey: string | undefined;
+  /** @internal The header that lists the input's members. It is set when the schema has checked the input. */
+  listed: string | undefined;
 
   /** @internal */
   constructor(home: Queue, task: string, data: string, options: SendOptions) {

@@ -2,10 +2,12 @@
 import { type Duration, millis } from "./duration.js";
 import { isRefusal } from "./http/replies.js";
 import { tryParse, withDigits } from "./json.js";
+import { MEMBERS_HEADER } from "./members.js";
 import { checkName, checkOptions } from "./options.js";
 import { encodeInput, membersOf, type SendOptions } from "./prepared-job.js";
 import type { RemoteQueue } from "./remote-queue.js";
-import type { WireSchedule } from "./wire.js";
+import { checkInput, type Schema } from "./schema.js";
+import { headersOf, type WireSchedule } from "./wire.js";
 
 type Times =
   | {
@@ -53,9 +55,14 @@ export interface ScheduleStatus {
   problem: string | undefined;
 }
 
-/** A schedule with its members as they are on the wire. */
 export interface Schedule {
   readonly name: string;
+  /** Checks the input with the task's schema at the first call, and throws `InvalidInput` if it does not fit. */
+  settings(): Promise<Settings>;
+}
+
+/** A schedule's members as they are on the wire. */
+interface Settings {
   readonly task: string;
   readonly payload: string;
   readonly cron: string | undefined;
@@ -70,7 +77,7 @@ export interface Schedule {
 const OPTIONS = ["cron", "zone", "every", "input", "key", "headers", "expires", "unique", "queue"];
 
 /** @internal */
-export function scheduleOf(name: string, task: string, options: ScheduleOptions): Schedule {
+export function scheduleOf(name: string, task: string, schema: Schema | undefined, options: ScheduleOptions): Schedule {
   checkName(name, "A schedule's name");
   checkOptions(options, OPTIONS, "A schedule");
   const { cron, zone, input = {}, unique = false } = options;
@@ -83,12 +90,20 @@ export function scheduleOf(name: string, task: string, options: ScheduleOptions)
   const own = { key: options.key, headers: options.headers, expires: options.expires };
   const { key, headers, expires } = membersOf(task, own);
   const payload = encodeInput(input, task);
-  return { name, task, payload, cron, zone, every, key, headers, expires, unique: unique || undefined };
+  let checked: Settings | undefined;
+  async function settings(): Promise<Settings> {
+    if (checked !== undefined) return checked;
+    const listed = schema && (await checkInput(schema, payload, task));
+    const all = listed === undefined ? headers : { ...headers, [MEMBERS_HEADER]: listed };
+    return (checked = { task, payload, cron, zone, every, key, headers: all, expires, unique: unique || undefined });
+  }
+  return { name, settings };
 }
 
 /** @internal */
-export async function setSchedule(queue: RemoteQueue, { name, ...members }: Schedule): Promise<void> {
-  await queue.call("PUT", ({ topicPath }) => pathOf(topicPath, name), { ...members, declared_by: "runtime" });
+export async function setSchedule(queue: RemoteQueue, schedule: Schedule): Promise<void> {
+  const settings = { ...(await schedule.settings()), declared_by: "runtime" };
+  await queue.call("PUT", ({ topicPath }) => pathOf(topicPath, schedule.name), settings);
 }
 
 /** @internal Returns whether there was such a schedule. */
@@ -114,7 +129,7 @@ export async function listSchedules(queue: RemoteQueue): Promise<ScheduleStatus[
     every: schedule.every ?? undefined,
     input: withDigits(tryParse(schedule.payload)),
     key: schedule.key ?? undefined,
-    headers: schedule.headers ?? {},
+    headers: headersOf({ headers: schedule.headers ?? {} }),
     expires: schedule.expires ?? undefined,
     unique: schedule.unique ?? false,
     paused: schedule.paused,

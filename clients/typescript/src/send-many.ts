@@ -5,8 +5,17 @@ import type { JobAddress } from "./lookups.js";
 import { checkName, checkOptions } from "./options.js";
 import { PreparedJob } from "./prepared-job.js";
 import type { RemoteQueue } from "./remote-queue.js";
-import { validate } from "./schema.js";
-import { cancelledRepeat, EVENTS_TYPE, type Post, type SentJob, store, storeOne } from "./send.js";
+import { checkInput } from "./schema.js";
+import {
+  cancelledRepeat,
+  EVENTS_TYPE,
+  ownHeaders,
+  type Post,
+  type SentJob,
+  sharedList,
+  store,
+  storeOne,
+} from "./send.js";
 import { type JobStatus, resultOf, statusOf } from "./status.js";
 import { tracedSend } from "./tracing.js";
 import { NO_ID } from "./wire.js";
@@ -78,7 +87,7 @@ export async function sendMany(
   const jobs = last === undefined ? [...given] : [...given, last];
   for (const job of jobs) {
     check(queue, job, last === undefined && key === undefined);
-    if (job.schema !== undefined) await validate(job.schema, JSON.parse(job.data), job.members.task);
+    if (job.schema !== undefined) job.listed = await checkInput(job.schema, job.data, job.members.task);
   }
   const sending = new Sending(queue, jobs);
   await tracedSend({ queue: queue.name, count: jobs.length }, async (traceHeaders): Promise<undefined> => {
@@ -115,16 +124,22 @@ class Sending {
   readonly stored: (SentJob | undefined)[];
   readonly #queue: RemoteQueue;
   readonly #jobs: readonly PreparedJob[];
+  readonly #sharedList: string | undefined;
 
   constructor(queue: RemoteQueue, jobs: readonly PreparedJob[]) {
     this.stored = jobs.map(() => undefined);
     this.#queue = queue;
     this.#jobs = jobs;
+    this.#sharedList = sharedList(jobs);
   }
 
   async asBatch(key: string | undefined, traceHeaders: Post["traceHeaders"]): Promise<void> {
     const post = { query: "ids=true&last=true", key: key && `:batch:${key}`, traceHeaders };
-    const cancelled = await this.#store(0, this.#jobs.map(eventOf), post);
+    const cancelled = await this.#store(
+      0,
+      this.#jobs.map((job) => eventOf(job, this.#sharedList)),
+      post,
+    );
     // A last job may run although others are cancelled, so only its own cancellation fails a repeat.
     if (cancelled.includes(this.#jobs.length - 1)) throw cancelledRepeat(this.stored.at(-1)?.id ?? NO_ID);
   }
@@ -167,7 +182,7 @@ class Sending {
     const events: string[] = [];
     let bytes = 0;
     for (const job of this.#jobs.slice(first, first + REQUEST_MAX_JOBS)) {
-      const event = eventOf(job);
+      const event = eventOf(job, this.#sharedList);
       bytes += Buffer.byteLength(event) + 1;
       if (events.length > 0 && bytes > REQUEST_MAX_BYTES) break;
       events.push(event);
@@ -176,8 +191,9 @@ class Sending {
   }
 
   /** Returns the indexes of the events that only repeat a cancelled job. */
-  async #store(first: number, events: string[], post: Omit<Post, "body" | "type">): Promise<number[]> {
-    const receipt = await store(this.#queue, { ...post, type: EVENTS_TYPE, body: `{"events":[${events.join()}]}` });
+  async #store(first: number, events: string[], post: Omit<Post, "body" | "type" | "listed">): Promise<number[]> {
+    const body = `{"events":[${events.join()}]}`;
+    const receipt = await store(this.#queue, { ...post, type: EVENTS_TYPE, body, listed: this.#sharedList });
     receipt.offsets.forEach((offset, index) => {
       const position = { partition: receipt.partition_ids[index] as number, offset };
       this.stored[first + index] = new Job(this.#queue, {
@@ -189,8 +205,9 @@ class Sending {
   }
 }
 
-function eventOf({ members, data }: PreparedJob): string {
-  return `${JSON.stringify(members).slice(0, -1)},"data":${data}}`;
+function eventOf(job: PreparedJob, shared: string | undefined): string {
+  const members = { ...job.members, headers: ownHeaders(job, shared) };
+  return `${JSON.stringify(members).slice(0, -1)},"data":${job.data}}`;
 }
 
 function withStored(cause: KeptlogError, stored: readonly (SentJob | undefined)[]): KeptlogError {

@@ -5,10 +5,11 @@ import { bodyOf, changedNothing, isRefusal, isTransient } from "./http/replies.j
 import { retrying } from "./http/retry.js";
 import { NotSent } from "./http/server.js";
 import { Job } from "./job.js";
-import { encodeInput, PreparedJob, type SendOptions } from "./prepared-job.js";
+import { MEMBERS_HEADER } from "./members.js";
+import { encodeInput, type JobMembers, PreparedJob, type SendOptions } from "./prepared-job.js";
 import type { Queue } from "./queue.js";
 import type { RemoteQueue } from "./remote-queue.js";
-import { validate } from "./schema.js";
+import { checkInput } from "./schema.js";
 import { tracedSend } from "./tracing.js";
 import { NO_ID, type WireReceipt } from "./wire.js";
 
@@ -27,18 +28,34 @@ export interface Post {
   /** The caller's idempotency key, after a prefix that keeps it apart from those of other tasks. */
   readonly key: string | undefined;
   readonly traceHeaders: Readonly<Record<string, string>>;
+  /** The list of members that all jobs of the request have. */
+  readonly listed: string | undefined;
 }
 
 /** @internal */
 export const EVENTS_TYPE = "application/vnd.keptlog.events+json";
+/** The head of a send can have 8 KiB, of which a trace takes up to 3. */
+const LIST_IN_HEAD_MAX = 1_024;
+
+/** @internal Returns the list of members if all jobs have the same, and it is short enough for the request's head. */
+export function sharedList(jobs: readonly PreparedJob[]): string | undefined {
+  const listed = jobs[0]?.listed;
+  return listed && listed.length <= LIST_IN_HEAD_MAX && jobs.every((job) => job.listed === listed) ? listed : undefined;
+}
+
+/** @internal The headers that a job needs in a request's body. */
+export function ownHeaders({ members, listed }: PreparedJob, shared: string | undefined): JobMembers["headers"] {
+  return listed === undefined || listed === shared ? members.headers : { ...members.headers, [MEMBERS_HEADER]: listed };
+}
 
 /** @internal Stores one job. */
 export async function send(home: Queue, task: string, input: unknown, options: SendOptions): Promise<SentJob> {
   const data = encodeInput(input, task, options);
   const schema = home.tasks.get(task)?.schema;
   // The input is checked before the options, which often come from it. The schema gets what a worker will get.
-  if (schema !== undefined) await validate(schema, JSON.parse(data), task);
+  const listed = schema && (await checkInput(schema, data, task));
   const job = new PreparedJob(home, task, data, options);
+  job.listed = listed;
   const { remote } = job.queue;
   return tracedSend({ task, queue: remote.name }, (traceHeaders) => storeOne(remote, job, traceHeaders));
 }
@@ -46,11 +63,13 @@ export async function send(home: Queue, task: string, input: unknown, options: S
 /** @internal */
 export async function storeOne(
   queue: RemoteQueue,
-  { members, data, idempotencyKey }: PreparedJob,
+  job: PreparedJob,
   traceHeaders: Post["traceHeaders"],
 ): Promise<SentJob> {
+  const { members, data, idempotencyKey } = job;
+  const listed = sharedList([job]);
   // The time stays out of the body, because a repeat may have another.
-  const { headers, ...parameters } = members;
+  const { headers, ...parameters } = { ...members, headers: ownHeaders(job, listed) };
   let query = "";
   for (const [name, value] of Object.entries(parameters)) {
     if (value !== undefined) query += `${query && "&"}${name}=${encodeURIComponent(value)}`;
@@ -60,7 +79,7 @@ export async function storeOne(
   // The server says whether the repeat of a list of events is cancelled only if it lists their ids.
   if (headers !== undefined) query += "&ids=true";
   const key = idempotencyKey && `${members.task}:${idempotencyKey}`;
-  const receipt = await store(queue, { query, body, type: headers && EVENTS_TYPE, key, traceHeaders });
+  const receipt = await store(queue, { query, body, type: headers && EVENTS_TYPE, key, traceHeaders, listed });
   const [{ partition_id: partition, base_offset: offset, message_id: id = NO_ID }] = receipt.confirmations;
   if (receipt.cancelled !== undefined) throw cancelledRepeat(id);
   return new Job(queue, { id, position: { partition, offset } }) as SentJob;
@@ -73,11 +92,15 @@ export function cancelledRepeat(id: string): JobFailed {
 }
 
 /** @internal Every try has the same idempotency key, so a lost reply stores no second job. */
-export async function store(queue: RemoteQueue, { query, body, type, key, traceHeaders }: Post): Promise<WireReceipt> {
+export async function store(
+  queue: RemoteQueue,
+  { query, body, type, key, traceHeaders, listed }: Post,
+): Promise<WireReceipt> {
   // A header can only hold printable ASCII. The percent sign is encoded too, so that different keys stay different.
   const headers = {
     "Idempotency-Key": key?.replace(/[^!-$&-~]/gu, encodeURIComponent) ?? randomUUID(),
     ...traceHeaders,
+    ...(listed !== undefined && { [`Keptlog-Header-${MEMBERS_HEADER}`]: listed }),
   };
   const deadline = performance.now() + queue.client.retryTimeout;
   let mayBeStored = false as boolean;

@@ -5,12 +5,13 @@ import type { Batch } from "./batch.js";
 import { type Duration, millis, TIMER_MAX } from "./duration.js";
 import { RequestFailed } from "./errors.js";
 import type { Job } from "./job.js";
+import type { Path } from "./members.js";
 import type { NamedJob, NamedOptions } from "./named-job.js";
 import { checkName, checkOptions } from "./options.js";
 import { type PreparedJob, type SendOptions, targetOf } from "./prepared-job.js";
 import type { Queue } from "./queue.js";
-import { deleteSchedule, type ScheduleOptions, scheduleOf, setSchedule } from "./schedule.js";
-import { type Schema, validate } from "./schema.js";
+import { deleteSchedule, type Schedule, type ScheduleOptions, scheduleOf, setSchedule } from "./schedule.js";
+import type { Schema } from "./schema.js";
 import type { SentJob } from "./send.js";
 import type { TaskRules } from "./worker/delivery.js";
 
@@ -74,6 +75,8 @@ export interface TaskOptions<Input = never> {
   onDead?: Handler<Input, unknown> | undefined;
   /** Lets the last job of a batch run although other jobs have failed. By default, it is a dead letter without running. */
   afterFailures?: boolean | undefined;
+  /** The members that you have removed from the schema and older jobs may have, such as "dpi" or "lines.*.gift". */
+  ignores?: readonly string[] | undefined;
 }
 
 /** A worker needs this definition to run the jobs of a task. */
@@ -86,9 +89,10 @@ export interface TaskDefinition extends TaskRules {
   readonly retryOn: TaskOptions["retryOn"];
   readonly onDead: TaskOptions["onDead"];
   readonly afterFailures: boolean;
+  readonly ignores: readonly Path[];
 }
 
-const OPTIONS = ["schema", "timeLimit", "maxDeliveries", "backoff", "retryOn", "onDead", "afterFailures"];
+const OPTIONS = ["schema", "timeLimit", "maxDeliveries", "backoff", "retryOn", "onDead", "afterFailures", "ignores"];
 
 export function defineTask(
   queue: Queue,
@@ -115,7 +119,17 @@ export function defineTask(
   if (onDead !== undefined && typeof onDead !== "function") throw new TypeError("onDead must be a function.");
   if (typeof afterFailures !== "boolean") throw new TypeError("afterFailures must be true or false.");
   const rules = { timeLimit, maxDeliveries, backoff, hasOnDead: !!onDead };
-  return { name, queue, handler, schema, retryOn, onDead, afterFailures, ...rules };
+  return { name, queue, handler, schema, retryOn, onDead, afterFailures, ignores: pathsOf(options.ignores), ...rules };
+}
+
+function pathsOf(ignores: unknown = []): Path[] {
+  const isPath = (text: unknown): text is string => typeof text === "string" && !text.split(".").includes("");
+  if (!Array.isArray(ignores) || !ignores.every(isPath)) {
+    throw new TypeError(
+      `ignores must be a list of members, such as ["dpi", "order.gift"], but is ${inspect(ignores)}.`,
+    );
+  }
+  return ignores.map((text) => text.split("."));
 }
 
 function isErrorClass(value: object): boolean {
@@ -182,7 +196,7 @@ export class Task<Input = object, Result = unknown, Name extends string = string
    * @param name unique in the queue
    */
   schedule(name: string, options: ScheduleOptions<Input>): this {
-    targetOf(this.#queue, this.name, options).addSchedule(scheduleOf(name, this.name, options as ScheduleOptions));
+    targetOf(this.#queue, this.name, options).addSchedule(this.#scheduleOf(name, options));
     return this;
   }
 
@@ -193,14 +207,12 @@ export class Task<Input = object, Result = unknown, Name extends string = string
    */
   async setSchedule(name: string, options: ScheduleOptions<Input>): Promise<void> {
     const queue = targetOf(this.#queue, this.name, options);
-    const schedule = scheduleOf(name, this.name, options as ScheduleOptions);
+    const schedule = this.#scheduleOf(name, options);
     // The server learns of a declared schedule only when a worker starts.
     if (queue.declaredSchedules.has(name)) {
       const message = `The code declares a schedule "${name}" for the queue "${queue.name}". Choose another name.`;
       throw new RequestFailed(message, { status: 409, code: "schedule_name_taken" });
     }
-    const schema = this.#queue.tasks.get(this.name)?.schema;
-    if (schema !== undefined) await validate(schema, JSON.parse(schedule.payload), this.name);
     await setSchedule(queue.remote, schedule);
   }
 
@@ -209,6 +221,10 @@ export class Task<Input = object, Result = unknown, Name extends string = string
     checkName(name, "A schedule's name");
     checkOptions(options, ["queue"], "deleteSchedule");
     return await deleteSchedule(targetOf(this.#queue, this.name, options).remote, this.name, name);
+  }
+
+  #scheduleOf(name: string, options: ScheduleOptions<Input>): Schedule {
+    return scheduleOf(name, this.name, this.#queue.tasks.get(this.name)?.schema, options as ScheduleOptions);
   }
 }
 

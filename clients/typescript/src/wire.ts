@@ -128,7 +128,7 @@ export function taskOf(event: WireEvent): string {
 }
 
 /** The headers of an event that its sender has chosen. */
-export function headersOf(event: WireEvent): Record<string, string> {
+export function headersOf(event: Pick<WireEvent, "headers">): Record<string, string> {
   const own = Object.entries(event.headers ?? {}).filter(([name]) => !name.startsWith("keptlog-"));
   return Object.fromEntries(own.map(([name, value]) => [name, textOf(value) ?? ""]));
 }

@@ -2,7 +2,8 @@
 import { Batch } from "../batch.js";
 import { InvalidInput, KeptlogError, messageOf, Reject, Retry, Snooze } from "../errors.js";
 import { isObject, roundingIn, toJson } from "../json.js";
-import { validate } from "../schema.js";
+import { MEMBERS_HEADER } from "../members.js";
+import { readInput } from "../schema.js";
 import type { RunningJob, TaskDefinition } from "../task.js";
 import { traced } from "../tracing.js";
 import { headersOf, payloadOf, TASK_HEADER, taskOf, textOf, uuidOf, type WireEvent } from "../wire.js";
@@ -124,7 +125,7 @@ export class Execution {
   }
 
   async #deliver(): Promise<Outcome> {
-    const { task, delivery, queue } = this.#claimed;
+    const { task, delivery, queue, event } = this.#claimed;
     if (task === undefined) return this.#withoutTask();
     if (delivery.followsCrash) this.#reportCrash();
     if (delivery.isSpent && !task.hasOnDead) return this.#spent();
@@ -135,9 +136,18 @@ export class Execution {
     const rounding = roundingIn(input);
     if (rounding !== undefined) return this.#reject(`The input ${rounding}`);
     try {
-      if (task.schema !== undefined) input = await validate(task.schema, input, task.name);
+      let surplus: string | undefined;
+      if (task.schema !== undefined) {
+        ({ value: input, surplus } = await readInput(
+          task.schema,
+          input,
+          textOf(event.headers?.[MEMBERS_HEADER]),
+          task,
+        ));
+      }
       if (this.#isInterrupted()) return this.#stopped();
-      const outcome = this.#refusal(task) ?? (await this.#try(task, input));
+      if (surplus !== undefined && !this.#isOverdue) return this.#leaveToNewerCode(`input of ${task.name}`, surplus);
+      const outcome = this.#refusal(task, surplus) ?? (await this.#try(task, input));
       if (this.#isInterrupted() && !(outcome.outcome === "done" && this.#isUnaware)) return this.#stopped();
       if (outcome.outcome === "done") return this.#done(outcome);
       if (goesBack(outcome)) return outcome;
@@ -156,9 +166,10 @@ export class Execution {
   }
 
   /** The rejection of a job whose handler must not run. */
-  #refusal({ afterFailures }: TaskDefinition): Release | undefined {
+  #refusal({ afterFailures }: TaskDefinition, surplus: string | undefined): Release | undefined {
     const { isSpent, batch } = this.#claimed.delivery;
     if (isSpent) return this.#spent();
+    if (surplus !== undefined) return this.#reject(surplus);
     if (batch === undefined || batch.failed === 0 || afterFailures) return undefined;
     const verb = batch.failed === 1 ? "has" : "have";
     return this.#reject(`${batch.failed} of the ${batch.total} jobs of its batch ${verb} failed.`);
@@ -328,13 +339,16 @@ export class Execution {
   #leaveToNewerCode(subject: string, reason: string): Outcome {
     const { log, queue } = this.#claimed.queue;
     log.atTimes(subject, `A job goes back to the queue "${queue.name}", in case newer code can run it. ${reason}`);
-    const { event, delivery } = this.#claimed;
-    const { time, deliver_at = time } = event;
+    const { delivery } = this.#claimed;
     // The hook `onDead` still needs the reason of the last try.
     const kept = (delivery.isSpent && delivery.lastReason) || reason;
-    const dueFor = Date.now() - Math.max(Date.parse(time), Date.parse(deliver_at));
-    if (dueFor < UNFIT_PATIENCE) return putOff(kept, UNFIT_DELAY);
+    if (!this.#isOverdue) return putOff(kept, UNFIT_DELAY);
     return delivery.afterFailure({ ...failed(kept), min_delay: `${UNFIT_DELAY}ms` });
+  }
+
+  get #isOverdue(): boolean {
+    const { time, deliver_at = time } = this.#claimed.event;
+    return Date.now() - Math.max(Date.parse(time), Date.parse(deliver_at)) >= UNFIT_PATIENCE;
   }
 
   /** Progress is only for display, so a value that cannot be sent does not fail the job. */

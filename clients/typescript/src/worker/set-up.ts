@@ -4,7 +4,6 @@ import { RequestFailed } from "../errors.js";
 import { isOutage, isRefusal } from "../http/replies.js";
 import { pause } from "../http/retry.js";
 import type { Queue } from "../queue.js";
-import { validate } from "../schema.js";
 
 /** The server's reply to a declaration. */
 export interface Declared {
@@ -18,10 +17,6 @@ export interface Declared {
 
 /** Tries once to create a missing queue, and to declare it. The mode "once" leaves the schedules alone. */
 export async function setUp(queue: Queue, mode: "start" | "once", signal: AbortSignal): Promise<Declared> {
-  for (const { task, payload } of mode === "once" ? [] : queue.declaredSchedules.values()) {
-    const schema = queue.tasks.get(task)?.schema;
-    if (schema !== undefined) await validate(schema, JSON.parse(payload), task);
-  }
   queue.remote.forget();
   return declare(queue, mode, signal).catch((error: unknown) => {
     throw isRefusal(error, 400) && error.field === "tasks" ? new RangeError(error.message, { cause: error }) : error;
@@ -56,12 +51,13 @@ async function declare(queue: Queue, mode: string, signal: AbortSignal): Promise
   const tasks = [...queue.tasks].map(
     ([name, task]) => [name, { max_deliveries: task.maxDeliveries, on_dead: task.hasOnDead }] as const,
   );
-  const schedules = mode === "once" ? [] : [...queue.declaredSchedules.values()];
+  const declared = mode === "once" ? [] : [...queue.declaredSchedules.values()];
+  const schedules = await Promise.all(declared.map(async (one) => [one.name, await one.settings()] as const));
   const body = JSON.stringify({
     mode,
     options: Object.fromEntries(remote.options),
     tasks: Object.fromEntries(tasks),
-    schedules: Object.fromEntries(schedules.map(({ name, ...settings }) => [name, settings])),
+    schedules: Object.fromEntries(schedules),
   });
   const path = `${(await remote.place(signal)).groupPath}/declare`;
   const reply = (await remote.transport.call({ method: "POST", path, body, signal })) as Declared;
