@@ -7,6 +7,7 @@ import logging
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -14,6 +15,7 @@ from support import PATIENCE, eventually, in_state, working
 
 import keptlog
 from keptlog._worker import _outcomes
+from keptlog._worker._requests import Requests
 
 
 def test_a_failure_is_retried_and_shows_its_reason_and_traceback(api, queue, caplog):
@@ -361,6 +363,34 @@ def test_the_jobs_of_a_lost_reply_go_back_at_once_and_without_counting(proxy):
 
     with working(queue):
         assert job.result(PATIENCE) == 1
+
+
+def test_a_reply_that_is_lost_during_another_request_is_not_forgotten(proxy):
+    queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url), max_deliveries=1, lease="1h")
+    job = queue.send("t", {})
+    requests = Requests(queue._for_worker(), "test")
+    has_arrived, may_go_on = threading.Event(), threading.Event()
+
+    def rule(request):
+        if "slots=" in request.path:
+            return "lose the reply"
+        has_arrived.set()
+        assert may_go_on.wait(PATIENCE)
+        return None
+
+    proxy.rule = rule
+    with ThreadPoolExecutor() as threads:
+        other = threads.submit(requests.work, [])
+        assert has_arrived.wait(PATIENCE)
+        with pytest.raises(keptlog.RequestFailed):
+            requests.work([], slots=1)
+        may_go_on.set()
+        other.result()
+    assert job.status().state == "running"
+
+    requests.work([])
+
+    assert job.status().state == "ready"
 
 
 def test_a_queue_can_limit_each_key(api):

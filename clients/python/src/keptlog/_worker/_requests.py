@@ -149,17 +149,15 @@ class Requests:
             time.sleep(1)
 
     def _work(self, query: str, members: list[bytes], timeout: float) -> Any:
-        if named := self.unanswered and self._copy_unanswered():
+        with self._lock:
+            named = self.unanswered.copy()
+        if named:
             members = [*members, b'"unanswered":%s' % json.dumps(named).encode()]
         reply = self._post(f"/work{query}", b"{%s}" % b",".join(members) if members else b"", timeout).json()
         if named:
             with self._lock:
                 self.unanswered = [id for id in self.unanswered if id not in named]
         return reply
-
-    def _copy_unanswered(self) -> list[str]:
-        with self._lock:
-            return self.unanswered.copy()
 
     def _post(self, path: str, body: bytes, timeout: float) -> Reply:
         layout = self._queue.remote.layout(timeout)
