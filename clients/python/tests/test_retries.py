@@ -233,3 +233,18 @@ def test_a_limit_that_the_queue_does_not_allow_is_an_error_at_the_start(keptlog_
 def test_a_wrong_option_is_refused_at_once(options):
     with pytest.raises((TypeError, ValueError), match=next(iter(options))):
         keptlog.Queue("jobs").task(**options)(lambda n: None)
+
+
+def test_a_generator_is_refused_because_its_body_would_never_run():
+    def plain():
+        yield
+
+    async def asynchronous():
+        yield
+
+    queue = keptlog.Queue("jobs")
+    for generator in (plain, asynchronous):
+        with pytest.raises(TypeError, match="A task must not yield"):
+            queue.task(generator)
+        with pytest.raises(TypeError, match="on_dead must not yield"):
+            queue.task(on_dead=generator)(lambda: None)

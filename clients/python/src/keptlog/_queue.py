@@ -85,6 +85,9 @@ class Queue:
         def declare(function: Callable[..., Any]) -> Task[..., Any, Any]:
             if not callable(function):
                 raise TypeError(f"A task must be a function. To name one, write task(name={function!r}).")
+            for what, code in (("A task", function), ("on_dead", options.get("on_dead"))):
+                if inspect.isgeneratorfunction(code) or inspect.isasyncgenfunction(code):
+                    raise TypeError(f"{what} must not yield, because calling a generator does not run its body.")
             _registry.register(self)
             return self._add_task(function, options)
 
