@@ -131,6 +131,28 @@ test("only an error that a hook has caught is forgiven, also if the hook outlast
   );
 });
 
+test("a job is done if its hook has run the handler again after an error, and that has returned", async (t) => {
+  const queue = new Fixture(t).queue({ maxDeliveries: 1 });
+  queue.around(async ({ key }, run) => {
+    if (key === "together") return void (await Promise.allSettled([run(), run()]));
+    const withTimeout = () => Promise.race([run(), gate().opened]);
+    return await withTimeout().catch(withTimeout);
+  });
+  let calls = 0;
+  const task = queue.task("flaky", async () => {
+    const fails = ++calls % 2 === 1;
+    await setImmediate();
+    if (fails) throw new Error("in the handler");
+    return "charged";
+  });
+  const sent = await queue.sendMany(["again", "together"].map((key) => task.prepare({}, { key })));
+  await drain(queue);
+  assert.deepEqual(
+    (await sent.statuses()).map(({ result, reason }) => result ?? reason),
+    ["charged", "Error: in the handler"],
+  );
+});
+
 test("a task with onDead does not run in another queue that has only one delivery", async (t) => {
   const f = new Fixture(t);
   const [urgent, docs] = [f.queue({ maxDeliveries: 1 }, "urgent"), f.queue({}, "docs")];

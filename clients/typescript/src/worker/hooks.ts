@@ -7,11 +7,19 @@ export function within(hooks: readonly AroundHook[], job: RunningJob, handler: (
   return hooks.reduceRight<() => unknown>((inner, hook) => () => around(hook, job, inner), handler)();
 }
 
-/** A hook that forgets to await or to return `run()` neither ends the job early nor loses its result or its error. */
+/**
+ * A hook that forgets to await or to return `run()` neither ends the job early nor loses its result or its error. If the
+ * hook calls `run` again after an error, and the handler then returns, that error is mended however the hook saw it.
+ */
 async function around(hook: AroundHook, job: RunningJob, inner: () => unknown): Promise<unknown> {
-  const runs: Watched[] = [];
+  let runs: Watched[] = [];
   let result: unknown;
-  const call = async (): Promise<unknown> => (result = await inner());
+  const call = async (): Promise<unknown> => {
+    const failed = runs.filter((running) => running.hasFailed);
+    result = await inner();
+    runs = runs.filter((running) => !failed.includes(running));
+    return result;
+  };
   const run = (): Promise<unknown> => {
     const running = Watched.of(call());
     runs.push(running);

@@ -23,8 +23,9 @@ export class Watched extends Promise<unknown> {
   #hasFailed = false;
 
   static {
-    // With this constructor, `await` and `Promise.resolve` take the promise as it is, instead of wrapping it. Both read
-    // the member. `Promise.race` and the others then call `then` at once, which `await` never does.
+    // This getter notices each `await` and `Promise.resolve`, because both read `constructor`. It returns `Promise`, so
+    // that they take the promise as it is, instead of wrapping it. `Promise.race` and the other combinators call
+    // `Promise.resolve` too, but then call `then` at once, which `await` never does.
     Reflect.defineProperty(this.prototype, "constructor", {
       get(this: Watched) {
         if (#awaits in this) this.#taken();
@@ -56,6 +57,10 @@ export class Watched extends Promise<unknown> {
     this.#derived.push(next);
     if (this.#hasFailed) next.#failed();
     return next as Promise<Value | Mended>;
+  }
+
+  get hasFailed(): boolean {
+    return this.#hasFailed;
   }
 
   /** Waits for the end, and throws the error unless it has been caught. Call it when the hook has just returned. */
