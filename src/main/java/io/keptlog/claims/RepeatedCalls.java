@@ -5,12 +5,14 @@ import com.google.common.hash.BloomFilter;
 import com.google.common.hash.Funnels;
 import io.keptlog.domain.claims.ClaimCall;
 import java.util.LinkedHashMap;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Recognises the repeats of {@code POST …/work}, for all groups of a server. It remembers the tokens of recent requests
  * in Bloom filters. If these take a new request for a repeat, it merely asks more partitions than it had to. For each
- * repeat, it also remembers which attempt has come last, because only that one may still claim. Thread-safe.
+ * repeat, it also remembers which attempt has come last, because only that one may still claim. Once the worker has
+ * given a request up, none of its attempts may. Thread-safe.
  */
 final class RepeatedCalls {
     /** A request is remembered for at least this time, which covers its longest wait. */
@@ -24,7 +26,8 @@ final class RepeatedCalls {
 
     private record Key(long incarnation, int groupId, long token) {}
 
-    private record Attempt(long id, long untilMillis) {}
+    /** @param id null if the worker has given the request up */
+    private record Attempt(@Nullable Long id, long untilMillis) {}
 
     private final LinkedHashMap<Key, Attempt> lastAttempts = new LinkedHashMap<>();
     private @Nullable BloomFilter<Long> newer;
@@ -53,9 +56,15 @@ final class RepeatedCalls {
             return isRepeat;
         }
 
+        /** Keeps the attempts that still wait, or that arrive late, from claiming jobs that no worker would run. */
+        void giveUp(long token, long nowMillis) {
+            putLast(key(token), new Attempt(null, nowMillis + KEPT_MILLIS), nowMillis);
+        }
+
+        /** Returns whether this attempt must claim nothing, because a later one has come or the worker has given up. */
         boolean isOvertaken(long token, long attempt, long nowMillis) {
             Attempt last = last(key(token));
-            return last != null && last.id != attempt && nowMillis < last.untilMillis;
+            return last != null && !Objects.equals(last.id, attempt) && nowMillis < last.untilMillis;
         }
 
         private Key key(long token) {
@@ -73,6 +82,10 @@ final class RepeatedCalls {
     }
 
     private synchronized void putLast(Key key, Attempt attempt, long nowMillis) {
+        Attempt earlier = lastAttempts.get(key);
+        if (earlier != null && earlier.id == null && nowMillis < earlier.untilMillis) {
+            return;
+        }
         lastAttempts.putLast(key, attempt);
         while (lastAttempts.size() > LAST_ATTEMPTS_MAX
                 || lastAttempts.firstEntry().getValue().untilMillis <= nowMillis) {

@@ -208,6 +208,7 @@ final class WorkerCalls {
 
     private Reported apply(ClaimMachine machine, ClaimCall.Report call, @Nullable NotKept notKept) {
         int removals = machine.state().removals().size();
+        call.unanswered().forEach(token -> repeats.giveUp(token, machine.now().millis()));
         Reported reply = new ReportRules(machine, call, notKept).apply();
         ClaimCall.Fill fill = call.fill();
         // Removing copies from dead letter queues can take long or fail, and no new lease should run meanwhile.

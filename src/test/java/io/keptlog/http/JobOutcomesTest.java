@@ -252,6 +252,25 @@ class JobOutcomesTest {
         group.get().has("/claimed", 1);
     }
 
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '"',
+            value = {"1 | 'max_deliveries': 1", "3 | 'max_deliveries': 1", "3 | 'max_in_flight': 9"})
+    void aCallThatItsWorkerHasGivenUpClaimsNothingMore(int partitions, String options) {
+        WorkGroup group = group(partitions, options);
+        CompletableFuture<Reply> givenUp = waiting(group, 1);
+        group.post("/work", "{'unanswered': ['once']}").expect(200);
+
+        sendTo(group, 0);
+
+        assertThat(givenUp.thenApply(JobOutcomesTest::claims))
+                .succeedsWithin(PATIENCE)
+                .isEqualTo(List.of());
+        assertThat(claims(work(group, "slots=1&wait=60s&call_id=once"))).isEmpty();
+        assertThat(claims(work(group, "slots=1&call_id=next"))).hasSize(1);
+    }
+
     /** Returns when so many attempts of the call are at the server. */
     private CompletableFuture<Reply> waiting(WorkGroup group, int attempts) {
         var reply = CompletableFuture.supplyAsync(

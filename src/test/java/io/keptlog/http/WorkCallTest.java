@@ -179,7 +179,7 @@ class WorkCallTest {
         group.post("/work", "{'unanswered': ['lost', 'never-arrived']}").expect(200);
 
         group.get().has("/claimed", 0).has("/failed", 0);
-        work(group, "slots=9&call_id=lost").has("/claims/0/events/0/delivery_count", 1);
+        work(group, "slots=9&call_id=next").has("/claims/0/events/0/delivery_count", 1);
     }
 
     @Test
