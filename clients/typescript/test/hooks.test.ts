@@ -134,7 +134,7 @@ test("only an error that a hook has caught is forgiven, also if the hook outlast
 test("a job is done if its hook has run the handler again after an error, and that has returned", async (t) => {
   const queue = new Fixture(t).queue({ maxDeliveries: 1 });
   queue.around(async ({ key }, run) => {
-    if (key === "together") return void (await Promise.allSettled([run(), run()]));
+    if (key === "together") return await Promise.allSettled([run(), run()]).then(() => undefined);
     const withTimeout = () => Promise.race([run(), gate().opened]);
     return await withTimeout().catch(withTimeout);
   });
