@@ -119,7 +119,8 @@ final class HttpConnection {
             throw new SSLException("this Java runtime has no default SSLContext", e);
         }
         String host = server.host().replaceFirst("\\.$", "");
-        var socket = (SSLSocket) context.getSocketFactory().createSocket(channel.socket(), host, server.port(), true);
+        var below = new SocketBelowTls(channel.socket());
+        var socket = (SSLSocket) context.getSocketFactory().createSocket(below, host, server.port(), true);
         SSLParameters parameters = socket.getSSLParameters();
         parameters.setEndpointIdentificationAlgorithm("HTTPS");
         if (!host.matches("[0-9.]+|.*:.*")) {

@@ -10,11 +10,16 @@ import java.net.http.HttpTimeoutException;
 import java.security.cert.CertPathBuilderException;
 import java.security.cert.CertificateException;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /** No server has answered a request. The cause is the last failure, if possible one that a retry can mend. */
 public final class NoReply extends IOException {
+    /** With TLS 1.3, the client gets such an alert only when it reads the first response. */
+    private static final Pattern HANDSHAKE_REFUSED = Pattern.compile("Received fatal alert: "
+            + "(\\w*certificate|unknown_ca|access_denied|handshake_failure|protocol_version)");
+
     NoReply(String message, IOException cause) {
         super(message, cause);
     }
@@ -40,9 +45,11 @@ public final class NoReply extends IOException {
                 || isTlsMismatch(e);
     }
 
-    /** Whether the certificate was rejected or the server has no TLS. A retry does not help then. */
+    /** Whether one side has refused the other's handshake, or the server has no TLS. A retry does not help then. */
     public static boolean isTlsMismatch(@Nullable Throwable failure) {
-        return anyCause(failure, cause -> cause instanceof CertificateException || isPlaintext(cause));
+        return anyCause(
+                failure,
+                cause -> cause instanceof CertificateException || isPlaintext(cause) || isHandshakeRefused(cause));
     }
 
     static boolean isRefused(IOException e) {
@@ -72,6 +79,11 @@ public final class NoReply extends IOException {
 
     private static boolean isUnknownHost(IOException e) {
         return anyCause(e, UnknownHostException.class::isInstance);
+    }
+
+    private static boolean isHandshakeRefused(Throwable failure) {
+        return failure instanceof SSLException
+                && HANDSHAKE_REFUSED.matcher(String.valueOf(failure.getMessage())).find();
     }
 
     private static boolean isPlaintext(Throwable failure) {
