@@ -3,16 +3,13 @@
 
 import dataclasses
 import functools
-import importlib
 import inspect
 import os
-import pkgutil
 import re
 import socket
 import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from datetime import datetime
-from types import ModuleType
 from typing import Any
 
 from asgiref.sync import async_to_sync, sync_to_async
@@ -27,7 +24,7 @@ from django.tasks.signals import task_enqueued, task_finished, task_started
 from django.utils import timezone
 from django.utils.functional import Promise
 from django.utils.json import normalize_json
-from django.utils.module_loading import autodiscover_modules, import_string
+from django.utils.module_loading import import_string
 
 from .. import _members
 from .._client import Client
@@ -42,6 +39,7 @@ from .._stops import Stop
 from .._task_options import TIME_LIMIT, ignores_of
 from .._worker._outcomes import Misfit, Surplus, of_exception, tracebacks
 from ._connections import like_a_request
+from ._discovery import import_task_modules
 
 _OPTIONS = ("around", "client", "ignores", "imports", "queue_options", "stream", "time_limit")
 _STATUSES = {
@@ -101,7 +99,7 @@ class KeptlogBackend(BaseTaskBackend):
             if status.state == "done" and status.result_gone:
                 cause = status.result_error or "It has expired or was dropped."
                 raise TaskResultDoesNotExist(f"The job {result_id} is done, but its result is gone. {cause}")
-            task = self._declared_tasks().get(status.task or "")
+            task = self._declared_tasks(status.task).get(status.task or "")
             if status.state == "done" and status.arguments is None:
                 # A result can outlast the message that has its job's arguments.
                 status = dataclasses.replace(status, arguments={})
@@ -128,19 +126,23 @@ class KeptlogBackend(BaseTaskBackend):
         options = self.options.get("queue_options", {})
         return {name: Queue(name, client=client, stream=stream, **options.get(name, {})) for name in self._queue_names}
 
-    def _discovered(self) -> dict[str, Task[..., Any]]:
-        return _discover(tuple(self.options.get("imports", ())), tuple(app.name for app in apps.get_app_configs()))
+    def _discovered(self, wanted: str | None) -> dict[str, Task[..., Any]]:
+        """A sender leaves the lazy imports alone if it finds the `wanted` task without them."""
+        places = tuple(self.options.get("imports", ())), tuple(app.name for app in apps.get_app_configs())
+        if wanted is not None and wanted in (found := _discover(*places, eagerly=False)):
+            return found
+        return _discover(*places, eagerly=True)
 
-    def _declared_tasks(self) -> dict[str, Task[..., Any]]:
+    def _declared_tasks(self, wanted: str | None = None) -> dict[str, Task[..., Any]]:
         # A task with a priority belongs to another backend.
-        return {path: task for path, task in self._discovered().items() if not task.priority}
+        return {path: task for path, task in self._discovered(wanted).items() if not task.priority}
 
     def _store[**P, R](self, task: Task[P, R], args: Any, kwargs: Any) -> TaskResult[P, R]:
         self.validate_task(task)
-        if task.module_path not in self._discovered():
+        if task.module_path not in self._discovered(task.module_path):
             # The last search may have run while a module of tasks was only half imported.
             _discover.cache_clear()
-            if task.module_path not in self._discovered():
+            if task.module_path not in self._discovered(task.module_path):
                 raise InvalidTask(
                     f"No worker would find the task {task.module_path}. Move it into the module or package `tasks` "
                     "of an installed app, or add its module to the backend's option `imports`."
@@ -254,27 +256,12 @@ class KeptlogBackend(BaseTaskBackend):
 
 
 @functools.cache
-def _discover(imports: tuple[str, ...], app_names: tuple[str, ...]) -> dict[str, Task[..., Any]]:
+def _discover(imports: tuple[str, ...], app_names: tuple[str, ...], eagerly: bool) -> dict[str, Task[..., Any]]:
     """Returns the tasks in the apps' `tasks` modules, in `imports`, and in the submodules of both."""
-    modules = import_task_modules(imports)
+    modules = import_task_modules(imports, eagerly)
     # isinstance would evaluate lazy objects, such as the settings.
     members = (member for module in modules for member in vars(module).values() if issubclass(type(member), Task))
     return {task.module_path: task for task in members}
-
-
-def import_task_modules(imports: tuple[str, ...] = ()) -> list[ModuleType]:
-    autodiscover_modules("tasks")
-    roots = [name for app in apps.get_app_configs() if (name := f"{app.name}.tasks") in sys.modules]
-    return [module for name in (*roots, *imports) for module in _with_submodules(name)]
-
-
-def _with_submodules(name: str) -> Iterator[ModuleType]:
-    """Imports a whole package but for its tests, so that each process finds the same tasks, whatever it has loaded."""
-    module = importlib.import_module(name)
-    yield module
-    for found in pkgutil.iter_modules(getattr(module, "__path__", [])):
-        if not re.fullmatch(r"__main__|conftest|tests?|test_.*", found.name):
-            yield from _with_submodules(f"{name}.{found.name}")
 
 
 def _enqueued_at(job: Job[Any]) -> datetime | None:

@@ -1,18 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 import argparse
+import importlib.util
 import sys
 from collections.abc import Sequence
 from typing import Any
 
 from django.core.management.base import BaseCommand, CommandError, CommandParser
-from django.tasks import DEFAULT_TASK_BACKEND_ALIAS, task_backends
+lazy from django.tasks import task_backends
 
 from keptlog import Queue, work
 from keptlog._command import load_queue, work_on
 from keptlog._worker import add_arguments, become_supervisor, is_child
-from keptlog.django import KeptlogBackend
-from keptlog.django._backend import import_task_modules
 from keptlog.django._connections import like_a_request
+from keptlog.django._discovery import import_task_modules
+lazy from keptlog.django import KeptlogBackend
 
 
 class Command(BaseCommand):
@@ -27,7 +28,7 @@ class Command(BaseCommand):
             help="a name in QUEUES, or a keptlog.Queue such as shop.tasks:photos. Each job comes from the first queue "
             "that has one (default: those in QUEUES, in their order)",
         )
-        parser.add_argument("--backend", default=DEFAULT_TASK_BACKEND_ALIAS, help="its alias in the setting TASKS")
+        parser.add_argument("--backend", default="default", help="its alias in the setting TASKS")
         add_arguments(parser)
 
     def execute(self, *args: Any, **options: Any) -> str | None:
@@ -69,6 +70,8 @@ def _queues(alias: str, names: Sequence[str]) -> list[Queue]:
 
 def _backend_queues(alias: str, names: Sequence[str]) -> list[Queue]:
     advice = "For a keptlog.Queue, write MODULE:QUEUE, as in shop.tasks:photos."
+    if importlib.util.find_spec("django.tasks") is None:
+        raise CommandError(f"This Django has no django.tasks, which came with version 6.0. {advice}")
     backend = task_backends[alias] if alias in task_backends.settings else None
     if not isinstance(backend, KeptlogBackend):
         raise CommandError(f"The setting TASKS has no keptlog.django.KeptlogBackend under {alias!r}. {advice}")
