@@ -5,6 +5,7 @@ import asyncio
 
 import pytest
 from opentelemetry import baggage, context, propagate, trace
+from opentelemetry.instrumentation.urllib3 import URLLib3Instrumentor
 from opentelemetry.propagators.textmap import TextMapPropagator, default_getter, default_setter
 from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
@@ -64,6 +65,19 @@ def test_many_jobs_have_one_span_which_their_handlers_continue(keptlog_server, q
     send, *tries = spans()
     assert (send.name, send.attributes["messaging.batch.message_count"]) == ("send jobs", 3)
     assert [span.parent.span_id for span in tries] == [send.context.span_id] * 3
+
+
+def test_the_librarys_requests_begin_no_trace(keptlog_server, queue, spans):
+    URLLib3Instrumentor().instrument()
+    try:
+        job = queue.task(name="t")(lambda: None).send()
+        keptlog_server.drain(queue)
+        job.result(0)
+    finally:
+        URLLib3Instrumentor().uninstrument()
+
+    assert [span.name for span in spans() if span.parent is None] == ["send jobs"]
+    assert {"POST", "process jobs"} <= {span.name for span in spans()}
 
 
 class OwnPropagator(TextMapPropagator):

@@ -161,7 +161,7 @@ def _change_named(
     if isinstance(ids, str):
         raise TypeError("ids takes a list of ids.")
     places = [place_of(id) for id in dict.fromkeys(map(str, ids))]
-    found = map(status_of, (yield from remote.lookups.statuses(places)))
+    found = map(status_of, (yield from remote.lookups.statuses(places, remote.transport.retry_seconds)))
     jobs = [
         {"id": place.id, "partition_id": place.position[0], "offset": place.position[1]}
         for place, job in zip(places, found, strict=True)

@@ -3,7 +3,7 @@
 
 import contextlib
 import copy
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from . import _tracing
@@ -17,6 +17,7 @@ from ._sends import NO_ID, Receipt, event_of
 from ._signature import Payload
 from ._status import JobStatus, status_of
 from ._steps import Steps, run, run_async
+from ._wire import EventBatch
 
 
 class PreparedJob[R]:
@@ -92,7 +93,7 @@ class SentJobs[R, L]:
 class Batch:
     """The other jobs of a batch, as its last job sees them in `current_job().batch`. All of them have ended."""
 
-    def __init__(self, remote: RemoteQueue, decode: Decode[Any], claimed: Mapping[str, int]) -> None:
+    def __init__(self, remote: RemoteQueue, decode: Decode[Any], claimed: EventBatch) -> None:
         self._remote = remote
         self._decode = decode
         self._partition = claimed["partition_id"]

@@ -13,6 +13,8 @@ from ._http import Endpoint
 from ._latest import Latest
 from ._transport import Transport
 
+_READ_SECONDS = 5
+
 
 @dataclass(frozen=True, eq=False)
 class Client:
@@ -38,7 +40,9 @@ class Client:
     ssl_context: ssl.SSLContext | None = None
     """Replaces the three files. The worker command cannot use it."""
     retry_timeout: Duration = "2m"
-    """How long each call but `result` keeps trying while the server is away."""
+    """How long a send or another change keeps trying while the server is away."""
+    read_timeout: Duration | None = None
+    """The same for a read outside a handler, such as `status`. The default is 5 s, but at most `retry_timeout`."""
     _transports: Latest[Transport] = field(default_factory=Latest, init=False, repr=False)
 
     def __post_init__(self) -> None:
@@ -54,7 +58,9 @@ class Client:
             Endpoint(one.strip(), self._load_tls)
             for one in (url.strip(", ").split(",") if isinstance(url, str) else url)
         ]
-        return Transport(endpoints, self._credentials(), self.act_as or variable("ACT_AS"), seconds(self.retry_timeout))
+        retry = seconds(self.retry_timeout)
+        read = min(retry, _READ_SECONDS) if self.read_timeout is None else seconds(self.read_timeout)
+        return Transport(endpoints, self._credentials(), self.act_as or variable("ACT_AS"), retry, read)
 
     def _load_tls(self) -> ssl.SSLContext:
         if self.ssl_context:

@@ -27,7 +27,7 @@ _TOKEN = re.compile(r"[!-~]+")
 class Credentials:
     """Supplies bearer tokens. This base class has none, which is enough for `keptlog dev`."""
 
-    def token(self, exchange: Exchange, refused: str | None = None) -> str | None:
+    def token(self, exchange: Exchange, refused: str | None = None, timeout: float = _LOGIN_WAIT_SECONDS) -> str | None:
         """Returns the token for the next request, if possible another one than that which the server has refused."""
         return None
 
@@ -36,7 +36,7 @@ class Token(Credentials):
     def __init__(self, token: Secret) -> None:
         self._token = token
 
-    def token(self, exchange: Exchange, refused: str | None = None) -> str:
+    def token(self, exchange: Exchange, refused: str | None = None, timeout: float = _LOGIN_WAIT_SECONDS) -> str:
         token = _reveal(self._token).replace("\ufeff", "").strip()
         if not _TOKEN.fullmatch(token):
             raise _unusable("A token must be one word of printable ASCII characters.")
@@ -52,7 +52,7 @@ class TokenFile(Token):
         self._last_good: str | None = None
         self._has_warned = False
 
-    def token(self, exchange: Exchange, refused: str | None = None) -> str:
+    def token(self, exchange: Exchange, refused: str | None = None, timeout: float = _LOGIN_WAIT_SECONDS) -> str:
         try:
             self._last_good, self._has_warned = super().token(exchange), False
         except RequestFailed as error:
@@ -74,10 +74,10 @@ class Password(Credentials):
         self._session = ("", 0.0)
         self._wrong: tuple[str, float, str] | None = None
 
-    def token(self, exchange: Exchange, refused: str | None = None) -> str:
+    def token(self, exchange: Exchange, refused: str | None = None, timeout: float = _LOGIN_WAIT_SECONDS) -> str:
         if token := self._valid_token(refused):
             return token
-        if not self._lock.acquire(timeout=_LOGIN_WAIT_SECONDS):
+        if not self._lock.acquire(timeout=timeout):
             raise RequestFailed("The login takes too long.")
         try:
             return self._valid_token(refused) or self._log_in(exchange)

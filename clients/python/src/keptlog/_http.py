@@ -3,6 +3,7 @@
 
 import io
 import json
+import re
 import ssl
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
@@ -11,11 +12,13 @@ from urllib.parse import urlsplit
 import urllib3
 
 from ._errors import RequestFailed
+from ._pools import PIECE_BYTES, new_pool
+from ._tracing import no_new_trace
 
 NOT_JSON = "The server's reply is not JSON. A proxy may have cut it off."
 _CONNECT_SECONDS = 5
-_IDLE_CONNECTIONS_MAX = 1_024
-_PIECE_BYTES = 128 << 10
+# With TLS 1.3, the client learns only from its first read that the server has refused the handshake.
+_HANDSHAKE_REFUSED = re.compile(r"ALERT_(\w*CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED|HANDSHAKE_FAILURE|PROTOCOL_VERSION)")
 
 
 class Request(NamedTuple):
@@ -57,13 +60,16 @@ class Endpoint:
         self._pool = self._new_pool()
 
     def exchange(self, request: Request, headers: Mapping[str, str], timeout: float) -> Reply:
-        try:
-            return self._exchange(request, headers, timeout)
-        except ssl.SSLCertVerificationError:
-            # The server may have a new authority, which the file of trusted certificates has gained since it was read.
-            self._tls = self._load_tls()
-            self._pool = self._new_pool()
-            return self._exchange(request, headers, timeout)
+        with no_new_trace():
+            try:
+                return self._exchange(request, headers, timeout)
+            except ssl.SSLError as error:
+                if not is_tls_mismatch(error):
+                    raise
+                # The files may have gained the server's new authority, or a renewed certificate for the client.
+                self._tls = self._load_tls()
+                self._pool = self._new_pool()
+                return self._exchange(request, headers, timeout)
 
     def _exchange(self, request: Request, headers: Mapping[str, str], timeout: float) -> Reply:
         all_headers = {**headers, **request.headers, "Content-Length": str(len(request.body))}
@@ -72,7 +78,7 @@ class Endpoint:
             response = self._pool.urlopen(
                 request.method,
                 self._prefix + request.path,
-                request.body if len(request.body) <= _PIECE_BYTES else io.BytesIO(request.body),
+                request.body if len(request.body) <= PIECE_BYTES else io.BytesIO(request.body),
                 all_headers,
                 redirect=False,
                 timeout=urllib3.Timeout(connect=min(timeout, _CONNECT_SECONDS), read=timeout),
@@ -86,10 +92,15 @@ class Endpoint:
             raise _cause_of(error) from error
 
     def _new_pool(self) -> urllib3.HTTPConnectionPool:
-        options: dict[str, Any] = {"maxsize": _IDLE_CONNECTIONS_MAX, "retries": False, "blocksize": _PIECE_BYTES}
-        if self._tls:
-            return urllib3.HTTPSConnectionPool(self._host, self._port, ssl_context=self._tls, **options)
-        return urllib3.HTTPConnectionPool(self._host, self._port, **options)
+        return new_pool(self._host, self._port, self._tls)
+
+
+def is_tls_mismatch(error: OSError) -> bool:
+    """Says whether one side has refused the other's handshake, or the port speaks no TLS. No request has arrived."""
+    return isinstance(error, ssl.SSLCertVerificationError) or (
+        isinstance(error, ssl.SSLError)
+        and ("WRONG_VERSION_NUMBER" in str(error) or _HANDSHAKE_REFUSED.search(str(error)) is not None)
+    )
 
 
 def header_lines(headers: Mapping[str, str]) -> str:
@@ -101,8 +112,7 @@ def header_lines(headers: Mapping[str, str]) -> str:
 
 def _reply(status: int, headers: Iterable[tuple[str, str]], read_body: Callable[[], bytes]) -> Reply:
     if status < 200:
-        # http.client takes an interim reply for the last one, so the next request would get this one's real reply.
-        raise ConnectionError(f"the server has sent the interim reply {status}")
+        raise ConnectionError("it has switched to another protocol")
     joined: dict[bytes, bytes] = {}
     for name, value in headers:
         key, text = name.lower().encode("latin-1"), value.encode("latin-1")

@@ -14,6 +14,7 @@ from ._running import CURRENT
 from ._sends import Receipt
 from ._status import JobStatus, status_of
 from ._steps import Steps, run, run_async
+from ._wire import WireJob
 
 type Decode[R] = Callable[[str | None, Any], R]
 """Turns the JSON of a result into the type that the named task returns."""
@@ -99,7 +100,7 @@ def place_of(id: str) -> Place:
 
 def wait_for(
     remote: RemoteQueue, places: Sequence[Place], timeout: Duration | None, follow: bool = True
-) -> Steps[list[Any]]:
+) -> Steps[list[WireJob]]:
     def refuse(place: Place) -> None:
         raise RuntimeError(
             f"A handler must not wait for the job {place.id or 'of its batch'}, because its own worker serves the "
@@ -114,7 +115,7 @@ def wait_for(
     )
 
 
-def result_of[R](job: Any, id: str, decode: Decode[R]) -> R:
+def result_of[R](job: WireJob, id: str, decode: Decode[R]) -> R:
     """Returns the result of a job that has ended."""
     if job["state"] == "finished":
         raise ResultGone(f"The job {id} has finished, but the server no longer knows its outcome.")
@@ -127,7 +128,7 @@ def result_of[R](job: Any, id: str, decode: Decode[R]) -> R:
     return decode(job.get("task"), job.get("result"))
 
 
-def _skip_text(job: Any) -> str | None:
+def _skip_text(job: WireJob) -> str | None:
     if job.get("skip_reason") == "expired":
         return "It expired before it began."
     if job.get("skip_reason") == "gave_way":

@@ -13,8 +13,9 @@ from ._batcher import Batcher, Question
 from ._durations import to_wire
 from ._errors import JobNotFound, RequestFailed
 from ._http import Request
-from ._steps import Ask, Steps, checked, is_transient, retrying, unanswered
+from ._steps import Ask, Steps, checked, is_transient, read_seconds, retrying, unanswered
 from ._transport import Backoff
+from ._wire import WireAnswer, WireJob
 
 if TYPE_CHECKING:
     from ._remote import RemoteQueue
@@ -36,6 +37,8 @@ _STOPPING_SECONDS = 0.1
 _REPLY_SECONDS = 10
 # A request that is under way at the timeout may take this much longer.
 _LATE_SECONDS = 2
+# A read of many jobs gets this much longer for each of them.
+_SECONDS_PER_JOB = 0.001
 
 
 class Place:
@@ -63,17 +66,20 @@ class Lookups:
             wait = functools.partial(self._wait, members, set())
             self._waits[follow] = Batcher(wait, len(_WAIT_SECONDS), _LOOKUPS_MAX, polls=True)
 
-    def statuses(self, places: Sequence[Place]) -> Steps[list[Any]]:
-        answers = yield from retrying(self._remote.transport, self._statuses, places)
+    def statuses(self, places: Sequence[Place], seconds: float | None = None) -> Steps[list[WireJob]]:
+        """It tries for `seconds`, or else as long as any read."""
+        transport = self._remote.transport
+        seconds = read_seconds(transport) + _SECONDS_PER_JOB * len(places) if seconds is None else seconds
+        answers = yield from retrying(transport, self._statuses, places, seconds)
         return list(map(self._job_in, answers, places, strict=True))
 
-    def cancel(self, place: Place) -> Steps[Any]:
+    def cancel(self, place: Place) -> Steps[WireJob]:
         (answer,) = yield from retrying(self._remote.transport, self._cancels, [place])
         return self._job_in(answer, place)
 
     def outcomes(
         self, places: Sequence[Place], timeout: float, before_waiting: Callable[[Place], None] | None, follow: bool
-    ) -> Steps[list[Any]]:
+    ) -> Steps[list[WireJob]]:
         """Waits until the jobs have ended, also through an outage. The jobs that it returns have no details.
 
         With `follow`, the job that has stayed stands for one that gave way to it.
@@ -117,13 +123,14 @@ class Lookups:
     def _batcher(self, action: str, members: Mapping[str, object], jobs_max: int) -> Batcher[Place]:
         return Batcher(functools.partial(self._exchange, action, members), _REQUESTS_MAX, jobs_max, gathers=True)
 
-    def _job_in(self, answer: Any, place: Place) -> Any:
+    def _job_in(self, answer: Any, place: Place) -> WireJob:
         if isinstance(answer, RequestFailed) and answer.status == 404 and answer.code != "http_error":
             if place.id is None:
                 # A job of a batch that lies before its group's start has no end of its own.
                 return {"state": "finished"}
             raise JobNotFound(f"The queue {self._remote.name} has no job {place.id}. {answer}")
-        return checked(answer)
+        job: WireJob = checked(answer)
+        return job
 
     def _wait(
         self, asked: Mapping[str, object], open_waits: set[object], questions: list[Question[Place]], seconds: float
@@ -149,7 +156,8 @@ class Lookups:
         timeout = max(1, seconds)
         body = pydantic_core.to_json({"jobs": _entries(questions), **members})
         request = Request("POST", f"{self._remote.layout(timeout).group_path}/jobs/{action}", body)
-        for job in self._remote.transport.request(request, timeout).json()["jobs"]:
+        answers: list[WireAnswer] = self._remote.transport.request(request, timeout).json()["jobs"]
+        for job in answers:
             question = questions[job["index"]]
             if error := job.get("error"):
                 message = f"The server answers {error['status']} {error['code']}: {error['reason']}"

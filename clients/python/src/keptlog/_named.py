@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The job that has a name at present."""
 
+import math
+import time
 from collections.abc import Callable
-from typing import Any
 from urllib.parse import quote, urlencode
 
-from ._durations import Duration
+from ._durations import Duration, seconds
 from ._errors import JobNotFound, RequestFailed
 from ._job import Decode, Job
 from ._options import job_name
@@ -13,6 +14,7 @@ from ._remote import RemoteQueue
 from ._sends import NO_ID, Receipt
 from ._status import JobStatus, status_of
 from ._steps import Steps, run, run_async
+from ._wire import WireJob
 
 
 class NamedJob[R]:
@@ -56,23 +58,32 @@ class NamedJob[R]:
         return await run_async(self._result(timeout))
 
     def _cancel(self) -> Steps[JobStatus]:
-        return (yield from (yield from self._job())._cancel())
+        return (yield from (yield from self._job(self._remote().transport.retry_seconds))._cancel())
 
     def _result(self, timeout: Duration | None) -> Steps[R]:
-        return (yield from (yield from self._job())._result(timeout))
+        began, limit = time.monotonic(), math.inf if timeout is None else seconds(timeout)
+        try:
+            job = yield from self._job(limit)
+        except RequestFailed as error:
+            if not error.transient:
+                raise
+            raise TimeoutError(f"The job that is named {self.name!r} was not found in time. {error}") from error
+        return (yield from job._result(None if timeout is None else max(0, began + limit - time.monotonic())))
 
-    def _job(self) -> Steps[Job[R]]:
-        found = yield from self._find()
+    def _job(self, limit: float) -> Steps[Job[R]]:
+        found = yield from self._find(limit)
         receipt = Receipt(found.get("message_id") or NO_ID, found["partition_id"], found["offset"])
         return Job(receipt.id, self._remote, self._decode, receipt)
 
-    def _find(self) -> Steps[Any]:
+    def _find(self, limit: float | None = None) -> Steps[WireJob]:
         remote = self._remote()
         members = {"task": self.task, "name": self.name} | ({} if self.key is None else {"key": self.key})
+        path = f"/jobs/named?{urlencode(members, quote_via=quote)}"
         try:
-            return (yield from remote.of_group("GET", f"/jobs/named?{urlencode(members, quote_via=quote)}"))
+            job: WireJob = yield from remote.of_group("GET", path, seconds=limit)
         except RequestFailed as error:
             if error.status != 404 or error.code == "http_error":
                 raise
             message = f"The queue {remote.name} knows no job of the task {self.task} that is named {self.name!r}."
             raise JobNotFound(message) from error
+        return job

@@ -12,8 +12,9 @@ from ._errors import RequestFailed
 from ._http import Request
 from ._lookups import Lookups
 from ._sends import Sends
-from ._steps import Steps, checked, retrying
+from ._steps import Steps, checked, read_seconds, retrying
 from ._transport import REQUEST_SECONDS, Transport
+from ._wire import WireQueue
 
 # The server gives a new queue the defaults of SQS, which retries at once and for ever.
 _NEW_QUEUE = {"backoff": "1s", "max_deliveries": "10", "fair": "true"}
@@ -61,15 +62,23 @@ class RemoteQueue:
         """Makes the next call of `layout` ask the server again."""
         self._layout = None
 
-    def of_group(self, method: str, path: str, body: object = None) -> Steps[Any]:
-        """Makes a request below the queue's group, with retries, and returns the JSON of its reply."""
-        return self._call(lambda layout: Request(method, layout.group_path + path, _encoded(body)))
+    def of_group(self, method: str, path: str, body: object = None, seconds: float | None = None) -> Steps[Any]:
+        """Makes a request below the queue's group, and returns the JSON of its reply.
+
+        It tries for `seconds`, or else as long as the client allows for a read or a change.
+        """
+        return self._call(method, lambda layout: layout.group_path + path, body, seconds)
 
     def of_topic(self, method: str, path: str, body: object = None) -> Steps[Any]:
-        return self._call(lambda layout: Request(method, layout.topic_path + path, _encoded(body)))
+        return self._call(method, lambda layout: layout.topic_path + path, body, None)
 
-    def _call(self, request: Callable[[Layout], Request]) -> Steps[Any]:
-        (answer,) = yield from retrying(self.transport, self._others, [request])
+    def _call(self, method: str, path: Callable[[Layout], str], body: object, seconds: float | None) -> Steps[Any]:
+        def request(layout: Layout) -> Request:
+            return Request(method, path(layout), _encoded(body))
+
+        if seconds is None and method == "GET":
+            seconds = read_seconds(self.transport)
+        (answer,) = yield from retrying(self.transport, self._others, [request], seconds)
         return checked(answer)
 
     def _exchange(self, questions: list[Question[Callable[[Layout], Request]]], seconds: float) -> None:
@@ -115,7 +124,7 @@ def _encoded(body: object) -> bytes:
     return b"" if body is None else json.dumps(body).encode()
 
 
-def _layout_of(stream_path: str, queue: Any) -> Layout:
+def _layout_of(stream_path: str, queue: WireQueue) -> Layout:
     def segment(name: str, id: int) -> str:
         # Names are safer, because a server that starts afresh gives the ids to others. But digits are read as an id,
         # and only a leading zero tells that id from another name.

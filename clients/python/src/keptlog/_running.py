@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ._codec import to_json
 from ._stops import Stop, shielded
 from ._transport import log
+from ._wire import Text, WireEvent
 
 if TYPE_CHECKING:
     from ._batch import Batch
@@ -31,7 +32,7 @@ class RunningJob:
 
     def __init__(
         self,
-        event: Any,
+        event: WireEvent,
         last_delivery: bool,
         report: Callable[[RunningJob, bytes], None],
         queues: Container[object],
@@ -81,7 +82,7 @@ class RunningJob:
     def scheduled_for(self) -> datetime | None:
         """The time for which a schedule has made this job. It is None for other jobs."""
         time = self._event["headers"].get("keptlog-scheduled-for")
-        return datetime.fromisoformat(time) if time else None
+        return datetime.fromisoformat(_text(time)) if time else None
 
     @property
     def cancelled(self) -> bool:
@@ -107,7 +108,7 @@ class RunningJob:
             self._report(self, encoded)
 
 
-def _text(value: Any) -> str:
+def _text(value: Text) -> str:
     return base64.b64decode(value["base64"]).decode(errors="surrogateescape") if isinstance(value, dict) else str(value)
 
 

@@ -9,6 +9,7 @@ from typing import Any, Literal
 
 from ._lookups import OPEN_STATES
 from ._sends import NO_ID
+from ._wire import WireJob
 
 State = Literal[
     "scheduled", "ready", "held", "running", "retrying", "dead", "done", "skipped", "discarded", "handed_over", "lost",
@@ -75,11 +76,11 @@ class JobStatus:
     """The id of the job of the same name that has stayed in place of this one."""
 
 
-def status_of(job: Any, id: str | None = None) -> JobStatus:
-    def moment(member: str) -> datetime | None:
-        return datetime.fromisoformat(job[member]) if job.get(member) else None
+def status_of(job: WireJob, id: str | None = None) -> JobStatus:
+    def moment(time: str | None) -> datetime | None:
+        return datetime.fromisoformat(time) if time else None
 
-    key, batch = job.get("key"), job.get("batch") or {}
+    key, batch = job.get("key"), job.get("batch")
     return JobStatus(
         id=id or job.get("message_id") or NO_ID,
         state=job["state"],
@@ -96,25 +97,27 @@ def status_of(job: Any, id: str | None = None) -> JobStatus:
             for failure in job.get("failures", ())
         ),
         worker=job.get("user_agent"),
-        sent_at=moment("time"),
-        due_at=moment("due"),
-        started_at=moment("started"),
-        ended_at=moment("ended"),
+        sent_at=moment(job.get("time")),
+        due_at=moment(job.get("due")),
+        started_at=moment(job.get("started")),
+        ended_at=moment(job.get("ended")),
         key=base64.b64decode(key["base64"]).decode(errors="surrogateescape") if isinstance(key, dict) else key,
         skip_reason=job.get("skip_reason"),
         # The server leaves out the counts in lists, and once it has forgotten some ends.
-        batch=BatchProgress(batch["total"], batch["done"], batch["failed"], batch["open"]) if "open" in batch else None,
+        batch=BatchProgress(batch["total"], batch["done"], batch["failed"], batch["open"])
+        if batch and "open" in batch
+        else None,
         result_gone=is_result_gone(job),
         result_error=job.get("result_error"),
         gave_way_to=job.get("gave_way_to_id"),
     )
 
 
-def is_result_gone(job: Any) -> bool:
+def is_result_gone(job: WireJob) -> bool:
     return job["state"] == "finished" or bool(job.get("result_gone")) or "result_error" in job
 
 
-def _arguments_of(job: Any) -> Any:
+def _arguments_of(job: WireJob) -> Any:
     if "data" in job:
         return job["data"]
     try:

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from ._batcher import Batcher
 from ._errors import RequestFailed
+from ._running import CURRENT
 from ._transport import REQUEST_SECONDS, Backoff, Transport
 
 
@@ -53,10 +54,21 @@ async def run_async[T](steps: Steps[T]) -> T:
         steps.close()
 
 
-def retrying[S](transport: Transport, batcher: Batcher[S], subjects: Sequence[S]) -> Steps[list[Any]]:
-    """Returns the answer or the last exception for each subject. It tries through transient failures for some time."""
-    deadline = time.monotonic() + transport.retry_seconds
-    answers: list[Any] = yield Ask(batcher, subjects, max(1, min(REQUEST_SECONDS, transport.retry_seconds)))
+def read_seconds(transport: Transport) -> float:
+    """Returns how long a read keeps trying. A web request should fail soon, but a handler would lose a try."""
+    return transport.read_seconds if CURRENT.get(None) is None else max(transport.read_seconds, transport.retry_seconds)
+
+
+def retrying[S](
+    transport: Transport, batcher: Batcher[S], subjects: Sequence[S], seconds: float | None = None
+) -> Steps[list[Any]]:
+    """Returns the answer or the last exception for each subject.
+
+    It tries through transient failures for `seconds`, or else for the client's `retry_timeout`.
+    """
+    seconds = transport.retry_seconds if seconds is None else seconds
+    deadline = time.monotonic() + seconds
+    answers: list[Any] = yield Ask(batcher, subjects, max(1, min(REQUEST_SECONDS, seconds)))
     backoff = None
     while places := [place for place, answer in enumerate(answers) if answer is None or is_transient(answer)]:
         for place in places:

@@ -49,6 +49,19 @@ def is_configured() -> bool:
 
 
 @contextlib.contextmanager
+def no_new_trace() -> Iterator[None]:
+    """Hides a request from the instrumentation of urllib3, unless it belongs to a span, as that of a send does."""
+    if not is_configured() or trace.get_current_span().get_span_context().is_valid:
+        yield
+        return
+    token = context.attach(context.set_value("suppress_instrumentation", True))
+    try:
+        yield
+    finally:
+        context.detach(token)
+
+
+@contextlib.contextmanager
 def send_span(queue: str, task: str) -> Iterator[Callable[[str], None]]:
     """Yields a function that takes the id of the stored job."""
     with _span("send", trace.SpanKind.PRODUCER, queue, task, []) as span:

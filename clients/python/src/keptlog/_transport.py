@@ -5,14 +5,13 @@ import functools
 import importlib.metadata
 import logging
 import random
-import ssl
 import time
 from collections.abc import Sequence
 from urllib.parse import quote
 
 from ._credentials import Credentials
 from ._errors import RequestFailed, ServerAway
-from ._http import Endpoint, Reply, Request
+from ._http import Endpoint, Reply, Request, is_tls_mismatch
 
 log = logging.getLogger("keptlog")
 
@@ -46,9 +45,15 @@ class Transport:
     """Thread-safe, but only for the process that has created it. Its failures are RequestFailed errors."""
 
     def __init__(
-        self, endpoints: Sequence[Endpoint], credentials: Credentials, act_as: str | None, retry_seconds: float
+        self,
+        endpoints: Sequence[Endpoint],
+        credentials: Credentials,
+        act_as: str | None,
+        retry_seconds: float,
+        read_seconds: float,
     ) -> None:
         self.retry_seconds = retry_seconds
+        self.read_seconds = read_seconds
         self.urls = frozenset(endpoint.url.rstrip("/") for endpoint in endpoints)
         self._endpoints = endpoints
         self._current = endpoints[0]
@@ -60,11 +65,11 @@ class Transport:
     def request(self, request: Request, timeout: float = REQUEST_SECONDS) -> Reply:
         """Makes one attempt, and another if the server refuses a token that has been replaced."""
         log_in = functools.partial(self._exchange, token=None, timeout=timeout)
-        token = self._credentials.token(log_in)
+        token = self._credentials.token(log_in, timeout=timeout)
         try:
             return self._exchange(request, token, timeout)
         except RequestFailed as error:
-            if error.status != 401 or (renewed := self._credentials.token(log_in, refused=token)) == token:
+            if error.status != 401 or (renewed := self._credentials.token(log_in, token, timeout)) == token:
                 raise
         return self._exchange(request, renewed, timeout)
 
@@ -90,7 +95,7 @@ class Transport:
                 reply = endpoint.exchange(request, self._headers_with(token), timeout)
             except OSError as error:
                 failure = self._no_answer(endpoint, error)
-                if not _is_tls_mismatch(error):
+                if not is_tls_mismatch(error):
                     raise RequestFailed(" ".join([*mismatches, str(failure)])) from error
                 mismatches.append(str(failure))
                 continue
@@ -139,8 +144,3 @@ def _retry_after(reply: Reply) -> float:
     """A proxy may ask for an hour, but work must go on soon after the server is back."""
     pause = reply.headers.get(b"retry-after", b"").strip()
     return min(float(pause), _RETRY_AFTER_MAX_SECONDS) if pause.isdigit() else 0
-
-
-def _is_tls_mismatch(error: OSError) -> bool:
-    """Says whether the certificate is not trusted, or the port speaks no TLS."""
-    return isinstance(error, ssl.SSLCertVerificationError) or "WRONG_VERSION_NUMBER" in str(error)

@@ -10,7 +10,7 @@ crashes cannot keep the consumer from extending, reporting and returning jobs.
     handler threads   _handlers (the threads and their event loop), _delivery (hooks, the handler and `on_dead`)
     both              _queues (what they know of a queue), _outcomes (how a try ends), _channel (their messages)
     entries           _threads (`work` and `drain`), _supervisor, _child and _reload (the command), _arguments,
-                      _shutdown
+                      _file_limit, _shutdown
 
 No module here imports `Queue` or `Task`.
 """

@@ -16,6 +16,8 @@ import threading
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+from .._wire import WireEvent
+
 type Message = tuple[str, Any]
 
 RUN = "run"
@@ -54,7 +56,7 @@ _LENGTH_BYTES = 4
 class Jobs(NamedTuple):
     """Jobs of one claim for one thread. Only a prefetched claim gives a thread more than one."""
 
-    events: list[Any]
+    events: list[WireEvent]
     queue_number: int
     claim_id: str
     queue_limit: float

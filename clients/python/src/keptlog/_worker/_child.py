@@ -98,7 +98,7 @@ def _check(queues: Sequence[WorkerQueue], clients: Sequence[Client], concurrency
 def _describe(queue: WorkerQueue, client: Client) -> dict[str, Any]:
     settings = {field.name: getattr(client, field.name) for field in dataclasses.fields(client) if field.init}
     # A consumer has its own rules for retries.
-    del settings["retry_timeout"]
+    del settings["retry_timeout"], settings["read_timeout"]
     functions = [name for name, value in settings.items() if callable(value)]
     return {
         "name": queue.remote.name,

@@ -30,6 +30,7 @@ from urllib.parse import quote
 from .._errors import RequestFailed
 from .._stops import GRACE_SECONDS
 from .._transport import log, product
+from .._wire import WireEvent, WireWork
 from . import _outcomes
 from ._arguments import Concurrency
 from ._channel import BEGUN, GIVING_UP, IDLE, OUTCOME, PROGRESS, RUN, STOP, STOPPING, Channel, Jobs, Message
@@ -251,7 +252,7 @@ class Consumer:
 
     # --- Starting ---
 
-    def _distribute(self, queue: QueueState, reply: Any, slots: int) -> None:
+    def _distribute(self, queue: QueueState, reply: WireWork, slots: int) -> None:
         queue.is_empty = False
         if self._has_died():
             # A job that reaches a process which has just died must not count as its cause.
@@ -265,7 +266,7 @@ class Consumer:
             for batch in one.get("batches", ()):
                 for event in events:
                     if event["offset"] == batch["offset"]:
-                        event["batch"] = batch | {"partition_id": one["partition_id"]}
+                        event["batch"] = {**batch, "partition_id": one["partition_id"]}
             if failed := one.get("failed_for_good"):
                 for event in events:
                     if event["offset"] in failed:
@@ -300,17 +301,17 @@ class Consumer:
                 self._offer(claim, part, Risk.NONE if is_prefetched else self._risk_of(claim, part[0]))
             slots -= len(parts)
 
-    def _has_suspect(self, events: list[Any]) -> bool:
+    def _has_suspect(self, events: list[WireEvent]) -> bool:
         return bool(self._suspects) and not set(self._suspects.copy()).isdisjoint(event["id"] for event in events)
 
-    def _risk_of(self, claim: Claim, event: Any) -> Risk:
+    def _risk_of(self, claim: Claim, event: WireEvent) -> Risk:
         limits = claim.queue.declared.limits_of(event)
         if limits.is_spent(event, claim.queue_limit) and not limits.has_on_dead:
             # No code of the user runs for this job.
             return Risk.NONE
         return risk_of(event, claim.last_try(event), claim.lease_expired or self._has_suspect([event]))
 
-    def _offer(self, claim: Claim, events: list[Any], risk: Risk) -> None:
+    def _offer(self, claim: Claim, events: list[WireEvent], risk: Risk) -> None:
         if self._is_stopping() or self._postponed or not self._isolation.admits(Risk.NONE) or not self._idle:
             self._leave_to_others(claim, events, _RETRY_SECONDS if risk is Risk.ISOLATED else 0)
         elif self._isolation.admits(risk):
@@ -333,12 +334,12 @@ class Consumer:
                 self._postponed = None
                 self._start(job.claim, [job.event], job.risk)
 
-    def _leave_to_others(self, claim: Claim, events: list[Any], delay: float) -> None:
+    def _leave_to_others(self, claim: Claim, events: list[WireEvent], delay: float) -> None:
         reason = "The job waits for an idle worker, because one of its earlier workers has died."
         is_put_off = delay and not self._is_stopping()
         claim.release(events, _outcomes.put_off(reason, delay) if is_put_off else _outcomes.unstarted())
 
-    def _start(self, claim: Claim, events: list[Any], risk: Risk) -> None:
+    def _start(self, claim: Claim, events: list[WireEvent], risk: Risk) -> None:
         thread, now = self._idle.pop(), time.monotonic()
         claim.queue.taken += 1
         claim.queue.prefetched += len(events) - 1
@@ -542,11 +543,11 @@ class Consumer:
         self._stopping.set()
 
 
-def _divide(events: list[Any], order: str, count: int) -> list[list[Any]]:
+def _divide(events: list[WireEvent], order: str, count: int) -> list[list[WireEvent]]:
     """Divides prefetched jobs into at most `count` parts, and keeps those together that must run in order."""
     if order == "none":
         return [events[start::count] for start in range(min(count, len(events)))]
-    parts: dict[int, list[Any]] = {}
+    parts: dict[int, list[WireEvent]] = {}
     numbers: dict[str, int] = {}
     for event in events:
         key = str(event.get("key")) if order == "key" else ""

@@ -14,6 +14,7 @@ from .. import _tracing
 from .._errors import Interrupted
 from .._running import CURRENT, RunningJob
 from .._transport import log
+from .._wire import WireEvent
 from . import _outcomes
 from ._channel import BEGUN, GIVING_UP, Channel, Jobs
 from ._outcomes import Misfit, Outcome, Release, Surplus
@@ -192,7 +193,7 @@ class Delivery:
             log.handle(record)
 
 
-def _object_in(event: Any) -> dict[str, Any]:
+def _object_in(event: WireEvent) -> dict[str, Any]:
     try:
         members = json.loads(binascii.a2b_base64(event["base64"]))
     except (ValueError, RecursionError) as error:

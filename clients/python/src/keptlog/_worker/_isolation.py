@@ -2,7 +2,8 @@
 """Keeps a job that kills workers from making dead letters of its neighbours."""
 
 import enum
-from typing import Any
+
+from .._wire import WireEvent
 
 # The server counts deliveries, and not how many of them have ended in a crash.
 _SHARED_DELIVERIES_MAX = 3
@@ -27,11 +28,11 @@ _CONFLICTS = {
 }
 
 
-def cannot_afford_crash(event: Any, last_try: float) -> bool:
+def cannot_afford_crash(event: WireEvent, last_try: float) -> bool:
     return bool(event["delivery_count"] >= min(last_try, _SHARED_DELIVERIES_MAX + 1))
 
 
-def risk_of(event: Any, last_try: float, is_suspect: bool) -> Risk:
+def risk_of(event: WireEvent, last_try: float, is_suspect: bool) -> Risk:
     if is_suspect:
         return Risk.ISOLATED if cannot_afford_crash(event, last_try) else Risk.SUSPECT
     return Risk.LAST_DELIVERY if event["delivery_count"] >= last_try else Risk.NONE

@@ -11,6 +11,7 @@ from typing import Any
 from .._remote import RemoteQueue
 from .._schedules import Schedule
 from .._task_options import TaskLimits
+from .._wire import WireEvent
 
 type Wrapper = Callable[[Callable[..., Any]], Callable[..., Any]]
 
@@ -53,7 +54,7 @@ class WorkerQueue:
     def why_unknown(self, name: str) -> str:
         return self.ambiguities.get(name) or f"The worker does not know the task {name!r}."
 
-    def limits_of(self, event: Any) -> TaskLimits:
+    def limits_of(self, event: WireEvent) -> TaskLimits:
         task = self.task(task_of(event) or "")
         return (task._limits if task else _UNKNOWN_TASK).with_defaults(self.server.task_defaults)
 
@@ -66,18 +67,18 @@ class WorkerQueue:
             )
         return None
 
-    def has_single_try(self, events: Sequence[Any], queue_limit: float) -> bool:
+    def has_single_try(self, events: Sequence[WireEvent], queue_limit: float) -> bool:
         """Says whether one of these jobs has only one try, which the server cannot know."""
         tasks = map(self.task, {task_of(event) or "" for event in events})
         return any(task and task._limits.counts_tries and task._limits.last_try(queue_limit) == 1 for task in tasks)
 
 
-def task_of(event: Any) -> str | None:
+def task_of(event: WireEvent) -> str | None:
     name = event["headers"].get("keptlog-task")
     return name if isinstance(name, str) else None
 
 
-def describe(event: Any) -> str:
+def describe(event: WireEvent) -> str:
     return f"task={task_of(event)!r} id={uuid.UUID(int=int(event['id']))}"
 
 

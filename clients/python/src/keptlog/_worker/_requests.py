@@ -9,12 +9,12 @@ import os
 import threading
 import time
 from collections.abc import Sequence
-from typing import Any
 
 from .._durations import to_wire
 from .._errors import RequestFailed
 from .._http import Reply, Request
 from .._transport import REQUEST_SECONDS, Backoff, log
+from .._wire import Refusal, Verdict, WireWork
 from . import _outcomes
 from ._outcomes import Outcome
 from ._queues import WorkerQueue
@@ -50,7 +50,7 @@ class Requests:
         self._is_away = False
         self._refused_since: float | None = None
 
-    def work(self, reports: Sequence[Report], slots: int = 0, prefetch: int = 0, wait: float = 0) -> Any:
+    def work(self, reports: Sequence[Report], slots: int = 0, prefetch: int = 0, wait: float = 0) -> WireWork:
         """Reports outcomes and claims jobs in one attempt, and returns the reply."""
         call_id = os.urandom(12).hex()
         query = f"?slots={slots}&prefetch={prefetch}&payload=base64&call_id={call_id}" if slots else ""
@@ -122,7 +122,7 @@ class Requests:
                     self._warn(f"Trying again. {error}")
                     time.sleep(backoff.after(error))
 
-    def extend(self, claim_ids: list[str], progress: Sequence[tuple[str, int, bytes]], timeout: float) -> Any:
+    def extend(self, claim_ids: list[str], progress: Sequence[tuple[str, int, bytes]], timeout: float) -> Verdict:
         """Extends leases in one attempt. An outage raises, and does not end a claim, because a restart renews it."""
         members = [b'"extend":%s' % json.dumps(claim_ids).encode()]
         if progress:
@@ -148,12 +148,13 @@ class Requests:
             log.debug("Waiting for jobs has failed. %s", error)
             time.sleep(1)
 
-    def _work(self, query: str, members: list[bytes], timeout: float) -> Any:
+    def _work(self, query: str, members: list[bytes], timeout: float) -> WireWork:
         with self._lock:
             named = self.unanswered.copy()
         if named:
             members = [*members, b'"unanswered":%s' % json.dumps(named).encode()]
-        reply = self._post(f"/work{query}", b"{%s}" % b",".join(members) if members else b"", timeout).json()
+        body = b"{%s}" % b",".join(members) if members else b""
+        reply: WireWork = self._post(f"/work{query}", body, timeout).json()
         if named:
             with self._lock:
                 self.unanswered = [id for id in self.unanswered if id not in named]
@@ -172,7 +173,7 @@ def _is_final(error: RequestFailed) -> bool:
     return error.status in (400, 404, 409, 413)
 
 
-def _log_refusals(refusals: Sequence[Any], reports: Sequence[Report]) -> None:
+def _log_refusals(refusals: Sequence[Refusal], reports: Sequence[Report]) -> None:
     given_back = {
         (claim_id, offset)
         for claim_id, offset, outcome in reports

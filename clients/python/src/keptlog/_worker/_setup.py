@@ -11,6 +11,7 @@ from .._durations import seconds
 from .._errors import KeptlogError, RequestFailed
 from .._http import Request
 from .._transport import Backoff, log
+from .._wire import Declared
 from ._queues import WorkerQueue
 
 
@@ -58,7 +59,7 @@ def _declare(queue: WorkerQueue, mode: str, headers: dict[str, str]) -> None:
     body = json.dumps({"mode": mode, "options": queue.options, "tasks": tasks, "schedules": schedules}).encode()
     path = f"{queue.remote.layout().group_path}/declare"
     request = Request("POST", path, body, {"Content-Type": "application/json", **headers})
-    reply = queue.remote.transport.request(request).json()
+    reply: Declared = queue.remote.transport.request(request).json()
     for change in reply["changes"]:
         log.log(logging.INFO if change["to"] == "running" else logging.WARNING, "%s", change["text"])
     for warning in reply["warnings"]:

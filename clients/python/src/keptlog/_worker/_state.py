@@ -5,9 +5,10 @@ import collections
 import dataclasses
 import math
 from collections.abc import Sequence
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from .._transport import log
+from .._wire import WireEvent
 from . import _outcomes
 from ._isolation import Risk, cannot_afford_crash
 from ._outcomes import Outcome, Release
@@ -98,18 +99,18 @@ class Claim:
     def is_lost(self) -> bool:
         return self.extend_at == math.inf
 
-    def last_try(self, event: Any) -> float:
+    def last_try(self, event: WireEvent) -> float:
         """Returns the number of the delivery from which on a crash makes the job a dead letter."""
         return 0 if "failed_for_good" in event else self.queue.declared.limits_of(event).last_try(self.queue_limit)
 
-    def settle(self, event: Any, outcome: Outcome) -> None:
+    def settle(self, event: WireEvent, outcome: Outcome) -> None:
         if not isinstance(outcome, bytes):
             limits, options = self.queue.declared.limits_of(event), self.queue.declared.server.options
             last_reason = self.last_reasons.get(str(event["offset"]))
             outcome = _outcomes.under_limits(outcome, event, limits, self.queue_limit, options, last_reason)
         self.reports.append((self.id, event["offset"], outcome))
 
-    def release(self, events: Sequence[Any], release: Release) -> None:
+    def release(self, events: Sequence[WireEvent], release: Release) -> None:
         """Settles these jobs, and has the next request report all of the claim's outcomes so far."""
         for event in events:
             self.settle(event, release)
@@ -123,7 +124,7 @@ class Run:
 
     thread: int
     claim: Claim
-    events: collections.deque[Any]
+    events: collections.deque[WireEvent]
     """The jobs without an outcome. The first one may be running."""
     started: float
     job_started: float
@@ -187,7 +188,7 @@ class Postponed(NamedTuple):
     """A job that waits for the running handlers to end."""
 
     claim: Claim
-    event: Any
+    event: WireEvent
     risk: Risk
     until: float
     delay: float

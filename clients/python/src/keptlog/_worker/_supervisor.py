@@ -33,6 +33,7 @@ from ._arguments import thread_count
 from ._channel import ALIVE, ANSWER, ASK, LOG, READY, Channel
 from ._child import EXIT_SECONDS, LOG_FORMAT, SOCKETS_VARIABLE
 from ._consumer import Consumer
+from ._file_limit import raise_file_limit
 from ._queues import ServerView, WorkerQueue
 from ._reload import RELOAD_SHUTDOWN_SECONDS, run_with_reloads
 from ._setup import set_up_all
@@ -90,6 +91,7 @@ class _Supervisor:
 
     def __init__(self, command: Sequence[str], options: argparse.Namespace) -> None:
         threads = thread_count(options.concurrency)
+        raise_file_limit(threads, options.processes, _RETIRING_MAX * options.processes)
         self._start_child = functools.partial(_Child, command, threads, dict(os.environ), os.getcwd())
         self._options = options
         self._shutdown = Shutdown(None, options.shutdown_timeout)

@@ -13,6 +13,7 @@ from .._transport import log
 from ._arguments import Concurrency, check_concurrency, thread_count
 from ._channel import Channel
 from ._consumer import Consumer
+from ._file_limit import raise_file_limit
 from ._handlers import Handlers
 from ._queues import WorkerQueue, working_on
 from ._setup import set_up, set_up_all
@@ -28,6 +29,7 @@ def work_in_threads(
     log.disabled = False
     with working_on(queues), handling_signals(shutdown.on_signal) if takes_signals else contextlib.nullcontext():
         check_concurrency(concurrency, [queue.remote.name for queue in queues])
+        raise_file_limit(thread_count(concurrency))
         set_up_all(queues, shutdown.requested)
         channels, handlers = _connect(queues, thread_count(concurrency), None)
         handlers.start_threads()
