@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { drain, startServer } from "keptlog/testing";
-import { app } from "./app.js";
-import { reindex, render, reports } from "./tasks.js";
+import { app } from "./app.ts";
+import { reindex, render, reports } from "./tasks.ts";
 
 const server = await startServer();
 after(() => server.stop());

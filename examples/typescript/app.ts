@@ -2,7 +2,7 @@
 import { Hono } from "hono";
 import { html } from "hono/html";
 import { InvalidInput, JobNotFound } from "keptlog";
-import { countPages, reindex, render, reports } from "./tasks.js";
+import { countPages, reindex, render, reports } from "./tasks.ts";
 
 export const app = new Hono();
 

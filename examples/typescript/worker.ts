@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-import { reports } from "./tasks.js";
+import { reports } from "./tasks.ts";
 
 await reports.work({ concurrency: 8 });

@@ -133,7 +133,7 @@ export async function decide(queue: RemoteQueue, action: "retry" | "skip", selec
 async function matching(queue: RemoteQueue, ids: JobSelection["ids"], filter: JobSelection): Promise<object[]> {
   if (!Array.isArray(ids)) throw new TypeError("ids must be an array of ids.");
   const addresses = [...new Set<string>(ids)].map((id) => ({ id, position: undefined }));
-  return (await lookUp(queue, "status", addresses))
+  return (await lookUp(queue, "status", addresses, queue.client.retryTimeout))
     .filter((job) => {
       const { state, task, key } = statusOf(job);
       return state === filter.state && (filter.task ?? task) === task && (filter.key ?? key) === key;

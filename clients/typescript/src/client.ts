@@ -29,14 +29,17 @@ export interface ClientOptions {
   actAs?: string | undefined;
   /** A PEM file with the authorities to trust instead of Node's. Default: `KEPTLOG_CLIENT_CA_FILE`. */
   caFile?: string | undefined;
-  /** How long `send`, `status` and `cancel` keep trying while the server is away. Default: two minutes. */
+  /** How long a send or another change keeps trying while the server is away. Default: two minutes. */
   retryTimeout?: Duration | undefined;
+  /** The same for a read outside a handler, such as `status`. Default: 5 s, but at most `retryTimeout`. */
+  readTimeout?: Duration | undefined;
   /** Default: `console`. */
   logger?: Logger | undefined;
 }
 
 /** Node's timers cannot count much longer. */
 const RETRY_TIMEOUT_MAX = 24 * 86_400_000;
+const READ_TIMEOUT = 5_000;
 
 const OPTIONS: (keyof ClientOptions)[] = [
   "url",
@@ -47,6 +50,7 @@ const OPTIONS: (keyof ClientOptions)[] = [
   "actAs",
   "caFile",
   "retryTimeout",
+  "readTimeout",
   "logger",
 ];
 
@@ -57,6 +61,8 @@ const OPTIONS: (keyof ClientOptions)[] = [
 export class Client {
   /** @internal In milliseconds. */
   readonly retryTimeout: number;
+  /** @internal In milliseconds. */
+  readonly readTimeout: number;
   readonly #options: ClientOptions;
   #transport: Transport | undefined;
 
@@ -65,10 +71,8 @@ export class Client {
     if ([options.token, options.tokenFile, options.password].filter((given) => given !== undefined).length > 1) {
       throw new TypeError("Give a client only one of token, tokenFile and password.");
     }
-    this.retryTimeout = millis(options.retryTimeout ?? "2m", "retryTimeout");
-    if (this.retryTimeout < 1 || this.retryTimeout > RETRY_TIMEOUT_MAX) {
-      throw new RangeError("retryTimeout includes the first try, and must be from 1 ms to 24 days.");
-    }
+    this.retryTimeout = timeoutOf(options.retryTimeout ?? "2m", "retryTimeout");
+    this.readTimeout = timeoutOf(options.readTimeout ?? Math.min(READ_TIMEOUT, this.retryTimeout), "readTimeout");
     this.#options = options;
   }
 
@@ -86,6 +90,12 @@ export class Client {
       new Log((message) => logger.warn(`Keptlog: ${message}`)),
     ));
   }
+}
+
+function timeoutOf(duration: Duration, option: string): number {
+  const timeout = millis(duration, option);
+  if (timeout >= 1 && timeout <= RETRY_TIMEOUT_MAX) return timeout;
+  throw new RangeError(`${option} includes the first try, and must be from 1 ms to 24 days.`);
 }
 
 let shared: Client | undefined;

@@ -2,7 +2,7 @@
 export type { Counts, JobSelection, ListOptions, WorkerStatus } from "./admin.js";
 export type { Batch } from "./batch.js";
 export { Client, type ClientOptions } from "./client.js";
-export type { Duration } from "./duration.js";
+export type { Duration, Time } from "./duration.js";
 export {
   InvalidInput,
   JobFailed,

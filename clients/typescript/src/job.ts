@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { type Duration, millis, TIMER_MAX } from "./duration.js";
-import { KeptlogError, RequestFailed, TimeoutError } from "./errors.js";
+import { KeptlogError, TimeoutError } from "./errors.js";
+import { FIRST_TRY_TIME, unanswered } from "./http/retry.js";
 import type { JobAddress, LookupKind, Question } from "./lookups.js";
 import { checkOptions } from "./options.js";
 import type { RemoteQueue } from "./remote-queue.js";
@@ -19,6 +20,8 @@ export interface ResultOptions {
 export const GRACE = 1_000;
 /** A last answer about many jobs gets so many milliseconds more for each of them. */
 const GRACE_PER_JOB = 0.2;
+/** A read of many jobs gets so many milliseconds more for each of them. */
+const TIME_PER_JOB = 1;
 const TIME_IS_UP = Symbol("The time is up.");
 
 /** A handle for one job, in any process. Each of its methods asks the server, and concurrent calls share requests. */
@@ -85,13 +88,16 @@ export class Job<Result = unknown> {
   }
 }
 
-/** @internal Asks about jobs without waiting for them, and keeps trying for the client's `retryTimeout`. */
-export function lookUp(queue: RemoteQueue, kind: LookupKind, addresses: readonly JobAddress[]): Promise<WireJob[]> {
-  const { retryTimeout } = queue.client;
+/** @internal Asks about jobs without waiting for them, and keeps trying for `timeout` milliseconds. */
+export function lookUp(
+  queue: RemoteQueue,
+  kind: LookupKind,
+  addresses: readonly JobAddress[],
+  timeout = kind === "cancel" ? queue.client.retryTimeout : queue.readTimeout,
+): Promise<WireJob[]> {
   const question = queue.lookups(kind).ask(addresses);
-  const silence = (): RequestFailed =>
-    new RequestFailed(`The server has not answered within ${retryTimeout} ms.`, { status: 0, code: "no_reply" });
-  return answersWithin(question, retryTimeout + GRACE, () => question.lastFailure ?? silence());
+  const time = Math.max(FIRST_TRY_TIME, timeout) + TIME_PER_JOB * addresses.length;
+  return answersWithin(question, time, () => question.lastFailure ?? unanswered(timeout));
 }
 
 /** @internal Returns the jobs when all of them have ended. It throws as `Job.result` does, but not for a job's failure. */

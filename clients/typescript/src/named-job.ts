@@ -2,7 +2,7 @@
 import { TIMER_MAX } from "./duration.js";
 import { JobNotFound, TimeoutError } from "./errors.js";
 import { isOutage, isRefusal } from "./http/replies.js";
-import { retrying, type RetryPolicy } from "./http/retry.js";
+import { retrying, retryingFor, type RetryPolicy } from "./http/retry.js";
 import { awaitEnds, GRACE, Job, type ResultOptions, timeoutOf } from "./job.js";
 import type { JobAddress } from "./lookups.js";
 import { checkName, checkOptions } from "./options.js";
@@ -41,7 +41,7 @@ export class NamedJob<Result = unknown> {
 
   /** Works like `Job.status`. The status has the job's `id`. */
   async status(): Promise<JobStatus<Result>> {
-    return statusOf(await this.#find());
+    return statusOf(await this.#find(this.#queue.readTimeout));
   }
 
   /** Works like `Job.result`, for the job that has the name now. */
@@ -61,20 +61,22 @@ export class NamedJob<Result = unknown> {
 
   /** Works like `Job.cancel`. A job that waits behind the cancelled one stays, and `task.cancelWaiting` ends that. */
   async cancel(): Promise<JobStatus<Result>> {
-    const found = await this.#find();
+    const found = await this.#find(this.#queue.client.retryTimeout);
     if (hasEnded(found)) return statusOf(found);
     return new Job<Result>(this.#queue, { ...addressOf(found), id: found.message_id ?? NO_ID }).cancel();
   }
 
-  async #find(given?: RetryPolicy): Promise<WireJob> {
+  /** @param limit a policy, or a timeout in milliseconds */
+  async #find(limit: RetryPolicy | number): Promise<WireJob> {
     const queue = this.#queue;
-    const policy = given ?? { deadline: performance.now() + queue.client.retryTimeout };
-    const { signal } = policy;
+    const { log } = queue.transport;
+    const attempt = async (signal: AbortSignal | undefined): Promise<WireJob> => {
+      const path = `${(await queue.place(signal)).groupPath}/jobs/named?${this.#query}`;
+      return (await queue.transport.call({ method: "GET", path, signal })) as WireJob;
+    };
     try {
-      return await retrying(queue.transport.log, policy, async () => {
-        const path = `${(await queue.place(signal)).groupPath}/jobs/named?${this.#query}`;
-        return (await queue.transport.call({ method: "GET", path, signal })) as WireJob;
-      });
+      if (typeof limit === "number") return await retryingFor(log, limit, attempt);
+      return await retrying(log, limit, () => attempt(limit.signal));
     } catch (error) {
       if (!isRefusal(error, 404)) throw error;
       // Somebody may have deleted the queue.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { type Duration, millis } from "./duration.js";
+import { type Duration, millis, type Time, timeText } from "./duration.js";
 import { InvalidInput, messageOf } from "./errors.js";
 import { toJson } from "./json.js";
 import { checkName, checkOptions } from "./options.js";
@@ -15,7 +15,7 @@ export interface SendOptions {
   /** The job runs no sooner than this long after the send. */
   delay?: Duration | undefined;
   /** The job runs no sooner than this time. */
-  at?: Date | undefined;
+  at?: Time | undefined;
   /** The job is skipped if it has not begun this long after the time that it was meant for. */
   expires?: Duration | undefined;
   /**
@@ -123,14 +123,11 @@ export function membersOf(task: string, options: SendOptions): JobMembers {
   if (unique !== undefined && replace !== undefined) {
     throw new TypeError("Give a job either unique or replace, but not both.");
   }
-  if (at !== undefined && (typeof at !== "object" || Number.isNaN(Number(at)))) {
-    throw new TypeError("at must be a valid Date.");
-  }
   return {
     task,
     key,
     deliver_after: delay === undefined ? undefined : `${millis(delay, "delay")}ms`,
-    deliver_at: at?.toISOString(),
+    deliver_at: at === undefined ? undefined : timeText(at, "at"),
     expires: expires === undefined ? undefined : `${millis(expires, "expires")}ms`,
     unique,
     replace,

@@ -58,6 +58,6 @@ export function toWire(options: ServerOptions): WireOption[] {
     const given = options[option];
     if (given === undefined) return [];
     const name = option.replace(/[A-Z]/g, (capital) => `_${capital.toLowerCase()}`);
-    return [[name, IS_DURATION[option] ? `${millis(given as Duration, option)}ms` : given]];
+    return [[name, IS_DURATION[option] ? `${millis(given as Duration, option)}ms` : (given as WireOption[1])]];
   });
 }

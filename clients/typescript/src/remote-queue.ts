@@ -2,13 +2,14 @@
 import type { Client } from "./client.js";
 import { RequestFailed } from "./errors.js";
 import { isRefusal } from "./http/replies.js";
-import { abortable, retrying } from "./http/retry.js";
+import { abortable, retryingFor } from "./http/retry.js";
 import type { Request } from "./http/server.js";
 import { SharedRequests } from "./http/shared-requests.js";
 import type { Transport } from "./http/transport.js";
 import { type LookupKind, Lookups } from "./lookups.js";
 import type { WireOption } from "./queue-options.js";
 import type { WireQueue } from "./wire.js";
+import { JobContext } from "./worker/context.js";
 
 /** Where a queue is on the server. A queue is a consumer group of a topic, and its jobs are that topic's events. */
 export interface Place {
@@ -68,19 +69,25 @@ export class RemoteQueue {
     return (this.#lookups[kind] ??= new Lookups(this, kind));
   }
 
-  /** Makes a request that is safe to repeat, and keeps trying for the client's `retryTimeout`. */
+  /** How many milliseconds a read keeps trying. A web request should fail soon, but a handler would lose a try. */
+  get readTimeout(): number {
+    const { readTimeout, retryTimeout } = this.client;
+    return JobContext.isRunning ? Math.max(readTimeout, retryTimeout) : readTimeout;
+  }
+
+  /** Makes a request that is safe to repeat, and keeps trying for as long as the client allows a read or a change. */
   async call<Body>(method: Request["method"], pathOf: (place: Place) => string, members?: object): Promise<Body> {
-    const policy = { deadline: performance.now() + this.client.retryTimeout };
+    const timeout = method === "GET" ? this.readTimeout : this.client.retryTimeout;
     const body = members && JSON.stringify(members);
-    const attempt = async (): Promise<Body> =>
-      (await this.transport.call({ method, path: pathOf(await this.place()), body })) as Body;
+    const attempt = async (signal: AbortSignal): Promise<Body> =>
+      (await this.transport.call({ method, path: pathOf(await this.place(signal)), body, signal })) as Body;
     try {
-      return await retrying(this.transport.log, policy, attempt);
+      return await retryingFor(this.transport.log, timeout, attempt);
     } catch (error) {
       if (!isRefusal(error, 404)) throw error;
       // Somebody may have deleted the queue, so this call is a first use again.
       this.forget();
-      return retrying(this.transport.log, policy, attempt);
+      return retryingFor(this.transport.log, timeout, attempt);
     }
   }
 

@@ -8,6 +8,7 @@ import { textOf, type WireEvent, type WireText } from "./wire.js";
 
 interface Context {
   getValue(key: symbol): unknown;
+  setValue(key: symbol, value: unknown): Context;
 }
 
 interface Span {
@@ -19,7 +20,7 @@ interface Span {
 }
 
 interface OpenTelemetry {
-  context?: { active(): Context };
+  context?: { active(): Context; with<Value>(context: Context, run: () => Value): Value };
   propagation?: {
     inject<Carrier>(
       context: unknown,
@@ -41,6 +42,7 @@ interface OpenTelemetry {
 
 const REGISTRY = Symbol.for("opentelemetry.js.api.1");
 const SPAN_KEY = Symbol.for("OpenTelemetry Context Key SPAN");
+const SUPPRESS_KEY = Symbol.for("OpenTelemetry SDK Context Key SUPPRESS_TRACING");
 const KIND_PRODUCER = 3;
 const KIND_CONSUMER = 4;
 const STATUS_ERROR = 2;
@@ -59,6 +61,13 @@ interface Subject {
 
 function openTelemetry(): OpenTelemetry {
   return (globalThis as { [REGISTRY]?: OpenTelemetry })[REGISTRY] ?? {};
+}
+
+/** Hides a request from the instrumentation of `node:http`, unless it belongs to a span, as that of a send does. */
+export function withoutNewTrace<Value>(request: () => Value): Value {
+  const { context } = openTelemetry();
+  if (context === undefined || context.active().getValue(SPAN_KEY) !== undefined) return request();
+  return context.with(context.active().setValue(SUPPRESS_KEY, true), request);
 }
 
 /** Runs a send in a span, and gives it the request headers that store this span's context with its jobs. */

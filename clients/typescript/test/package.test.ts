@@ -41,7 +41,9 @@ test("the installed package", async (t) => {
     ownSnippets().forEach((snippet, index) => writeFileSync(join(project, `snippet-${index}.ts`), snippet));
     const typeRoots = [inPackage("node_modules/@types")];
     const compilerOptions = { strict: true, module: "nodenext", target: "es2022", types: ["node"], typeRoots };
-    const tsconfig = { compilerOptions: { ...compilerOptions, skipLibCheck: true, outDir: "out" } };
+    const tsconfig = {
+      compilerOptions: { ...compilerOptions, skipLibCheck: true, outDir: "out", rewriteRelativeImportExtensions: true },
+    };
     writeFileSync(join(project, "tsconfig.json"), JSON.stringify(tsconfig));
     await run(process.execPath, inPackage("node_modules/typescript/bin/tsc"));
   });
@@ -73,6 +75,7 @@ test("the installed package", async (t) => {
     const guide = read(inPackage("../../docs/typescript.md"));
     const [, command = ""] = /run it with `([^`]+) worker\.ts`/.exec(guide) ?? [];
     assert.ok(read(join(EXAMPLE, "package.json")).includes(`"worker": "${command} worker.ts"`));
+    assert.equal(command, "node");
     cpSync(inPackage("test/programs/busy.ts"), join(project, "busy.ts"));
     const job = await f.queue({}, "busy").send("block");
     const worker = start(...command.split(" "), "busy.ts");
@@ -83,7 +86,7 @@ test("the installed package", async (t) => {
   });
 
   await t.test("runs the example", async () => {
-    const [worker, web] = [start(process.execPath, "out/worker.js"), start(process.execPath, "out/server.js")];
+    const [worker, web] = [start(process.execPath, "worker.ts"), start(process.execPath, "server.ts")];
     const [url] = await web.printed(/http:\S+/);
     const order = (query: string) => fetch(`${url}/reports?${query}`, { method: "POST" });
     const shows = (page: Response, text: RegExp) =>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import assert from "node:assert/strict";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { test } from "node:test";
 import { context, propagation, SpanKind, SpanStatusCode, trace } from "@opentelemetry/api";
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
@@ -52,6 +53,22 @@ test("each trace continues from its send into its handler, also if the sends sha
     "messaging.message.id": failing.job.id,
     "messaging.keptlog.task": "traced",
   });
+});
+
+test("the library's requests begin no trace", async (t) => {
+  const parents: (string | undefined)[] = [];
+  // This is what an instrumentation of node:http does.
+  const instrument = () => {
+    if (trace.getTracer("http").startSpan("request").isRecording())
+      parents.push(trace.getActiveSpan()?.spanContext().spanId);
+  };
+  subscribe("http.client.request.created", instrument);
+  const queue = new Fixture(t).queue();
+  const job = await queue.task("traced", () => 1).send();
+  await drain(queue);
+  await job.result();
+  unsubscribe("http.client.request.created", instrument);
+  assert.deepEqual([...new Set(parents)], [spanOf("send jobs", job.id)?.spanContext().spanId]);
 });
 
 test("baggage arrives unless it is too large, and a snooze is no error", async (t) => {

@@ -59,6 +59,39 @@ export async function retrying<Value>(log: Log, policy: RetryPolicy, attempt: ()
   }
 }
 
+/** Even the shortest timeout leaves a first try this long. */
+export const FIRST_TRY_TIME = 1_000;
+
+/** Like `retrying`, but also ends a try that is still under way after `timeout` milliseconds. */
+export async function retryingFor<Value>(
+  log: Log,
+  timeout: number,
+  attempt: (signal: AbortSignal) => Promise<Value>,
+): Promise<Value> {
+  const silence = new AbortController();
+  const timer = setTimeout(() => silence.abort(unanswered(timeout)), Math.max(FIRST_TRY_TIME, timeout));
+  let last: unknown;
+  try {
+    return await retrying(
+      log,
+      {
+        deadline: performance.now() + timeout,
+        mayPass: (failure) => !silence.signal.aborted && isTransient((last = failure)),
+      },
+      () => attempt(silence.signal),
+    );
+  } catch (error) {
+    // The failure of an earlier try says more than the end of the last one.
+    throw error === silence.signal.reason ? (last ?? error) : error;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+export function unanswered(timeout: number): RequestFailed {
+  return new RequestFailed(`The server has not answered within ${timeout} ms.`, { status: 0, code: "no_reply" });
+}
+
 /** Waits for so many milliseconds, or until the signal is aborted. */
 export async function pause(time: number, signal?: AbortSignal): Promise<void> {
   try {

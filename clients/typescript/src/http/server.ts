@@ -4,6 +4,7 @@ import https from "node:https";
 import tls from "node:tls";
 import { urlToHttpOptions } from "node:url";
 import { KeptlogError, RequestFailed } from "../errors.js";
+import { withoutNewTrace } from "../tracing.js";
 import { lookup } from "./addresses.js";
 import { exchange } from "./exchange.js";
 import type { Reply } from "./replies.js";
@@ -26,6 +27,9 @@ export const REQUEST_TIMEOUT = 30_000;
 
 /** This is less than the time after which Keptlog and common load balancers close an idle connection. */
 const IDLE_TIME = 15_000;
+
+/** With TLS 1.3, the client learns only after its own part of the handshake that the server wants a certificate. */
+const CERTIFICATE_REQUIRED = /alert certificate required/;
 
 /** The failure of a request that has certainly not reached the server. */
 export class NotSent extends RequestFailed {}
@@ -64,7 +68,8 @@ export class Server {
     const headers = { ...this.#headers, ...request.headers };
     if (authorization !== undefined) headers["Authorization"] = authorization;
     if (body !== undefined) headers["Content-Type"] = type;
-    const outgoing = http.request({ ...this.#address, method, path: this.#prefix + path, headers, signal });
+    const options = { ...this.#address, method, path: this.#prefix + path, headers, signal };
+    const outgoing = withoutNewTrace(() => http.request(options));
     let hasConnected = false;
     try {
       return await exchange(outgoing, body, timeout, () => (hasConnected = true));
@@ -78,14 +83,15 @@ export class Server {
   }
 
   #noReply(cause: NodeJS.ErrnoException, hasConnected: boolean): RequestFailed {
+    const wantsCertificate = CERTIFICATE_REQUIRED.test(cause.message);
     const isTls = !hasConnected && /CERT|SSL|TLS|UNABLE_TO_|^EPROTO$/.test(cause.code ?? "");
     const advice = isTls
       ? " Check that it uses https, and name its authority in caFile or KEPTLOG_CLIENT_CA_FILE."
       : "";
     // The error of a name with several addresses has only a code.
     const message = `No reply from ${this.#url.origin}: ${cause.message.trim() || String(cause.code)}.${advice}`;
-    const refusal = { status: 0, code: isTls ? "tls_failed" : "no_reply" };
-    return new (hasConnected ? RequestFailed : NotSent)(message, refusal, { cause });
+    const refusal = { status: 0, code: isTls || wantsCertificate ? "tls_failed" : "no_reply" };
+    return new (hasConnected && !wantsCertificate ? RequestFailed : NotSent)(message, refusal, { cause });
   }
 }
 

@@ -17,6 +17,12 @@ export class JobContext {
     this.#queues = queues;
   }
 
+  /** Whether the caller is a running handler. */
+  static get isRunning(): boolean {
+    const context = current.getStore();
+    return context !== undefined && context.#queues.length > 0;
+  }
+
   /** Whether the caller is a running handler whose worker takes jobs from this queue. */
   static worksOn(queue: RemoteQueue): boolean {
     const context = current.getStore();

@@ -13,8 +13,11 @@ import { HOLD_TIME } from "./prefetch.js";
 import { type Ended, Source } from "./source.js";
 import type { Work } from "./work-call.js";
 
-/** How long a claim waits for a job. A shutdown lets it end, because abandoning it could delay its jobs by a lease. */
-const CLAIM_WAIT = 1_000;
+/**
+ * A claim waits this long for the next job of a busy queue. A shutdown must wait for its reply, so an idle worker then
+ * changes to a wait that claims nothing.
+ */
+const CLAIM_WAIT = 10;
 
 interface Pool {
   concurrency: number;
@@ -188,8 +191,8 @@ export class Dispatcher {
       if (mayWait && !source.prefetch.hasBacklog) void source.linger();
     } else if (work !== undefined && slots > 0) {
       source.prefetch.reset();
-      source.isEmpty = !mayWait;
-      if (!mayWait && !drains) void source.watch();
+      source.isEmpty = !mayWait || wanted.wait > 0;
+      if (source.isEmpty && !drains) void source.watch();
     }
     this.#schedule();
   }

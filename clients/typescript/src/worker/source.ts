@@ -102,7 +102,6 @@ export class Source<Job extends Ended> {
    * @throws RequestFailed if the server refuses the worker for good
    */
   async work(ended: readonly Job[], wanted: Wanted): Promise<Work | undefined> {
-    const began = performance.now();
     this.#calls++;
     if (wanted.wait > 0) this.isWaiting = true;
     try {
@@ -110,7 +109,6 @@ export class Source<Job extends Ended> {
       this.#backoff.reset();
       this.#reported(ended);
       if (work.reply.claims.length > 0) this.#emptyRounds = 0;
-      else if (wanted.wait > 0) this.#pauseFor(began + EMPTY_ROUND_TIME - performance.now());
       return work;
     } catch (error) {
       if (!(error instanceof RequestFailed)) throw error;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A worker whose job blocks the event loop for a moment. It runs under tsx, with the installed package.
+// A worker whose job blocks the event loop for a moment. Node runs it directly, with the installed package.
 import { writeSync } from "node:fs";
 import { Queue } from "keptlog";
 

@@ -18,7 +18,7 @@ after(() => Promise.all(cleaning));
 
 /**
  * Like `t.after`, but the action that was added last runs first, so that a worker stops before its proxy. The next
- * test begins meanwhile, because an idle worker takes up to a second to stop.
+ * test begins meanwhile, because a worker can take a while to stop.
  */
 export function atEnd(t: TestContext, action: () => unknown): void {
   const actions = cleanUps.get(t) ?? [];
