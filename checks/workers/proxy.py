@@ -82,11 +82,16 @@ class Proxy(ThreadingHTTPServer):
     def __init__(self, target: int, tls: ssl.SSLContext | None = None) -> None:
         super().__init__(("127.0.0.1", 0), Request)
         self.target = target
+        self.connections = 0
         self.fault: Callable[[Request], Reply | None] = lambda _: None
         self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
         threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def process_request(self, request, client_address) -> None:
+        self.connections += 1
+        super().process_request(request, client_address)
 
     def handle_error(self, request, client_address) -> None:
         # Workers abandon their waits, refuse certificates and get killed, and the server ends before the last wait.

@@ -8,6 +8,7 @@ Both need a built checkout, "checks/python.sh install" and "checks/typescript.sh
     TEST_TYPESCRIPT        the file dist/esm/index.js of a TypeScript library that is already built
 """
 import contextlib
+import functools
 import os
 import shlex
 import signal
@@ -50,14 +51,20 @@ def starting_server() -> Iterator[tuple[Path, Callable[[], Server]]]:
             process.wait()
 
 
+@functools.cache
+def typescript_library() -> str:
+    if not (library := os.environ.get("TEST_TYPESCRIPT")):
+        subprocess.run(["node", TOP / "clients/typescript/build.js"], check=True)
+    return Path(library or TOP / "clients/typescript/dist/esm/index.js").resolve().as_uri()
+
+
 def build_worker(language: str, program: str, home: Path) -> list[str]:
-    """Builds the worker "rules" or "history" of a language, and returns its command. That of Python still needs its queues."""
+    """Builds the program "rules", "history" or "transport" of a language, and returns its command. A worker in Python still needs its queues."""
     if language == "python":
-        return [os.environ.get("TEST_PYTHON") or str(TOP / "target/python/tools/bin/python"), "-X", f"pycache_prefix={home}/pycache", "-m", "keptlog"]
+        return [os.environ.get("TEST_PYTHON") or str(TOP / "target/python/tools/bin/python"), "-X", f"pycache_prefix={home}/pycache",
+                *(["transport_worker.py"] if program == "transport" else ["-m", "keptlog"])]
     if language == "typescript":
-        if not (library := os.environ.get("TEST_TYPESCRIPT")):
-            subprocess.run(["node", TOP / "clients/typescript/build.js"], check=True)
-        return ["node", f"{program}-worker.mjs", Path(library or TOP / "clients/typescript/dist/esm/index.js").resolve().as_uri()]
+        return ["node", f"{program}-worker.mjs", typescript_library()]
     # The script server.sh finds a Java that is new enough for the server's classes.
     java = subprocess.check_output(["bash", "-c", '. checks/server.sh; echo "$java"'], cwd=TOP, text=True).strip()
     libraries = [jar for jar in (TOP / "target/class-path").read_text().strip().split(":") if Path(jar).name.startswith(("jackson-", "httpcore5"))]

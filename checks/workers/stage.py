@@ -25,12 +25,12 @@ def wait(what: str, find: Callable[[], Any], seconds: float = PATIENCE_SECONDS) 
     return found
 
 
-def start_worker(command: list[str], variables: dict[str, str], log: Path) -> subprocess.Popen[bytes]:
+def start_worker(command: list[str], variables: dict[str, str], log: Path, stdin: int = subprocess.DEVNULL) -> subprocess.Popen[bytes]:
     """Starts a process in a group of its own. An empty variable is left out."""
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("KEPTLOG_")}
     with log.open("a") as output:
         return subprocess.Popen(command, env=inherited | {name: value for name, value in variables.items() if value},
-                                cwd=Path(__file__).parent, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
+                                cwd=Path(__file__).parent, stdin=stdin, stdout=output, stderr=output, start_new_session=True)
 
 
 class Server:
