@@ -109,6 +109,7 @@ public final class CatalogJson {
         @JsonSubTypes.Type(value = CatalogChange.InboxDeleted.class, name = "inbox_deleted"),
         @JsonSubTypes.Type(value = CatalogChange.InboxesCalled.class, name = "inboxes_called"),
         @JsonSubTypes.Type(value = CatalogChange.ScheduleSaved.class, name = "schedule_saved"),
+        @JsonSubTypes.Type(value = CatalogChange.SchedulesSaved.class, name = "schedules_saved"),
         @JsonSubTypes.Type(value = CatalogChange.ScheduleDeleted.class, name = "schedule_deleted"),
         @JsonSubTypes.Type(value = CatalogChange.PartitionsRemovedAt.class, name = "partitions_removed_at"),
         @JsonSubTypes.Type(value = CatalogChange.ResizeMarked.class, name = "resize_marked"),

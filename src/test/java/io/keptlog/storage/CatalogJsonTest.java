@@ -160,6 +160,7 @@ class CatalogJsonTest {
                                 null,
                                 1_024,
                                 List.of())),
+                new CatalogChange.SchedulesSaved(0, 0, List.of()),
                 new CatalogChange.PartitionsRemovedAt(0, 0, 1, 9_000),
                 new CatalogChange.ScheduleDeleted(0, 0, "daily"),
                 new CatalogChange.InboxDeleted(0, 0, "hook"),

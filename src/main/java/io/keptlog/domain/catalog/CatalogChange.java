@@ -82,6 +82,9 @@ public sealed interface CatalogChange {
     /** Adds a schedule, or replaces the one with its name. */
     record ScheduleSaved(int streamId, int topicId, ScheduleEntry schedule) implements CatalogChange {}
 
+    /** Does {@link ScheduleSaved} for each of them, in their order. */
+    record SchedulesSaved(int streamId, int topicId, List<ScheduleEntry> schedules) implements CatalogChange {}
+
     record ScheduleDeleted(int streamId, int topicId, String name) implements CatalogChange {}
 
     /** Adds an SNS topic, or replaces the one with its name. */

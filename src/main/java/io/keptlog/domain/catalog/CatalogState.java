@@ -260,6 +260,8 @@ public final class CatalogState {
             }
             case CatalogChange.ScheduleSaved c ->
                 put(topic(c.streamId(), c.topicId()).with(c.schedule()));
+            case CatalogChange.SchedulesSaved c ->
+                put(topic(c.streamId(), c.topicId()).withAll(c.schedules()));
             case CatalogChange.ScheduleDeleted c ->
                 put(topic(c.streamId(), c.topicId()).withoutSchedule(c.name()));
             case CatalogChange.SnsTopicSaved c -> put(stream(c.streamId()).withSns(c.topic()));
@@ -335,10 +337,12 @@ public final class CatalogState {
                     changed.forEach(topic -> topics.put(topic.id(), topic));
                     newStreams.put(id, stream.with(topics));
                 });
-        for (CatalogChange.SnsTopicSaved saved : change.snsTopics()) {
-            newStreams.compute(saved.streamId(), (id, stream) -> require(stream, "stream " + id)
-                    .withSns(saved.topic()));
-        }
+        change.snsTopics().stream()
+                .collect(Collectors.groupingBy(
+                        CatalogChange.SnsTopicSaved::streamId,
+                        Collectors.mapping(CatalogChange.SnsTopicSaved::topic, Collectors.toList())))
+                .forEach((id, saved) -> newStreams.put(
+                        id, require(newStreams.get(id), "stream " + id).withSns(saved)));
         var newUsers = new TreeMap<>(users);
         change.users().forEach(user -> newUsers.put(user.id(), user));
         return new CatalogState(

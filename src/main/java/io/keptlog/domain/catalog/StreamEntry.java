@@ -10,6 +10,7 @@ import io.keptlog.domain.Limits;
 import io.keptlog.domain.claims.QueueEntry;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -142,8 +143,12 @@ public final class StreamEntry {
     }
 
     public StreamEntry withSns(SnsTopicEntry topic) {
+        return withSns(List.of(topic));
+    }
+
+    StreamEntry withSns(List<SnsTopicEntry> saved) {
         var next = new TreeMap<>(snsTopics);
-        next.put(topic.name(), topic);
+        saved.forEach(topic -> next.put(topic.name(), topic));
         return new StreamEntry(id, createdAtMicros, name, options, nextTopicId, topics, next);
     }
 

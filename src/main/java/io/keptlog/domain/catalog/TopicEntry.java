@@ -204,11 +204,19 @@ public record TopicEntry(
 
     /** Adds or replaces a schedule, and gives it the partition of its key. */
     public TopicEntry with(ScheduleEntry schedule) {
+        return withAll(List.of(schedule));
+    }
+
+    /** Works like {@link #with(ScheduleEntry)} for each of them, in their order. */
+    TopicEntry withAll(List<ScheduleEntry> saved) {
         var next = new TreeMap<>(schedules);
-        next.put(
-                schedule.name(),
-                schedule.inPartitionOfKey(partitions.size(), schedule.since().millis()));
+        saved.forEach(schedule -> next.put(schedule.name(), placed(schedule)));
         return withSchedules(next);
+    }
+
+    /** Returns the schedule in the partition of its key. */
+    public ScheduleEntry placed(ScheduleEntry schedule) {
+        return schedule.inPartitionOfKey(partitions.size(), schedule.since().millis());
     }
 
     public TopicEntry withoutSchedule(String scheduleName) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.declarations;
 
-import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
@@ -29,7 +28,7 @@ import io.keptlog.service.workers.LiveDeclarations;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.Format;
 import java.time.InstantSource;
-import java.util.List;
+import java.util.ArrayList;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -41,9 +40,6 @@ import java.util.stream.Collectors;
  * background work is needed, because only the repeat of a live worker drops anything. Thread-safe.
  */
 public final class DeclarationService {
-    /** Workers that start together get in each other's way, but each round leaves less to do. */
-    private static final int ROUNDS_MAX = 10;
-
     private final Catalog catalog;
     private final GroupService groups;
     private final QueueLifecycle queues;
@@ -76,13 +72,6 @@ public final class DeclarationService {
         static Found in(CatalogState state, GroupName name) {
             TopicEntry topic = CatalogLookup.topic(state, name.stream(), name.topic(), Missing.SPECIFIC);
             return new Found(state, topic, CatalogLookup.group(topic, name.group(), Missing.SPECIFIC));
-        }
-    }
-
-    /** Somebody has changed a schedule since the steps were planned. */
-    private static final class Overtaken extends RuntimeException {
-        Overtaken() {
-            super(null, null, false, false);
         }
     }
 
@@ -233,38 +222,30 @@ public final class DeclarationService {
             }
         }
 
+        /** Stores all steps as one change, because each change of the catalog copies the topic. */
         private void storeSchedules() {
-            for (int round = 0; round < ROUNDS_MAX; round++) {
-                Found now = Found.in(catalog.state(), name);
-                if (tryToStore(planSchedules(now.state, now.topic).steps())) {
-                    return;
-                }
+            Found now = Found.in(catalog.state(), name);
+            if (planSchedules(now.state, now.topic).steps().isEmpty()) {
+                return;
             }
-            throw KeptlogException.retryable(
-                    ErrorCode.TRANSIENT_NOT_ACCEPTED, "Others keep changing the schedules. Declare them again.", 1);
-        }
-
-        /** Returns false if another request has changed one of these schedules, so that the rest must be planned again. */
-        private boolean tryToStore(List<CodeSchedules.Step> steps) {
+            // The decision may be repeated on a later state; the last one counts.
+            var steps = new ArrayList<CodeSchedules.Step>();
+            catalog.change(state -> {
+                TopicEntry topic = Found.in(state, name).topic;
+                steps.clear();
+                steps.addAll(planSchedules(state, topic).steps());
+                return new CatalogChange.SchedulesSaved(
+                        topic.streamId(),
+                        topic.id(),
+                        steps.stream().map(CodeSchedules.Step::after).toList());
+            });
             for (CodeSchedules.Step step : steps) {
-                try {
-                    catalog.change(state -> {
-                        TopicEntry topic = Found.in(state, name).topic;
-                        if (!step.fits(topic)) {
-                            throw new Overtaken();
-                        }
-                        return new CatalogChange.ScheduleSaved(topic.streamId(), topic.id(), step.after());
-                    });
-                } catch (Overtaken e) {
-                    return false;
-                }
                 report.schedule(step);
                 if (!step.after().dropped()) {
-                    ScheduleWarnings.of(Found.in(catalog.state(), name).topic, step.after().settings())
+                    ScheduleWarnings.of(now.topic, step.after().settings())
                             .forEach(notice -> report.warnings.add(notice.text()));
                 }
             }
-            return true;
         }
     }
 }

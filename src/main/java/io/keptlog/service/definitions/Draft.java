@@ -12,6 +12,7 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.ChangeWarnings.Notice;
 import io.keptlog.service.definitions.Outcome.Resource;
+import io.keptlog.service.schedules.ScheduleDraft;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -86,6 +87,13 @@ final class Draft {
     void putUnreported(TopicEntry topic) {
         put(topic);
         hasUnreportedChanges = true;
+    }
+
+    /** Takes over the changes of a topic's schedules, if there are any. They are stored even if none was reported. */
+    void put(ScheduleDraft schedules) {
+        if (schedules.isChanged()) {
+            putUnreported(schedules.after());
+        }
     }
 
     void put(CatalogChange.SnsTopicSaved topic) {

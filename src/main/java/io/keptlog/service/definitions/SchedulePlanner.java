@@ -10,11 +10,13 @@ import io.keptlog.domain.catalog.ScheduleEntry.Settings;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.service.definitions.Outcome.Resource;
+import io.keptlog.service.schedules.ScheduleDraft;
 import io.keptlog.service.schedules.ScheduleRules;
 import io.keptlog.service.schedules.ScheduleWarnings;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -77,28 +79,32 @@ public final class SchedulePlanner {
     }
 
     private void plan(List<Entry> lists, Resource parent, TopicEntry topic, Draft draft) {
-        var seen = new HashSet<String>();
+        var schedules = new ScheduleDraft(draft.latest(topic));
+        var seen = new LinkedHashSet<String>();
         for (Entry list : lists) {
             for (Entry declared : list.members().values()) {
                 if (!seen.add(declared.name())) {
                     throw declared.invalid(
                             "The file declares this schedule twice, because a queue has the schedules of its topic. Remove one of the two.");
                 }
-                schedule(declared, draft.declare(parent.schedule(declared.name())), draft.latest(topic), draft);
+                schedule(declared, draft.declare(parent.schedule(declared.name())), schedules, draft);
             }
         }
         for (ScheduleEntry old : topic.schedules().values()) {
             if (old.runsFor(Declarer.FILE) && !seen.contains(old.name())) {
-                drop(lists.getFirst(), parent.schedule(old.name()), draft.latest(topic), old, draft);
+                drop(lists.getFirst(), parent.schedule(old.name()), schedules, old, draft);
             }
         }
+        draft.put(schedules);
+        draft.takeover.schedules(parent, topic, seen);
     }
 
-    private void drop(Entry list, Resource resource, TopicEntry topic, ScheduleEntry old, Draft draft) {
+    private void drop(Entry list, Resource resource, ScheduleDraft schedules, ScheduleEntry old, Draft draft) {
+        TopicEntry topic = schedules.before();
         var held = draft.held.on(topic.streamId(), topic.id());
         list.requirePermission(held.manageJobs(), "manage_jobs");
         list.requirePermission(held.sendMessages(), "send_messages");
-        draft.put(topic.with(rules.drop(draft.before, topic, old, Declarer.FILE, draft.userId())));
+        schedules.put(rules.drop(draft.before, schedules, old, Declarer.FILE, draft.userId()));
         draft.report(resource, false, List.of("paused, because the file does not declare it"));
     }
 
@@ -109,20 +115,23 @@ public final class SchedulePlanner {
     static void keepDeclarers(Draft reviewed, Draft kept) {
         for (StreamEntry stream : kept.before.streams().values()) {
             for (TopicEntry topic : stream.topics().values()) {
+                var schedules = new ScheduleDraft(kept.latest(topic));
                 for (ScheduleEntry old : topic.schedules().values()) {
                     ScheduleEntry drafted = reviewed.latest(topic).schedules().get(old.name());
                     if (old.declarer() == Declarer.NONE && drafted != null && drafted.declarer() == Declarer.FILE) {
-                        kept.putUnreported(kept.latest(topic).with(old.withDeclarer(Declarer.FILE, false)));
+                        schedules.put(old.withDeclarer(Declarer.FILE, false));
                     }
                 }
+                kept.put(schedules);
             }
         }
     }
 
-    private void schedule(Entry declared, Resource resource, TopicEntry topic, Draft draft) {
+    private void schedule(Entry declared, Resource resource, ScheduleDraft schedules, Draft draft) {
+        TopicEntry topic = schedules.before();
         var held = draft.held.on(topic.streamId(), topic.id());
         declared.requirePermission(held.manageJobs(), "manage_jobs");
-        ScheduleEntry old = topic.schedules().get(declared.name());
+        ScheduleEntry old = schedules.get(declared.name());
         Map<String, String> present = old == null ? Map.of() : texts(old.settings());
         Map<String, String> headers = old == null ? Map.of() : old.settings().headers();
         String key = FileNotes.keyOf(topic, "schedule/" + declared.name());
@@ -132,23 +141,22 @@ public final class SchedulePlanner {
                         key, droppable(old.settings()), declared.members().keySet());
         ScheduleRules.Written written = written(declared.withEmpty(dropped), present, headers);
         ScheduleEntry entry = declared.located(
-                () -> rules.set(draft.before, topic, declared.name(), written, Declarer.FILE, draft.userId()));
+                () -> rules.set(draft.before, schedules, declared.name(), written, Declarer.FILE, draft.userId()));
         Settings settings = entry.settings();
         draft.notes.declareSettings(key, droppable(settings), declared.members().keySet());
         if (old == null || !old.settings().equals(settings)) {
             declared.requirePermission(held.sendMessages(), "send_messages");
-            draft.put(topic.with(entry));
+            schedules.put(entry);
             draft.report(resource, old == null, differences(present, headers, settings, old == null));
             draft.warnOfChange(resource, ScheduleWarnings.of(topic, settings));
         } else if (old.declarer() != entry.declarer() || old.dropped()) {
-            draft.putUnreported(topic.with(old.withDeclarer(entry.declarer(), entry.dropped())));
+            schedules.put(old.withDeclarer(entry.declarer(), entry.dropped()));
         }
         var named = new HashSet<>(texts(settings).keySet());
         if (!settings.headers().isEmpty()) {
             named.add(HEADERS);
         }
         draft.leaves(resource, named, declared.members().keySet());
-        draft.takeover.schedule(resource, topic, declared.name());
     }
 
     /** Returns the settings that a schedule can do without. */

@@ -35,13 +35,12 @@ public final class SnsPlanner {
         CatalogState state = draft.state();
         for (Entry declared : file.each(Shape.STREAMS)) {
             StreamEntry stream = Draft.requireStream(state, declared, declared.name());
-            for (Entry topic : declared.each(Shape.SNS_TOPICS)) {
-                stream = withTopic(topic, stream, draft);
-            }
+            var room = new SnsRules.Room(stream);
+            declared.each(Shape.SNS_TOPICS).forEach(topic -> planTopic(topic, stream, room, draft));
         }
     }
 
-    private StreamEntry withTopic(Entry declared, StreamEntry stream, Draft draft) {
+    private void planTopic(Entry declared, StreamEntry stream, SnsRules.Room room, Draft draft) {
         declared.requirePermission(draft.held.on(stream.id()).readTopics(), "manage_topics");
         Resource resource = draft.declare(Resource.stream(stream.name()).snsTopic(declared.name()));
         SnsTopicEntry old = stream.snsTopics().get(declared.name());
@@ -81,7 +80,9 @@ public final class SnsPlanner {
                 topic = topic.with(one.asDropped());
             }
         }
-        return topic.equals(old) ? stream : saved(declared, topic, stream, draft);
+        if (!topic.equals(old)) {
+            save(declared, topic, stream, room, draft);
+        }
     }
 
     private static boolean manages(StreamEntry stream, Draft draft) {
@@ -124,11 +125,10 @@ public final class SnsPlanner {
         return changed;
     }
 
-    private static StreamEntry saved(Entry declared, SnsTopicEntry topic, StreamEntry stream, Draft draft) {
+    private static void save(Entry declared, SnsTopicEntry topic, StreamEntry stream, SnsRules.Room room, Draft draft) {
         declared.requirePermission(manages(stream, draft), "manage_topics");
-        declared.check(() -> SnsRules.requireRoom(stream, topic));
+        declared.check(() -> room.put(topic));
         draft.put(new CatalogChange.SnsTopicSaved(stream.id(), topic));
-        return stream.withSns(topic);
     }
 
     private static Map<String, String> values(Map<String, String> attributes, Map<String, String> tags) {

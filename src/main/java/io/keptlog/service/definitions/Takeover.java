@@ -11,7 +11,9 @@ import io.keptlog.domain.claims.GroupOptions.DeadLetterTopic;
 import io.keptlog.service.ChangeWarnings.Notice;
 import io.keptlog.service.Senders;
 import io.keptlog.service.definitions.Outcome.Resource;
+import io.keptlog.service.schedules.ScheduleDraft;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.BiConsumer;
@@ -43,22 +45,28 @@ final class Takeover {
         });
     }
 
-    void schedule(Resource resource, TopicEntry declared, String name) {
+    void schedules(Resource parent, TopicEntry declared, Collection<String> names) {
         checks.add((state, draft) -> {
-            TopicEntry topic = draft.latest(declared);
-            ScheduleEntry schedule = Objects.requireNonNull(topic.schedules().get(name));
-            if (Senders.maySend(state, topic, schedule)) {
-                return;
-            }
-            if (Senders.maySend(state.users().get(draft.userId()), topic.streamId(), topic.id())) {
-                draft.put(topic.with(schedule.withUser(draft.userId())));
-                draft.report(resource, false, TAKEN);
-            } else {
-                draft.warn(
-                        "The " + resource
-                                + " makes no jobs, because its user may no longer send. To take it over, apply the file as a user who may.");
-            }
+            var schedules = new ScheduleDraft(draft.latest(declared));
+            names.forEach(name -> schedule(parent.schedule(name), schedules, name, state, draft));
+            draft.put(schedules);
         });
+    }
+
+    private static void schedule(
+            Resource resource, ScheduleDraft schedules, String name, CatalogState state, Draft draft) {
+        TopicEntry topic = schedules.before();
+        ScheduleEntry schedule = Objects.requireNonNull(schedules.get(name));
+        if (Senders.maySend(state, topic, schedule)) {
+            return;
+        }
+        if (Senders.maySend(state.users().get(draft.userId()), topic.streamId(), topic.id())) {
+            schedules.put(schedule.withUser(draft.userId()));
+            draft.report(resource, false, TAKEN);
+        } else {
+            draft.warn("The " + resource + " makes no jobs, because its user may no longer send. To take it over,"
+                    + " apply the file as a user who may.");
+        }
     }
 
     void group(Resource resource, TopicEntry declared, int groupId) {

@@ -10,7 +10,7 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.service.schedules.ScheduleRules.Written;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -32,23 +32,20 @@ public final class CodeSchedules {
     private final long nowMillis;
     private final List<Step> steps = new ArrayList<>();
     private final List<String> warnings = new ArrayList<>();
-    private final Map<String, ScheduleEntry> leftovers = new TreeMap<>();
-    /** The topic as it is after the steps so far. */
-    private TopicEntry topic;
+    private final Set<String> declared;
+    private final Leftovers leftovers;
+    /** The schedules as they are after the steps so far. */
+    private final ScheduleDraft draft;
+
+    /** When a schedule with each of the {@link Leftovers#traits} was last dropped, among those that are not declared. */
+    private final Map<Object, Long> droppedMillis = new HashMap<>();
 
     /**
      * One entry to store. The steps must be stored in their order.
      *
      * @param before the entry that it replaces, or null for a new schedule
      */
-    public record Step(Action action, @Nullable ScheduleEntry before, ScheduleEntry after) {
-        /** Returns whether the step is still right for this version of the topic. */
-        public boolean fits(TopicEntry topic) {
-            return Objects.equals(before, topic.schedules().get(after.name()))
-                    && topic.schedules().values().stream()
-                            .noneMatch(other -> other.slot() == after.slot() && !other.name().equals(after.name()));
-        }
-    }
+    public record Step(Action action, @Nullable ScheduleEntry before, ScheduleEntry after) {}
 
     public enum Action {
         CREATED,
@@ -65,12 +62,15 @@ public final class CodeSchedules {
     /** @param leftovers the names of those that go on running */
     public record Plan(List<Step> steps, List<String> warnings, Set<String> leftovers) {}
 
-    private CodeSchedules(ScheduleRules rules, CatalogState state, TopicEntry topic, int userId, long nowMillis) {
+    private CodeSchedules(ScheduleRules rules, CatalogState state, TopicEntry topic, Set<String> declared, int userId) {
         this.rules = rules;
         this.state = state;
-        this.topic = topic;
+        this.declared = declared;
         this.userId = userId;
-        this.nowMillis = nowMillis;
+        nowMillis = rules.nowMillis();
+        draft = new ScheduleDraft(topic);
+        leftovers = new Leftovers(leftovers(topic, declared));
+        topic.schedules().values().forEach(this::noteIfDropped);
     }
 
     /** Returns the running schedules of code that are not among these names. */
@@ -92,32 +92,31 @@ public final class CodeSchedules {
             boolean isRepeat,
             Set<String> abandoned,
             int userId) {
-        var plan = new CodeSchedules(rules, state, topic, userId, rules.nowMillis());
-        leftovers(topic, declared.keySet()).forEach(one -> plan.leftovers.put(one.name(), one));
+        var plan = new CodeSchedules(rules, state, topic, declared.keySet(), userId);
         new TreeMap<>(declared).forEach((name, written) -> {
             ScheduleEntry old = topic.schedules().get(name);
             if (!isRepeat || (old != null && old.dropped())) {
-                plan.declare(name, written, abandoned, declared.keySet());
+                plan.declare(name, written, abandoned);
             }
         });
         for (String name : abandoned) {
             ScheduleEntry old = plan.leftovers.remove(name);
             if (old != null) {
-                plan.add(Action.DROPPED, rules.drop(state, plan.topic, old, Declarer.CODE, userId));
+                plan.add(Action.DROPPED, rules.drop(state, plan.draft, old, Declarer.CODE, userId));
             }
         }
-        return new Plan(plan.steps, plan.warnings, plan.leftovers.keySet());
+        return new Plan(plan.steps, plan.warnings, plan.leftovers.names());
     }
 
-    private void declare(String name, Written written, Set<String> abandoned, Set<String> declared) {
-        ScheduleEntry old = topic.schedules().get(name);
+    private void declare(String name, Written written, Set<String> abandoned) {
+        ScheduleEntry old = draft.get(name);
         if (old != null && old.declarer() == Declarer.RUNTIME) {
             warnings.add("The schedule '" + name + "' that the code declares is not set, because an application has"
                     + " set one of that name at run time. Rename it in the code.");
             return;
         }
-        ScheduleEntry wanted = rules.set(state, topic, name, written, Declarer.CODE, userId);
-        ScheduleEntry twin = old == null || old.dropped() ? twinOf(wanted.settings(), leftovers.values()) : null;
+        ScheduleEntry wanted = rules.set(state, draft, name, written, Declarer.CODE, userId);
+        ScheduleEntry twin = old == null || old.dropped() ? leftovers.twinOf(wanted.settings()) : null;
         if (twin != null && old != null && !abandoned.contains(twin.name())) {
             // This is an old worker that has started again. If it is a rollback, the twin is abandoned soon.
             warnings.add("The schedule '" + name + "' stays paused as long as workers declare '" + twin.name()
@@ -127,7 +126,7 @@ public final class CodeSchedules {
         } else if (old == null) {
             add(Action.CREATED, wanted);
         } else if (old.dropped()) {
-            add(Action.RESUMED, withLatestMissedTime(wanted, old, declared));
+            add(Action.RESUMED, withLatestMissedTime(wanted, old));
         } else if (wanted.equals(old.withDeclarer(Declarer.CODE, false))) {
             add(Action.ADOPTED, wanted);
         } else {
@@ -135,21 +134,9 @@ public final class CodeSchedules {
         }
     }
 
-    /**
-     * Finds the schedule that these settings continue under another name. It has the same task, and also the same times
-     * or the same payload. One that has both is preferred.
-     */
+    /** See {@link Leftovers#twinOf}. */
     static @Nullable ScheduleEntry twinOf(Settings settings, Collection<ScheduleEntry> others) {
-        return others.stream()
-                .filter(other -> likeness(settings, other.settings()) > 0)
-                .max(Comparator.comparingInt(other -> likeness(settings, other.settings())))
-                .orElse(null);
-    }
-
-    private static int likeness(Settings one, Settings other) {
-        return Objects.equals(one.task(), other.task())
-                ? (haveSameTimes(one, other) ? 1 : 0) + (one.payload().equals(other.payload()) ? 1 : 0)
-                : 0;
+        return new Leftovers(others).twinOf(settings);
     }
 
     private static boolean haveSameTimes(Settings one, Settings other) {
@@ -166,8 +153,7 @@ public final class CodeSchedules {
         leftovers.remove(twin.name());
         var renamed = new ScheduleEntry(
                 name, twin.settings(), twin.userId(), twin.since(), twin.lost(), twin.newestId(), twin.places());
-        TopicEntry afterRenaming = topic.withoutSchedule(twin.name()).with(renamed);
-        ScheduleEntry successor = rules.set(state, afterRenaming, name, written, Declarer.CODE, userId);
+        ScheduleEntry successor = setAfterRenaming(twin, renamed, written);
         add(
                 Action.REPLACED,
                 new ScheduleEntry(
@@ -176,11 +162,25 @@ public final class CodeSchedules {
                         twin.userId(),
                         new TimeAndCount(nowMillis, 0),
                         null,
-                        ScheduleRules.newId(topic),
+                        draft.newId(),
                         List.of(),
                         Declarer.CODE,
                         true));
         add(action, continuing(renamed, successor));
+    }
+
+    /** Returns the entry that the settings would give if the twin had been renamed. It leaves the draft as it was. */
+    private ScheduleEntry setAfterRenaming(ScheduleEntry twin, ScheduleEntry renamed, Written written) {
+        ScheduleEntry former = draft.get(renamed.name());
+        draft.remove(twin.name());
+        draft.put(renamed);
+        ScheduleEntry successor = rules.set(state, draft, renamed.name(), written, Declarer.CODE, userId);
+        draft.remove(renamed.name());
+        draft.put(twin);
+        if (former != null) {
+            draft.put(former);
+        }
+        return successor;
     }
 
     /** If the times stay the same, one that is still waiting for its job gets it, as it may be just after a restart. */
@@ -191,11 +191,9 @@ public final class CodeSchedules {
     }
 
     /** Leaves out the times at which a twin, which was dropped later, has made the job. */
-    private ScheduleEntry withLatestMissedTime(ScheduleEntry resumed, ScheduleEntry dropped, Set<String> declared) {
-        long from = topic.schedules().values().stream()
-                .filter(other -> other.dropped() && !declared.contains(other.name()))
-                .filter(other -> likeness(resumed.settings(), other.settings()) > 0)
-                .mapToLong(other -> other.since().millis())
+    private ScheduleEntry withLatestMissedTime(ScheduleEntry resumed, ScheduleEntry dropped) {
+        long from = Leftovers.traits(resumed.settings()).stream()
+                .mapToLong(trait -> droppedMillis.getOrDefault(trait, Long.MIN_VALUE))
                 .reduce(dropped.since().millis(), Math::max);
         Timetable timetable = Timetable.of(resumed.settings());
         long missed = from < nowMillis ? timetable.count(from, nowMillis) : 0;
@@ -217,10 +215,18 @@ public final class CodeSchedules {
     }
 
     private void add(Action action, ScheduleEntry after) {
-        ScheduleEntry before = topic.schedules().get(after.name());
+        ScheduleEntry before = draft.get(after.name());
         if (!after.equals(before)) {
             steps.add(new Step(action, before, after));
-            topic = topic.with(after);
+            draft.put(after);
+            noteIfDropped(after);
+        }
+    }
+
+    private void noteIfDropped(ScheduleEntry schedule) {
+        if (schedule.dropped() && !declared.contains(schedule.name())) {
+            long since = schedule.since().millis();
+            Leftovers.traits(schedule.settings()).forEach(trait -> droppedMillis.merge(trait, since, Math::max));
         }
     }
 }

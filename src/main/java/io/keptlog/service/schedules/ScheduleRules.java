@@ -19,13 +19,11 @@ import io.keptlog.service.send.TaskPayloads;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.InstantSource;
-import java.util.BitSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -85,19 +83,25 @@ public final class ScheduleRules {
      */
     public ScheduleEntry set(
             CatalogState state, TopicEntry topic, String name, Written written, Declarer declarer, int userId) {
-        ScheduleEntry old = topic.schedules().get(name);
+        return set(state, new ScheduleDraft(topic), name, written, declarer, userId);
+    }
+
+    /** The same for one of many schedules. It does not change the draft. */
+    public ScheduleEntry set(
+            CatalogState state, ScheduleDraft draft, String name, Written written, Declarer declarer, int userId) {
+        ScheduleEntry old = draft.get(name);
         if (old != null) {
             requireOwn(old, declarer, written.task);
         }
         boolean declares = declarer != Declarer.NONE;
         boolean staysPaused = old != null && old.settings().paused() && !(declares && old.dropped());
         Settings settings = check(written, Objects.requireNonNullElse(written.paused, staysPaused));
-        TaskPayloads.check(topic, settings.task(), settings.payload());
+        TaskPayloads.check(draft.before(), settings.task(), settings.payload());
         String cron = settings.cron();
         if (cron != null) {
             requireStepsWithinFields(cron, old);
         }
-        ScheduleEntry entry = entry(state, topic, name, settings, userId);
+        ScheduleEntry entry = entry(state, draft, name, settings, userId);
         if (declares) {
             return entry.withDeclarer(declarer, false);
         }
@@ -137,7 +141,8 @@ public final class ScheduleRules {
 
     /** Returns the entry that results when a user pauses or resumes a schedule. */
     ScheduleEntry setPaused(CatalogState state, TopicEntry topic, ScheduleEntry old, boolean paused, int userId) {
-        return afterUserDecided(entry(state, topic, old.name(), old.settings().withPaused(paused), userId));
+        return afterUserDecided(
+                entry(state, new ScheduleDraft(topic), old.name(), old.settings().withPaused(paused), userId));
     }
 
     /**
@@ -152,8 +157,14 @@ public final class ScheduleRules {
 
     /** Returns the schedule paused as dropped. It stays as it is if it has another declarer, or is paused already. */
     public ScheduleEntry drop(CatalogState state, TopicEntry topic, ScheduleEntry old, Declarer declarer, int userId) {
+        return drop(state, new ScheduleDraft(topic), old, declarer, userId);
+    }
+
+    /** The same for one of many schedules. It does not change the draft. */
+    public ScheduleEntry drop(
+            CatalogState state, ScheduleDraft draft, ScheduleEntry old, Declarer declarer, int userId) {
         return old.runsFor(declarer)
-                ? entry(state, topic, old.name(), old.settings().withPaused(true), userId)
+                ? entry(state, draft, old.name(), old.settings().withPaused(true), userId)
                         .withDeclarer(declarer, true)
                 : old;
     }
@@ -278,7 +289,8 @@ public final class ScheduleRules {
         }
     }
 
-    private static long chars(Settings settings) {
+    /** Returns the length of the texts that count towards {@link #JOB_MAX_CHARS}. */
+    static long chars(Settings settings) {
         return settings.headers().entrySet().stream()
                         .mapToLong(header ->
                                 header.getKey().length() + header.getValue().length())
@@ -293,16 +305,17 @@ public final class ScheduleRules {
      * entry stays as it is, with one exception: if the schedule's user may no longer send, the given user replaces that
      * one.
      */
-    private ScheduleEntry entry(CatalogState state, TopicEntry topic, String name, Settings settings, int userId) {
-        ScheduleEntry old = topic.schedules().get(name);
+    private ScheduleEntry entry(CatalogState state, ScheduleDraft draft, String name, Settings settings, int userId) {
+        TopicEntry topic = draft.before();
+        ScheduleEntry old = draft.get(name);
         if (old != null && old.settings().equals(settings)) {
             return Senders.maySend(state, topic, old) ? old : old.withUser(userId);
         }
-        requireRoom(topic.withoutSchedule(name), settings);
+        requireRoom(draft, old, settings);
         long now = clock.millis();
         if (old == null) {
             requireName(name);
-            return new ScheduleEntry(name, settings, userId, new TimeAndCount(now, 0), null, newId(topic), List.of());
+            return new ScheduleEntry(name, settings, userId, new TimeAndCount(now, 0), null, draft.newId(), List.of());
         }
         TimeAndCount lost = old.lost();
         if (lost != null && lost.millis() > old.since().millis()) {
@@ -332,27 +345,18 @@ public final class ScheduleRules {
         }
     }
 
-    private void requireRoom(TopicEntry topic, Settings settings) {
-        if (topic.schedules().size() >= SCHEDULES_PER_TOPIC_MAX) {
+    private static void requireRoom(ScheduleDraft draft, @Nullable ScheduleEntry old, Settings settings) {
+        if (old == null && draft.size() >= SCHEDULES_PER_TOPIC_MAX) {
             throw invalid(
                     "A topic can have at most " + SCHEDULES_PER_TOPIC_MAX + " schedules; delete one first.", "name");
         }
-        long others = topic.schedules().values().stream()
-                .mapToLong(one -> chars(one.settings()))
-                .sum();
+        long others = draft.chars() - (old == null ? 0 : chars(old.settings()));
         if (others + chars(settings) > JOBS_PER_TOPIC_MAX_CHARS) {
             throw invalid(
                     "The payloads, keys, headers and content types of a topic's schedules can have at most "
                             + JOBS_PER_TOPIC_MAX_CHARS + " characters together.",
                     "payload");
         }
-    }
-
-    /** Returns a random id whose slot no other schedule of the topic has; see {@link ScheduleStamp#SLOTS}. */
-    static long newId(TopicEntry topic) {
-        var taken = new BitSet();
-        topic.schedules().values().forEach(one -> taken.set(one.slot()));
-        return ScheduleStamp.newId(taken.nextClearBit(0), ThreadLocalRandom.current());
     }
 
     private static KeptlogException invalid(String reason, String field) {

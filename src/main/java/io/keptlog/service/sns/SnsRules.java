@@ -15,6 +15,7 @@ import io.keptlog.service.sqs.SqsException;
 import io.keptlog.service.sqs.SqsSettings;
 import java.time.InstantSource;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -169,18 +170,33 @@ public final class SnsRules {
 
     /** Throws if the new or changed topic would exceed the limits on the number and size of a stream's SNS topics. */
     public static void requireRoom(StreamEntry stream, SnsTopicEntry changed) {
-        List<SnsTopicEntry> others = stream.snsTopics().values().stream()
-                .filter(topic -> !topic.name().equals(changed.name()))
-                .toList();
-        if (others.size() >= TOPICS_MAX) {
-            throw new SnsException(
-                    SnsError.TOPIC_LIMIT_EXCEEDED, "A stream can have at most " + TOPICS_MAX + " SNS topics.");
+        new Room(stream).put(changed);
+    }
+
+    /** Checks the limits of a stream's SNS topics while one request changes many of them. For one thread. */
+    public static final class Room {
+        private final Map<String, Long> charsByTopic = new HashMap<>();
+        private long allChars;
+
+        public Room(StreamEntry stream) {
+            stream.snsTopics().forEach((name, topic) -> charsByTopic.put(name, chars(topic)));
+            charsByTopic.values().forEach(chars -> allChars += chars);
         }
-        long own = chars(changed);
-        if (own > TOPIC_MAX_CHARS
-                || own + others.stream().mapToLong(SnsRules::chars).sum() > STREAM_MAX_CHARS) {
-            throw SnsException.invalid("Attributes, tags and subscriptions can have at most " + TOPIC_MAX_CHARS
-                    + " characters in one SNS topic, and " + STREAM_MAX_CHARS + " in a stream.");
+
+        /** Counts a new or changed topic, or throws if it does not fit. */
+        public void put(SnsTopicEntry changed) {
+            if (!charsByTopic.containsKey(changed.name()) && charsByTopic.size() >= TOPICS_MAX) {
+                throw new SnsException(
+                        SnsError.TOPIC_LIMIT_EXCEEDED, "A stream can have at most " + TOPICS_MAX + " SNS topics.");
+            }
+            long own = chars(changed);
+            long others = allChars - charsByTopic.getOrDefault(changed.name(), 0L);
+            if (own > TOPIC_MAX_CHARS || own + others > STREAM_MAX_CHARS) {
+                throw SnsException.invalid("Attributes, tags and subscriptions can have at most " + TOPIC_MAX_CHARS
+                        + " characters in one SNS topic, and " + STREAM_MAX_CHARS + " in a stream.");
+            }
+            charsByTopic.put(changed.name(), own);
+            allChars = own + others;
         }
     }
 
