@@ -6,10 +6,12 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
@@ -55,6 +57,9 @@ final class JobPages {
     private final LinkedHashSet<Page> open = new LinkedHashSet<>();
     /** The unpacked pages that have changed since their summary was last computed. */
     private final LinkedHashSet<Page> changed = new LinkedHashSet<>();
+
+    /** The pages that were packed since the last snapshot, and that {@link #shrink} has not seen since. */
+    private final Set<Page> copies = new HashSet<>();
 
     private final int[] totals = new int[JobCategory.VALUES.size()];
     private final BooleanSupplier scattered;
@@ -289,10 +294,10 @@ final class JobPages {
     }
 
     private void change(Page page) {
-        if (page.packed != null) {
+        if (page.isPacked()) {
             packedBytes -= page.ownBytes();
-            page.packed = null;
-            page.stored = false;
+            page.markChanged();
+            copies.remove(page);
         }
         if (changed.isEmpty() || changed.getLast() != page) {
             changed.add(page);
@@ -362,7 +367,7 @@ final class JobPages {
     private void close(Page page) {
         Page closing = page;
         Map.Entry<Long, Page> lower = pages.lowerEntry(page.from);
-        if (page.packed == null && lower != null) {
+        if (!page.isPacked() && lower != null) {
             Page earlier = lower.getValue();
             int size = earlier.jobs != null ? earlier.jobs.size() : earlier.summary.count(JobCategory.ALL);
             if (size + page.open().size() <= pageJobs()) {
@@ -375,13 +380,27 @@ final class JobPages {
         if (changed.remove(closing)) {
             summarize(closing, Summary.of(closing.open()));
         }
-        if (closing.packed == null) {
+        if (!closing.isPacked()) {
+            copies.add(closing);
             packedBytes += closing.pack().length;
             packedJobs += Math.max(SMALL_PAGE_JOBS, closing.open().size());
         }
         closing.jobs = null;
         open.remove(closing);
         recent = null;
+    }
+
+    /**
+     * Keeps only the differences of changed pages from the last snapshot. That frees most of what a new snapshot would
+     * free, and writes nothing. Otherwise each scattered change would cost the bytes of several pages on the disk.
+     */
+    void shrink() {
+        for (Page page : copies) {
+            packedBytes -= page.ownBytes();
+            page.shrink();
+            packedBytes += page.ownBytes();
+        }
+        copies.clear();
     }
 
     // --- snapshots ---
@@ -395,8 +414,9 @@ final class JobPages {
         var all = new ArrayList<byte[]>(pages.size());
         for (Page page : pages.values()) {
             all.add(page.pack());
-            page.stored = true;
+            page.storedAs(all.getLast());
         }
+        copies.clear();
         packedBytes = 0;
         packedJobs = 0;
         return all;
@@ -410,8 +430,7 @@ final class JobPages {
     List<Job> load(byte[] packed) {
         List<Job> jobs = JobCodec.unpack(packed);
         var page = new Page(jobs.getFirst().offset);
-        page.packed = packed;
-        page.stored = true;
+        page.storedAs(packed);
         pages.put(page.from, page);
         summarize(page, Summary.of(jobs));
         return jobs;

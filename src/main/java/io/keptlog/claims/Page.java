@@ -24,12 +24,25 @@ final class Page {
     /** The jobs as objects, in the order of their offsets. It is null while the page exists only as packed bytes. */
     @Nullable
     List<Job> jobs;
-    /** The jobs as packed bytes, or null if they have changed since they were last packed. */
-    byte @Nullable [] packed;
     /**
-     * Whether the packed bytes are also the body of a stored snapshot record, whose memory is counted with the records.
+     * The page's bytes in the last snapshot, or null if it is newer. The store keeps that record in memory, and it is
+     * counted with the records.
      */
-    boolean stored;
+    private byte @Nullable [] stored;
+    /** The jobs as packed bytes, or null if they have changed since they were last packed. */
+    private byte @Nullable [] packed;
+
+    private Form form = Form.COPY;
+
+    /** What {@link #packed} is. */
+    private enum Form {
+        /** The same array as {@link #stored}. */
+        STORED,
+        /** An array of its own. */
+        COPY,
+        /** A {@link PageDelta} from {@link #stored}. */
+        DELTA
+    }
 
     Summary summary = Summary.EMPTY;
 
@@ -134,16 +147,42 @@ final class Page {
 
     List<Job> open() {
         if (jobs == null) {
-            jobs = packed == null ? new ArrayList<>() : JobCodec.unpack(packed);
+            jobs = packed == null ? new ArrayList<>() : JobCodec.unpack(pack());
         }
         return jobs;
+    }
+
+    /** Returns false if the jobs have changed since they were last packed. */
+    boolean isPacked() {
+        return packed != null;
+    }
+
+    void markChanged() {
+        packed = null;
+        form = Form.COPY;
     }
 
     byte[] pack() {
         if (packed == null) {
             packed = JobCodec.pack(Objects.requireNonNull(jobs));
         }
-        return packed;
+        return form == Form.DELTA ? PageDelta.apply(Objects.requireNonNull(stored), packed) : packed;
+    }
+
+    /** @param body the page's present jobs, as the body of a snapshot's record */
+    void storedAs(byte[] body) {
+        stored = body;
+        packed = body;
+        form = Form.STORED;
+    }
+
+    /** Replaces a copy by its difference from the stored bytes, if that is much smaller. */
+    void shrink() {
+        byte[] delta = form == Form.COPY && packed != null && stored != null ? PageDelta.between(stored, packed) : null;
+        if (delta != null) {
+            packed = delta;
+            form = Form.DELTA;
+        }
     }
 
     /**
@@ -151,7 +190,7 @@ final class Page {
      * record.
      */
     int ownBytes() {
-        return packed == null || stored ? 0 : packed.length;
+        return packed == null || form == Form.STORED ? 0 : packed.length;
     }
 
     /** The index of the first job at or after this offset. */

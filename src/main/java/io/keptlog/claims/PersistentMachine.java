@@ -256,6 +256,7 @@ final class PersistentMachine {
         return true;
     }
 
+    /** While memory is short, it first frees what it can without a snapshot. */
     boolean needsSnapshot(Now now, boolean shortOfMemory) {
         snapshotRequested |= machine.changes.takeSnapshotRequest();
         Window window = machine.state().window;
@@ -263,8 +264,11 @@ final class PersistentMachine {
         // A snapshot would only write the pending results again, so their records do not make one due.
         long replaceableBytes = bytesSinceSnapshot - machine.state().results.jsonBytes();
         // A page that has changed since the last snapshot is in memory twice: in its new form, and in that snapshot.
-        boolean wasteful = shortOfMemory
-                && replaceableBytes + window.packedBytes() > Math.max(SNAPSHOT_AFTER_BYTES, snapshotBytes / 8);
+        long spareBytes = Math.max(SNAPSHOT_AFTER_BYTES, snapshotBytes / 8) - replaceableBytes;
+        if (shortOfMemory && spareBytes > 0 && window.packedBytes() > spareBytes) {
+            window.shrinkPages();
+        }
+        boolean wasteful = shortOfMemory && window.packedBytes() > spareBytes;
         boolean ofJobs = wasteful || window.packedJobs() > SNAPSHOT_AFTER_PACKED_JOBS;
 
         return !readOnly

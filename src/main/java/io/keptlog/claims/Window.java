@@ -683,6 +683,11 @@ final class Window {
         return pages.packedBytes();
     }
 
+    /** See {@link JobPages#shrink}. */
+    void shrinkPages() {
+        pages.shrink();
+    }
+
     /** Returns about how many jobs were packed since the last snapshot. See {@link JobPages#packedJobs}. */
     long packedJobs() {
         return pages.packedJobs();

@@ -325,6 +325,11 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
         return count;
     }
 
+    /** The bytes that the group's journal has written. */
+    long writtenBytes() {
+        return disk.writtenBytes();
+    }
+
     long storedOffset() {
         return offsets.get(spec, GROUP).orElse(-1);
     }

@@ -32,6 +32,7 @@ import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.SyncTarget;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import java.util.function.IntFunction;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
@@ -446,6 +447,30 @@ class NamedJobsTest {
         send(replace("a"), unique("b"), unique("b"), replace("a"));
 
         assertThat(drain()).containsExactly(0L, 1L, 3L);
+    }
+
+    @Test
+    void scatteredReplacingSendsWriteLittleWhileMemoryIsShort() {
+        int reminders = 40_000;
+        var random = new Random(1);
+        IntFunction<EventAttributes> reminder = i -> after(1_000 + random.nextInt(1 << 30), replace("order-" + i));
+        send(reminders, reminder);
+        assertThat(node.counts().scheduled()).isEqualTo(reminders);
+        // The reminders fit, but not beside a second copy of their pages.
+        node.memoryBytes = 3_300_000;
+        node.restart(false);
+        long before = node.writtenBytes();
+
+        for (int i = 0; i < 100; i++) {
+            send(5, unused -> reminder.apply(random.nextInt(reminders)));
+            assertThat(drain()).isEmpty();
+        }
+
+        assertThat(drain()).isEmpty();
+        assertThat(node.counts().balance().skipped()).isEqualTo(500);
+        assertThat(node.writtenBytes() - before).isLessThan(500 * 4_000);
+        node.passes(1L << 31);
+        assertThat(drain()).hasSize(reminders).doesNotHaveDuplicates();
     }
 
     @Test

@@ -50,6 +50,7 @@ final class SimulatedFile implements StoreFile {
     @Override
     public void write(MemorySegment bytes, long position) throws IOException {
         synchronized (machine) {
+            machine.countWrite(bytes.byteSize());
             boolean stops = machine.stopsAtNextChange();
             if (!stops) {
                 mayChange();

@@ -60,6 +60,7 @@ public final class SimulatedFiles implements FileLayer {
     private boolean off;
     private long operationsLeft = Long.MAX_VALUE;
     private final Map<Call, Integer> failures = new java.util.EnumMap<>(Call.class);
+    private long writtenBytes;
 
     public SimulatedFiles(long seed, Options options) {
         this(seed, options, SimulatedNames.of(ROOT));
@@ -106,6 +107,15 @@ public final class SimulatedFiles implements FileLayer {
     /** No call fails any more that did not fail yet. */
     public synchronized void forgetFailures() {
         failures.clear();
+    }
+
+    /** The bytes of all writes since this object was made. */
+    public synchronized long writtenBytes() {
+        return writtenBytes;
+    }
+
+    void countWrite(long bytes) {
+        writtenBytes += bytes;
     }
 
     /** Bytes of all blocks in use. */
