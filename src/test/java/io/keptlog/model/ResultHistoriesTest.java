@@ -284,6 +284,73 @@ class ResultHistoriesTest extends WrittenHistory {
     }
 
     @Test
+    void anotherTopicDoesNotPayWhileTheResultsOfOneAboveItsLimitAreStillTooNewToGo() {
+        Group modest = group(topic("t0"), "g", "order", "none", "result_expiry", "8h");
+        runWithResults(modest, 20);
+        idle("4h");
+        Group greedy = group(topic("t1", "max_topic_size", "1MiB", "segment_size", "1MiB"), "g", "order", "none");
+        runWithResults(greedy, 80);
+
+        model.node().machine.leaveShortBy(100_000);
+        model.disturbed = true;
+        idle("2m");
+
+        assertThat(hasResult(modest, 0)).isTrue();
+        assertThat(hasResult(greedy, 0)).isFalse();
+        model.calm();
+        delete(modest);
+        delete(greedy);
+    }
+
+    @Test
+    void aSmallShortageTakesOnlyASmallPartOfALogsResults() {
+        Group group = group(topic("t0"), "g", "order", "none");
+        for (int i = 0; i < 3; i++) {
+            runWithResults(group, 40);
+            idle("2m");
+        }
+
+        model.node().machine.leaveShortBy(100_000);
+        model.disturbed = true;
+        idle("5m");
+
+        assertThat(hasResult(group, 0)).isFalse();
+        assertThat(hasResult(group, 40)).isTrue();
+        model.calm();
+        delete(group);
+    }
+
+    /** Returns the bytes that the server writes in three hours, in each of which one reminder ends. */
+    private long writtenWhileRemindersEnd(String name, String resultExpiry) {
+        Group group = group(topic(name, "message_expiry", "10m"), "g", "order", "none", "result_expiry", resultExpiry);
+        for (int hour = 1; hour <= 3; hour++) {
+            model.api
+                    .http("POST", group.topic.path + "/events?deliver_after=" + hour + "h", "reminder")
+                    .insist();
+        }
+        runLargeJobsWithSmallResults(group, 20);
+        long before = model.node().machine.writtenBytes();
+        for (int hour = 1; hour <= 3; hour++) {
+            idle("1h");
+            String claim = model.api
+                    .http("POST", group.path + "/claims", "")
+                    .insist()
+                    .text("/claim_id");
+            model.api.http("POST", group.path + "/claims/" + claim + "/ack", "").insist();
+        }
+        long written = model.node().machine.writtenBytes() - before;
+        delete(group);
+        return written;
+    }
+
+    @Test
+    void theBytesWrittenDoNotGrowWithTheExpiryOfResults() {
+        long withShortExpiry = writtenWhileRemindersEnd("t0", "1h");
+
+        assertThat(writtenWhileRemindersEnd("t1", "10h")).isLessThan(withShortExpiry + LARGE.length());
+    }
+
+    @Test
     void aFullDiskSoonGetsTheSpaceOfALargeSegmentThoughNoNewerResultsFollow() {
         Group group = group(topic("t0"), "g", "order", "none");
         runWithResults(group, 80);

@@ -111,19 +111,33 @@ public final class ResultEviction {
             return;
         }
         weighedAtMicros = nowMicros;
-        List<Weighed> segments = weigh(all);
+        Set<Results> aboveLimit = logs.inTopicsAboveTheirLimit(all);
+        List<Weighed> segments = weigh(all, aboveLimit);
         List<Weighed> spare = segments.stream().filter(Weighed::isSpare).toList();
-        boolean spareSuffice = bytes(spare) >= missing;
-        if (isFull || spareSuffice) {
-            deleteOldest(spare, missing);
+        long ownBytes = bytes(
+                spare.stream().filter(one -> aboveLimit.contains(one.results)).toList());
+        // The large segments of the topics above their limit can go within a minute, so no other topic pays for them.
+        List<Weighed> coming = segments.stream()
+                .filter(one -> !isFull && ownBytes < missing && aboveLimit.contains(one.results))
+                .filter(one -> !one.isSpare && one.bytes >= LARGE_BYTES)
+                .toList();
+        boolean suffice = bytes(spare) + bytes(coming) >= missing;
+        if (isFull || suffice) {
+            deleteOldest(spare, Math.max(Math.min(missing, ownBytes), missing - bytes(coming)));
         }
         // The next segment needs a little space, so sealing comes after the deletions.
-        if (!spareSuffice && (isFull || bytes(segments) >= missing)) {
-            segments.stream()
-                    .filter(one -> one.segment.active() && one.bytes >= RECENT_BYTES)
-                    .forEach(one -> logs.ifOwned(
-                            one.results, log -> disk.withReserve(() -> log.sealActive(Deadline.in(WRITE_WAIT)))));
+        if (suffice) {
+            sealActive(coming);
+        } else if (isFull || bytes(segments) >= missing) {
+            sealActive(segments);
         }
+    }
+
+    private void sealActive(List<Weighed> segments) {
+        segments.stream()
+                .filter(one -> one.segment.active() && one.bytes >= RECENT_BYTES)
+                .forEach(one -> logs.ifOwned(
+                        one.results, log -> disk.withReserve(() -> log.sealActive(Deadline.in(WRITE_WAIT)))));
     }
 
     /** The number of copies is an option of the stream, so one partition stands for all of its stream. */
@@ -142,7 +156,7 @@ public final class ResultEviction {
     }
 
     /** Returns the segments of all result logs in the order in which they go. */
-    private List<Weighed> weigh(List<Results> all) {
+    private List<Weighed> weigh(List<Results> all, Set<Results> aboveLimit) {
         var found = new LinkedHashMap<Results, List<AgedSegment>>();
         var deletableEnds = new HashMap<Results, Long>();
         var resultBytes = new HashMap<PartitionSpec, Long>();
@@ -157,7 +171,6 @@ public final class ResultEviction {
         var weighed = new ArrayList<Weighed>();
         found.forEach((results, segments) -> weighed.addAll(weigh(
                 results, segments, factor(results.partition(), resultBytes), deletableEnds.getOrDefault(results, 0L))));
-        Set<Results> aboveLimit = logs.inTopicsAboveTheirLimit(all);
         weighed.sort(Comparator.<Weighed, Boolean>comparing(one -> !aboveLimit.contains(one.results))
                 .thenComparingLong(one -> -one.segment.ageMicros()));
         return weighed;

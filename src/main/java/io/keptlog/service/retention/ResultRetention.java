@@ -14,6 +14,14 @@ public final class ResultRetention {
     /** The active segment is sealed after this part of the expiry, which is how much longer its first result may stay on the disk. */
     private static final int SEGMENTS_PER_EXPIRY = 4;
 
+    /**
+     * The active segment is also sealed at this part of its log, but not below {@link #SEALED_MIN_BYTES}. A short disk
+     * takes whole segments, and would otherwise take all results of a log that has only one.
+     */
+    private static final int SEGMENTS_PER_LOG = 8;
+
+    private static final long SEALED_MIN_BYTES = 2 << 20;
+
     private static final Duration SEAL_WAIT = Duration.ofSeconds(5);
 
     /**
@@ -36,11 +44,17 @@ public final class ResultRetention {
         logs.all().forEach(results -> logs.ifOwned(results, log -> expire(results, log)));
     }
 
+    private static boolean isDueForSealing(Results results, List<AgedSegment> segments) {
+        AgedSegment last = segments.getLast();
+        long logBytes = segments.stream().mapToLong(AgedSegment::sizeBytes).sum();
+        return last.active()
+                && (last.openMicros() > results.expiryMicros() / SEGMENTS_PER_EXPIRY
+                        || last.sizeBytes() >= Math.max(SEALED_MIN_BYTES, logBytes / SEGMENTS_PER_LOG));
+    }
+
     private void expire(Results results, PartitionLog log) {
         List<AgedSegment> segments = logs.segments(log);
-        if (!segments.isEmpty()
-                && segments.getLast().active()
-                && segments.getLast().openMicros() > results.expiryMicros() / SEGMENTS_PER_EXPIRY) {
+        if (!segments.isEmpty() && isDueForSealing(results, segments)) {
             log.sealActive(Deadline.in(SEAL_WAIT));
         }
         long end = segments.stream()

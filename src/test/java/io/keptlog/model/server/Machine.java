@@ -87,6 +87,11 @@ public final class Machine {
         files.setSpace(files.usedBytes() + totalBytes / 10 - bytes);
     }
 
+    /** The count begins again when the server is killed or loses power. */
+    public long writtenBytes() {
+        return files.writtenBytes();
+    }
+
     public void makeRoom() {
         totalBytes = PLENTY_BYTES;
         files.setSpace(PLENTY_BYTES);
