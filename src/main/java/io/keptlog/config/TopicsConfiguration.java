@@ -20,8 +20,13 @@ import org.springframework.context.annotation.Import;
 
 /** Streams, topics and partitions. */
 @Configuration(proxyBeanMethods = false)
-@Import({OpenLogs.class, CatalogService.class, FormatGate.class})
+@Import({CatalogService.class, FormatGate.class})
 class TopicsConfiguration {
+    @Bean
+    OpenLogs openLogs(PartitionLogs logs) {
+        return new OpenLogs(logs);
+    }
+
     @Bean
     ResizeGate resizeGate(Catalog catalog, CatalogLease lease, InstantSource clock) {
         var gate = new ResizeGate(catalog, lease, clock);

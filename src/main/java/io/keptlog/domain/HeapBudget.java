@@ -30,12 +30,14 @@ public record HeapBudget(long heapBytes, boolean broker) {
     public enum Share {
         /** Open connections, with their requests and their waiting clients. */
         CONNECTIONS(47, 22),
-        /** Request bodies that are being processed. */
+        /** Request bodies that are being processed, and replies that their clients have not read yet. */
         BODIES(13, 14),
         /** Arrays that are kept for later requests. */
-        POOLED_ARRAYS(2, 3),
+        POOLED_ARRAYS(1, 2),
         /** The state of all groups that claim. */
         CLAIMS(26, 14),
+        /** The indexes of carry logs. */
+        CARRY_INDEXES(1, 1),
         IDEMPOTENCY_KEYS(6, 6),
         /** The consumer offsets of a single node. */
         OFFSETS(2, 0),

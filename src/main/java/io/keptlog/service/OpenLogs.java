@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service;
 
-import com.github.benmanes.caffeine.cache.Cache;
-import com.github.benmanes.caffeine.cache.Caffeine;
 import com.google.common.collect.MapMaker;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Fitness;
+import io.keptlog.domain.HeapBudget;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogState;
@@ -15,9 +14,8 @@ import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.PartitionLogs;
-import io.keptlog.storage.carry.CarryIndex;
+import io.keptlog.storage.carry.CarryIndexes;
 import io.keptlog.storage.carry.CarryLog;
-import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -41,16 +39,23 @@ public final class OpenLogs {
     /** Logs that are being created, by incarnation: as many as the running create and purge requests have partitions. */
     private final ConcurrentMap<Long, CountDownLatch> opening = new ConcurrentHashMap<>();
 
-    /** By the incarnation of the carry log. One that is in use stays, and one that was dropped is read again. */
-    private final Cache<Long, CarryIndex> carryIndexes =
-            Caffeine.newBuilder().expireAfterAccess(Duration.ofHours(1)).build();
+    private final CarryIndexes carryIndexes;
 
     /** By the incarnation of the partition, for as long as somebody uses the lock or has a stamp of it. */
     private final ConcurrentMap<Long, RewindLock> rewindLocks =
             new MapMaker().weakValues().makeMap();
 
     public OpenLogs(PartitionLogs logs) {
+        this(logs, new CarryIndexes(HeapBudget.ofNode().bytes(HeapBudget.Share.CARRY_INDEXES)));
+    }
+
+    public OpenLogs(PartitionLogs logs, CarryIndexes carryIndexes) {
         this.logs = logs;
+        this.carryIndexes = carryIndexes;
+    }
+
+    public CarryIndexes carryIndexes() {
+        return carryIndexes;
     }
 
     /**
@@ -115,7 +120,7 @@ public final class OpenLogs {
                     "Partition " + spec.ref() + ", which has the carried messages of waiting jobs, is not open.",
                     RETRY_SECONDS);
         }
-        return new CarryLog(log, carryIndexes.get(spec.incarnation(), incarnation -> new CarryIndex()));
+        return carryIndexes.open(log);
     }
 
     /** Moves a consumer back under the {@link RewindLock}, unless the messages that it would get may already be deleted. */

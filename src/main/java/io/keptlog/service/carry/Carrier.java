@@ -274,6 +274,7 @@ public final class Carrier implements WaitingJobs {
                 if (page.includes(message.offset(), message.deliverAtMillis())) {
                     if (!copying) {
                         reached = message.offset();
+                        openLogs.carryIndexes().requireRoom(carry);
                     }
                     copying = true;
                     writer.add(message.offset(), message, message.attributes());

@@ -150,6 +150,12 @@ public final class CarryCleaner implements AutoCloseable {
     }
 
     public synchronized void round() {
+        openLogs.carryIndexes()
+                .keepOnly(catalog.state().streams().values().stream()
+                        .flatMap(stream -> stream.topics().values().stream())
+                        .flatMap(topic -> topic.carrySpecs().stream())
+                        .map(PartitionSpec::incarnation)
+                        .collect(Collectors.toSet()));
         for (StreamEntry stream : catalog.state().streams().values()) {
             for (TopicEntry topic : stream.topics().values()) {
                 boolean claimed = topic.groups().values().stream().anyMatch(GroupEntry::claimed);
@@ -231,7 +237,10 @@ public final class CarryCleaner implements AutoCloseable {
             boolean freesSpace = isShort
                     && count.droppable > 0
                     && storedBytes - count.keptBytes >= Math.min(disk.missingBytes(), storedBytes / SHORT_DISK_PARTS);
+            boolean freesHeap = carry.hasSmallBatches(count.kept, count.keptBytes)
+                    && openLogs.carryIndexes().isHalfFull();
             if (storedBytes > 2 * count.keptBytes
+                    || freesHeap
                     || freesSpace
                     || (storedMessages > count.kept && isOlder(carry, leaveMicros))
                     || isDue) {

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.carry;
 
-import com.google.common.collect.Range;
-import com.google.common.collect.RangeMap;
-import com.google.common.collect.TreeRangeMap;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
@@ -12,9 +9,9 @@ import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
-import java.util.Map;
-import java.util.NavigableMap;
-import java.util.TreeMap;
+import io.keptlog.storage.carry.Spans.Span;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -23,22 +20,22 @@ import org.jspecify.annotations.Nullable;
  * batch, not for a message. A position is an offset in the carry log. Thread-safe.
  */
 public final class CarryIndex {
+    /** The heap of one span or one batch, with its place in a list. */
+    private static final int ENTRY_BYTES = 40;
+
     /** Held while the log is read. The monitor guards the fields. */
     private final ReentrantLock reading = new ReentrantLock();
 
-    private final RangeMap<Long, Long> positions = TreeRangeMap.create();
-    /** By position, including those that later ones have replaced. */
-    private final NavigableMap<Long, Written> batches = new TreeMap<>();
+    private final Spans spans = new Spans();
+    /** Ascending by position, including those that later ones have replaced. */
+    private final ArrayList<Written> batches = new ArrayList<>();
 
     private long firstPosition;
     private long endPosition;
     /** The last position that could not be read; -1 if there is none. */
     private long damagedPosition = -1;
 
-    /** The batch at this position counts for these offsets. */
-    record Span(long fromOffset, long toOffset, long position) {}
-
-    private record Written(long micros, int messages) {}
+    private record Written(long position, long micros, int messages) {}
 
     /** Reads the directories that are new. After a failure, the next call goes on where this one has stopped. */
     void catchUp(PartitionLog log, Deadline deadline) {
@@ -91,13 +88,12 @@ public final class CarryIndex {
     private synchronized void add(long position, @Nullable BatchDirectory directory, long writtenMicros, long next) {
         endPosition = next;
         if (directory != null) {
-            Range<Long> range = Range.closedOpen(directory.fromOffset(), directory.toOffset());
             if (directory.entries().isEmpty()) {
-                positions.remove(range);
+                spans.remove(directory.fromOffset(), directory.toOffset());
             } else {
-                positions.put(range, position);
-                batches.put(
-                        position, new Written(writtenMicros, directory.entries().size()));
+                spans.put(new Span(directory.fromOffset(), directory.toOffset(), position));
+                batches.add(
+                        new Written(position, writtenMicros, directory.entries().size()));
             }
             endPosition += directory.entries().size();
         }
@@ -111,21 +107,22 @@ public final class CarryIndex {
     private synchronized void keepOnly(long first, long end) {
         if (end < endPosition) {
             // The log has lost its end, and other batches will get those positions.
-            positions.clear();
+            spans.removeIf(position -> true);
             batches.clear();
             endPosition = first;
             damagedPosition = -1;
         }
         if (first > firstPosition) {
-            positions.asMapOfRanges().values().removeIf(position -> position < first);
-            batches.headMap(first).clear();
+            spans.removeIf(position -> position < first);
+            batches.removeIf(batch -> batch.position < first);
+            batches.trimToSize();
             firstPosition = first;
         }
         endPosition = Math.max(endPosition, first);
     }
 
     synchronized void forget(long position) {
-        positions.asMapOfRanges().values().removeIf(one -> one == position);
+        spans.removeIf(one -> one == position);
     }
 
     synchronized long endPosition() {
@@ -139,33 +136,36 @@ public final class CarryIndex {
 
     /** The first batch that counts for some of these offsets, and for which of them. */
     synchronized @Nullable Span first(long fromOffset, long toOffset) {
-        var spans = within(fromOffset, toOffset).entrySet().iterator();
-        if (!spans.hasNext()) {
-            return null;
-        }
-        Map.Entry<Range<Long>, Long> span = spans.next();
-        return new Span(span.getKey().lowerEndpoint(), span.getKey().upperEndpoint(), span.getValue());
+        List<Span> found = spans.within(fromOffset, toOffset);
+        return found.isEmpty() ? null : found.getFirst();
+    }
+
+    synchronized long heapBytes() {
+        return (long) ENTRY_BYTES * (spans.all().size() + batches.size());
+    }
+
+    synchronized int storedBatches() {
+        return batches.size();
     }
 
     synchronized long oldestWrittenMicros() {
-        return batches.isEmpty() ? Long.MAX_VALUE : batches.firstEntry().getValue().micros;
+        return batches.isEmpty() ? Long.MAX_VALUE : batches.getFirst().micros;
     }
 
     synchronized long storedMessages() {
-        return batches.values().stream().mapToLong(Written::messages).sum();
+        return batches.stream().mapToLong(Written::messages).sum();
     }
 
     /** Where the last batch begins to count; {@link Long#MAX_VALUE} if there is none. */
     synchronized long lastFromOffset() {
-        var spans = positions.asDescendingMapOfRanges().keySet().iterator();
-        return spans.hasNext() ? spans.next().lowerEndpoint() : Long.MAX_VALUE;
+        return spans.all().isEmpty() ? Long.MAX_VALUE : spans.all().getLast().fromOffset();
     }
 
     /** The lowest of these offsets whose batch lies at or after the position; {@code toOffset} if there is none. */
     synchronized long firstWrittenSince(long position, long fromOffset, long toOffset) {
-        for (Map.Entry<Range<Long>, Long> span : within(fromOffset, toOffset).entrySet()) {
-            if (span.getValue() >= position) {
-                return span.getKey().lowerEndpoint();
+        for (Span span : spans.within(fromOffset, toOffset)) {
+            if (span.position() >= position) {
+                return span.fromOffset();
             }
         }
         return toOffset;
@@ -173,12 +173,6 @@ public final class CarryIndex {
 
     /** No batch before this position counts any more. */
     synchronized long firstUsedPosition() {
-        return positions.asMapOfRanges().values().stream().reduce(endPosition, Math::min);
-    }
-
-    private Map<Range<Long>, Long> within(long fromOffset, long toOffset) {
-        return fromOffset >= toOffset
-                ? Map.of()
-                : positions.subRangeMap(Range.closedOpen(fromOffset, toOffset)).asMapOfRanges();
+        return spans.all().stream().mapToLong(Span::position).reduce(endPosition, Math::min);
     }
 }

@@ -11,7 +11,7 @@ import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.storage.PartitionLog;
-import io.keptlog.storage.carry.CarryIndex.Span;
+import io.keptlog.storage.carry.Spans.Span;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -28,6 +28,7 @@ public final class CarryLog {
     private static final int CATCH_UP_MAX_MILLIS = 2_000;
 
     private static final int READ_ATTEMPTS = 3;
+    private static final int SPARE_BATCHES_FACTOR = 4;
 
     private final PartitionLog log;
     private final CarryIndex index;
@@ -118,6 +119,11 @@ public final class CarryLog {
     /** The copies on the disk, including those that later batches have replaced. */
     public long storedMessages() {
         return index.storedMessages();
+    }
+
+    /** Returns whether a rewrite would need far fewer batches for so many messages, and so shrink the index. */
+    public boolean hasSmallBatches(long messages, long bytes) {
+        return index.storedBatches() > SPARE_BATCHES_FACTOR * (1 + CarryWriter.batchesFor(messages, bytes));
     }
 
     /** What the carry log of this incarnation has lost by these reports, in their order. */

@@ -78,8 +78,12 @@ public final class CarryWriter {
     /** The most that these messages take in a carry log after one writer has written them, before compression. */
     public static long storedBytes(List<Entry> entries) {
         long bytes = entries.stream().mapToLong(Entry::recordBytes).sum();
-        long batches = Math.ceilDiv(entries.size(), BATCH_MESSAGES) + 2 * (bytes / BATCH_BYTES);
-        return bytes + (long) ENTRY_BYTES * entries.size() + BATCH_OVERHEAD_BYTES * batches;
+        return bytes + (long) ENTRY_BYTES * entries.size() + BATCH_OVERHEAD_BYTES * batchesFor(entries.size(), bytes);
+    }
+
+    /** The most batches that one writer needs for these messages. */
+    static long batchesFor(long messages, long bytes) {
+        return Math.ceilDiv(messages, BATCH_MESSAGES) + 2 * (bytes / BATCH_BYTES);
     }
 
     /**

@@ -63,6 +63,7 @@ import io.keptlog.service.retention.WaitingJobs;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.StoreNode;
+import io.keptlog.storage.carry.CarryIndexes;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.DurableFiles;
 import io.keptlog.storage.file.FileLayer;
@@ -108,6 +109,7 @@ final class CarryNode implements AutoCloseable {
     ArchiveService archive = ArchiveService.NONE;
     DiskSpace space = DiskSpace.AMPLE;
     long memoryBytes = 1L << 30;
+    long indexBytes = 1L << 30;
     /** If false, results are logged as 0.9.0 did, so that retention must carry their messages. */
     boolean labelsResults = true;
 
@@ -177,7 +179,7 @@ final class CarryNode implements AutoCloseable {
                 clock,
                 LogSettings.defaults().withFlushAgeMillis(3_600_000));
         var strategies = new DurabilityStrategies(new ReplicatedStrategy(), new PersistedStrategy());
-        openLogs = new OpenLogs(store.store);
+        openLogs = new OpenLogs(store.store, new CarryIndexes(indexBytes));
         var creator = new PartitionCreator(store.catalog, store.store, openLogs);
         var resizes = new ResizeGate(store.catalog, CatalogLease.OF_ONE_NODE, clock);
         catalog = new CatalogService(
