@@ -57,7 +57,8 @@ final class HistoryCalls {
         this.running = running;
     }
 
-    JobStatuses find(List<ClaimCall.FindJob> jobs, Deadline deadline) {
+    JobStatuses find(List<ClaimCall.FindJob> jobs, @Nullable Integer resultBytes, Deadline deadline) {
+        int maxBytes = resultBytes == null ? RESULTS_MAX_BYTES : Math.clamp(resultBytes, 1, RESULTS_MAX_BYTES);
         // If a message is gone, only reading up to its offset tells whether the group has lost a job there.
         long lastGone = jobs.stream()
                 .filter(job -> job.message() == null)
@@ -81,7 +82,7 @@ final class HistoryCalls {
         }
         var statuses = new ArrayList<JobStatus>(jobs.size());
         long bytes = 0;
-        for (int i = 0; i < jobs.size() && bytes < RESULTS_MAX_BYTES; i++) {
+        for (int i = 0; i < jobs.size() && bytes < maxBytes; i++) {
             JobStatus status = withResult(
                     step.result().get(i),
                     jobs.get(i),

@@ -140,8 +140,8 @@ final class PartitionClaims {
                     case ClaimCall.CountMessages c -> operators.countMessages(deadline);
                     case ClaimCall.ListJobs c -> operators.list(c, deadline);
                     case ClaimCall.FindJob c ->
-                        history.find(List.of(c), deadline).statuses().getFirst();
-                    case ClaimCall.FindJobs c -> history.find(c.jobs(), deadline);
+                        history.find(List.of(c), null, deadline).statuses().getFirst();
+                    case ClaimCall.FindJobs c -> history.find(c.jobs(), c.resultBytes(), deadline);
                     case ClaimCall.AwaitEnds c -> history.awaitEnds(c, deadline);
                     case ClaimCall.ListEnded c -> history.list(c, deadline);
                     case ClaimCall.ListUnfinished c -> operators.listUnfinished(c, deadline);

@@ -5,7 +5,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Limits the memory that all partitions of a server use for one purpose. So that a slow partition does not stop the others, a partition gets at most half of
- * what the others leave free, and a quarter is reserved for partitions that have nothing. Thread-safe.
+ * what the others leave free, and a quarter is reserved for partitions that have nothing. {@link ReplyMemory} applies the same rule to users.
+ * Thread-safe.
  */
 public final class SharedBytes {
     private static final int RESERVED_PART = 4;
@@ -66,6 +67,11 @@ public final class SharedBytes {
                 }
                 return true;
             }
+        }
+
+        /** Counts bytes that can no longer be refused, even beyond the limit. A negative number gives them back. */
+        public void changeAnyway(long more) {
+            giveBack(-more);
         }
 
         public void giveBack(long some) {

@@ -294,8 +294,13 @@ public sealed interface ClaimCall<R> {
         }
     }
 
-    /** Does {@link FindJob} for several jobs in one step. */
-    record FindJobs(List<FindJob> jobs) implements ClaimCall<JobStatuses> {
+    /**
+     * Does {@link FindJob} for several jobs in one step.
+     *
+     * @param resultBytes the reply ends with the job whose result reaches this size, or the owner's own limit. A broker of
+     *     0.9.0 neither sends nor reads it
+     */
+    record FindJobs(List<FindJob> jobs, @Nullable Integer resultBytes) implements ClaimCall<JobStatuses> {
         @Override
         public Class<JobStatuses> replyType() {
             return JobStatuses.class;

@@ -4,7 +4,6 @@ package io.keptlog.http.catalog;
 import com.fasterxml.jackson.annotation.JsonAnySetter;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
-import com.google.common.collect.Lists;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
@@ -16,6 +15,7 @@ import io.keptlog.http.WireValues.OptionText;
 import io.keptlog.http.WireValues.U64;
 import io.keptlog.http.catalog.TopicController.OptionReply;
 import io.keptlog.http.catalog.TopicController.TopicReply;
+import io.keptlog.http.edge.LazyList;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.FlatUpdate;
 import io.keptlog.http.extras.RouteExtras;
@@ -67,7 +67,7 @@ public class StreamController {
     @GetMapping
     List<StreamReply> listStreams() {
         access.readStreams();
-        return Lists.transform(catalog.streams(), StreamReply::of);
+        return LazyList.of(catalog.streams(), StreamReply::of);
     }
 
     @Operation(
@@ -181,7 +181,7 @@ public class StreamController {
                     List<String> warnings) {
         public static StreamDetailsReply of(StreamView view, List<String> warnings) {
             return new StreamDetailsReply(
-                    StreamReply.of(view), Lists.transform(view.topics(), TopicReply::of), warnings);
+                    StreamReply.of(view), LazyList.of(view.topics(), TopicReply::of), warnings);
         }
     }
 

@@ -4,7 +4,6 @@ package io.keptlog.http.catalog;
 import com.fasterxml.jackson.annotation.JsonAnySetter;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
-import com.google.common.collect.Lists;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
@@ -15,6 +14,7 @@ import io.keptlog.http.WireValues;
 import io.keptlog.http.WireValues.OptionText;
 import io.keptlog.http.WireValues.U64;
 import io.keptlog.http.catalog.PartitionController.PartitionReply;
+import io.keptlog.http.edge.LazyList;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.FlatUpdate;
 import io.keptlog.http.extras.RouteExtras;
@@ -86,7 +86,7 @@ public class TopicController {
     @GetMapping
     List<TopicReply> listTopics(@PathVariable("stream_id") String stream) {
         Identifier id = resources.stream(stream, AccessControl::readTopics);
-        return Lists.transform(catalog.topics(id), TopicReply::of);
+        return LazyList.of(catalog.topics(id), TopicReply::of);
     }
 
     @Operation(
@@ -254,7 +254,7 @@ public class TopicController {
             return new TopicDetailsReply(
                     TopicReply.of(view),
                     new U64(view.idempotencyReachMicros(Micros.now(clock))),
-                    Lists.transform(view.partitions(), PartitionReply::of));
+                    LazyList.of(view.partitions(), PartitionReply::of));
         }
     }
 

@@ -6,6 +6,7 @@ import io.keptlog.domain.ComputePlaces;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.LongComputation;
+import io.keptlog.domain.ReplyMemory;
 import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.http.edge.BoundedRequest.Bounds;
 import io.keptlog.http.edge.BoundedRequest.LineLength;
@@ -28,7 +29,7 @@ import org.springframework.http.HttpHeaders;
 
 /**
  * Admits requests while the server has room for them. Until it has ended, each request of a user or an inbox counts in the {@link RequestBudget}, and its
- * body has a share of it. Requests without credentials reach only public paths; their bodies must be small and fast,
+ * body has a share of it. Its reply draws on {@link ReplyMemory}. Requests without credentials reach only public paths; their bodies must be small and fast,
  * and need no share. Refused requests get 413, 415 (a content coding that is not offered), 429 or 503 before anything is read or stored.
  */
 final class AdmissionFilter extends HttpFilter {
@@ -106,7 +107,7 @@ final class AdmissionFilter extends HttpFilter {
         }
     }
 
-    /** Serves the request with its check as the current one, and so that its long computations wait in the caller's line for a place. */
+    /** Serves the request with its check and its reply memory as the current ones, and so that its long computations wait in the caller's line for a place. */
     private void serveWithPlaces(
             int share,
             RequestCallerCheck check,
@@ -115,8 +116,9 @@ final class AdmissionFilter extends HttpFilter {
             HttpServletResponse response,
             FilterChain chain)
             throws ServletException, IOException {
-        try {
+        try (ReplyMemory memory = budget.replies().forRequestOf(share)) {
             LongComputation.forUser(places, share)
+                    .where(ReplyMemory.CURRENT, memory)
                     .where(CallerCheck.CURRENT, check)
                     .call(() -> {
                         serve(check, kind, request, response, chain);

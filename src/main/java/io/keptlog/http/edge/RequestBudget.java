@@ -6,6 +6,7 @@ import static io.keptlog.access.Caller.NO_INBOX;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
+import io.keptlog.domain.ReplyMemory;
 import io.keptlog.domain.catalog.CallerCheck;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
@@ -31,6 +32,9 @@ import java.util.concurrent.atomic.AtomicIntegerArray;
  * <p>All inboxes of a user count as one more user, so that creating inboxes gains nothing. Within that share the same rule applies again: an
  * inbox can have half of what the others leave free, so a sender that floods one leaves room for the rest.
  *
+ * <p>Replies borrow up to half of the memory, but never the reserve. {@link ReplyMemory} divides that among the users. It
+ * does not count towards a user's bodies, so a user who reads slowly can still send.
+ *
  * <p>Thread-safe. Counting requests needs no lock. Users whose ids differ by a multiple of 65,536 share a counter, which bounds its memory.
  */
 public final class RequestBudget {
@@ -40,6 +44,7 @@ public final class RequestBudget {
     private static final int COUNTERS = 1 << 16;
     private static final int RETRY_SECONDS = 1;
     private static final int RESERVE_PART = 8;
+    private static final int REPLIES_PART = 2;
     /** Each user can have this part of all requests, however many the others have. */
     private static final int FEW_REQUESTS_PART = 64;
 
@@ -54,6 +59,7 @@ public final class RequestBudget {
     private final Map<Integer, Held> byUser = new HashMap<>();
     private final Map<Integer, Integer> requestsByInbox = new ConcurrentHashMap<>();
     private final Map<Integer, Held> byInbox = new HashMap<>();
+    private final ReplyMemory.Pool replies;
     private long heldBytes;
 
     /**
@@ -69,6 +75,19 @@ public final class RequestBudget {
         this.allRequests = allRequests;
         this.fewRequests = Math.max(1, allRequests / FEW_REQUESTS_PART);
         this.writesPerUser = writesPerUser;
+        this.replies = new ReplyMemory.Pool(Math.ceilDiv(totalBytes, REPLIES_PART), this::lend);
+    }
+
+    public ReplyMemory.Pool replies() {
+        return replies;
+    }
+
+    private synchronized boolean lend(long bytes, boolean mayRefuse) {
+        if (mayRefuse && bytes > totalBytes - heldBytes - reserveBytes) {
+            return false;
+        }
+        heldBytes += bytes;
+        return true;
     }
 
     /** The most that one request can get while nobody else has any. */

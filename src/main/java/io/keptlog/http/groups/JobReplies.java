@@ -2,9 +2,11 @@
 package io.keptlog.http.groups;
 
 import io.keptlog.access.AccessControl;
+import io.keptlog.domain.ReplyMemory;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.http.codec.JobWriter;
 import io.keptlog.http.edge.ErrorWriter;
+import io.keptlog.http.edge.LazyList;
 import io.keptlog.service.groups.FoundJob;
 import io.keptlog.service.groups.JobIdSearch;
 import io.keptlog.service.groups.JobService;
@@ -24,7 +26,7 @@ import org.springframework.stereotype.Component;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Writes the replies that show jobs with their details. */
+/** Writes the replies that show jobs with their details, and charges them to the {@link ReplyMemory}. */
 @Component
 class JobReplies {
     private final JobDetails details;
@@ -38,13 +40,18 @@ class JobReplies {
     }
 
     void one(FoundJob job, boolean exactBytes, HttpServletResponse response) throws IOException {
-        JobDetails.Report report = details.of(List.of(job), true).getFirst();
+        JobDetails.Report report = charged(details.of(List.of(job), true)).getFirst();
         writer.writeOne(report, view(exactBytes, false), json(response));
     }
 
     void unfinished(
             JobService.Listing listing, @Nullable String cursor, boolean exactBytes, HttpServletResponse response)
             throws IOException {
+        ReplyMemory.current()
+                .hold(listing.parts().stream()
+                        .flatMap(part -> part.jobs().stream())
+                        .mapToLong(FoundJob::heapBytes)
+                        .sum());
         writer.writeUnfinished(listing.parts(), cursor, exactBytes, json(response));
     }
 
@@ -54,7 +61,7 @@ class JobReplies {
         if (cursor != null) {
             members.put("cursor", cursor);
         }
-        List<JobDetails.Report> reports = details.of(jobs, false);
+        List<JobDetails.Report> reports = charged(details.of(jobs, false));
         writer.writePage(reports, members, view(exactBytes, false), json(response));
     }
 
@@ -75,15 +82,20 @@ class JobReplies {
                 .put("topic", one.topic())
                 .put("partition_id", one.partitionId())
                 .put("reason", one.reason()));
-        List<JobDetails.Report> reports = details.of(page.jobs(), true);
+        List<JobDetails.Report> reports = charged(details.of(page.jobs(), true));
         writer.writePage(reports, members, view(exactBytes, true), json(response));
     }
 
     void many(ManyJobs.Answers answers, ManyJobsBody asked, HttpServletResponse response) throws IOException {
         List<ManyJobs.Found> found = answers.found();
         List<FoundJob> jobs = found.stream().map(ManyJobs.Found::job).toList();
-        JobDetails.Reports all = asked.details() ? details.ofFirst(jobs) : details.without(jobs);
+        JobDetails.Reports all = asked.details() ? details.ofFirst(jobs, answers.heapBytes()) : details.without(jobs);
         List<JobDetails.Report> reports = all.jobs();
+        ReplyMemory.current()
+                .hold(answers.heapBytes()
+                        + reports.stream()
+                                .mapToLong(JobDetails.Report::detailBytes)
+                                .sum());
         ObjectNode members =
                 JsonMapper.shared().createObjectNode().put("more", answers.more() || reports.size() < found.size());
         if (!all.hasAllFailures()) {
@@ -93,10 +105,18 @@ class JobReplies {
                 IntStream.range(0, reports.size())
                         .mapToObj(i -> new JobWriter.Answer(found.get(i).index(), reports.get(i)))
                         .toList(),
-                answers.failed().stream().map(JobReplies::error).toList(),
+                LazyList.of(answers.failed(), JobReplies::error),
                 members,
                 view(asked.withPayloads(), asked.exactBytes(), false),
                 json(response));
+    }
+
+    private static List<JobDetails.Report> charged(List<JobDetails.Report> reports) {
+        ReplyMemory.current()
+                .hold(reports.stream()
+                        .mapToLong(report -> report.job().heapBytes() + report.detailBytes())
+                        .sum());
+        return reports;
     }
 
     private static ObjectNode error(ManyJobs.Failed failed) {

@@ -14,6 +14,7 @@ import io.keptlog.http.WireValues;
 import io.keptlog.http.WireValues.U64;
 import io.keptlog.http.edge.CatalogUse;
 import io.keptlog.http.edge.ErrorWriter;
+import io.keptlog.http.edge.LazyList;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.catalog.TopicOption.OptionSpec;
 import io.keptlog.service.status.ClientRegistry;
@@ -171,7 +172,7 @@ class SystemController {
     @GetMapping("/clients")
     List<ClientReply> listClients() {
         access.readServers();
-        return Lists.transform(clients.list(), client -> ClientReply.of(client, null));
+        return LazyList.of(clients.list(), client -> ClientReply.of(client, null));
     }
 
     @Operation(summary = "Get a client", description = "Needs read_servers.")

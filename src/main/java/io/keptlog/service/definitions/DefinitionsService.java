@@ -6,6 +6,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.DevelopmentMode;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.ReplyMemory;
 import io.keptlog.domain.catalog.AppliedDefinitions;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -108,6 +109,8 @@ public final class DefinitionsService {
     /** @throws KeptlogException BAD_REQUEST or UNAUTHORIZED, with the line; UNFINISHED_JOBS. Nothing was changed, unless the code is SYNC_FAILED */
     public Outcome apply(DefinitionsFile source, Applicant applicant, boolean dryRun) {
         return underLock(applicant.actor().userId(), () -> {
+            // The outcome can be long, and cannot be refused afterwards. So refuse a user who has no room left now.
+            ReplyMemory.current().hold(2L * ReplyMemory.FREE_BYTES);
             Leniency leniency = Leniency.of(isForDevelopment);
             Entry file = source.parse(leniency);
             var passwords = new Passwords(hashing);

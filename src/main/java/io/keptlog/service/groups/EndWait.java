@@ -10,13 +10,12 @@ import io.keptlog.service.LiveReader;
 import io.keptlog.service.WaitingClients;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * One request's wait until one or all of some jobs have ended or are dead letters. It reads no message. For one thread.
@@ -118,16 +117,28 @@ final class EndWait {
     }
 
     private void askEach(Deadline step) {
-        for (PartitionSpec partition : List.copyOf(open.keySet())) {
-            long[] offsets = Objects.requireNonNull(open.remove(partition));
-            long[] ended = ask(partition, offsets, step);
-            hasEnds |= ended.length > 0;
-            add(
-                    partition,
-                    Arrays.stream(offsets)
-                            .filter(offset -> Arrays.binarySearch(ended, offset) < 0)
-                            .toArray());
+        try (PartitionQuestions questions = lookup.questionsFor(open.keySet())) {
+            open.forEach((partition, offsets) -> questions.add(
+                    partition, 0, () -> ask(partition, offsets, step), ended -> remove(partition, offsets, ended)));
+            questions.handleAll();
         }
+    }
+
+    private void remove(PartitionSpec partition, long[] offsets, Supplier<long[]> answer) {
+        long[] ended;
+        try {
+            ended = answer.get();
+        } catch (KeptlogException silence) {
+            // The jobs stay open, and the next look asks their partition again.
+            return;
+        }
+        hasEnds |= ended.length > 0;
+        open.remove(partition);
+        add(
+                partition,
+                Arrays.stream(offsets)
+                        .filter(offset -> Arrays.binarySearch(ended, offset) < 0)
+                        .toArray());
     }
 
     /** Returns the offsets for which the wait is over. Thread-safe. */

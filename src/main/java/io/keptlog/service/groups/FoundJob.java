@@ -28,6 +28,8 @@ public record FoundJob(
         JobMessages messages,
         Function<EventAttributes, @Nullable String> sourceQueue,
         @Nullable UUID survivorId) {
+    /** The objects that describe one job in a reply, or the reason why there is none. */
+    static final int HEAP_BYTES = 400;
 
     /** Returns the job's state, as replies name it. */
     public String stateName() {
@@ -35,6 +37,19 @@ public record FoundJob(
         return open != null
                 ? open.state().wireName()
                 : Objects.requireNonNull(status.end()).wireName();
+    }
+
+    /** Returns about how much heap a reply holds for this job. Its payload is read only while it is written. */
+    public long heapBytes() {
+        return heapBytes(status.open()) + status.resultBytes();
+    }
+
+    /** @param open null for a finished job, whose result is not included */
+    public static long heapBytes(JobPage.@Nullable Listed open) {
+        JobPage.Running running = open == null ? null : open.running();
+        byte[] progress = running == null ? null : running.progress();
+        String reason = open == null ? null : open.reason();
+        return HEAP_BYTES + (progress == null ? 0 : progress.length) + (reason == null ? 0 : reason.length());
     }
 
     public int partitionId() {

@@ -29,6 +29,7 @@ import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
@@ -56,6 +57,7 @@ public final class JobLookup {
     private final OpenLogs openLogs;
     private final ClaimRouter router;
     private final WaitingClients waitingClients;
+    private final PartitionQuestions.OpenCalls openCalls = new PartitionQuestions.OpenCalls();
 
     public JobLookup(Catalog catalog, OpenLogs openLogs, ClaimRouter router, WaitingClients waitingClients) {
         this.catalog = catalog;
@@ -182,13 +184,18 @@ public final class JobLookup {
         Answer answer;
     }
 
+    List<Answer> ask(Group group, PartitionLog log, List<Asked> jobs, boolean withResult) {
+        return ask(group, log, jobs, withResult, null);
+    }
+
     /**
      * Reads the messages together, and asks the group about them in one step.
      *
      * @param jobs ascending by their offsets
+     * @param resultBytes as in {@link ClaimCall.FindJobs}
      * @return the answers for the first jobs, of which there is at least one. Large results can cut the list short
      */
-    List<Answer> ask(Group group, PartitionLog log, List<Asked> jobs, boolean withResult) {
+    List<Answer> ask(Group group, PartitionLog log, List<Asked> jobs, boolean withResult, @Nullable Integer resultBytes) {
         List<Seen> seen = Stream.generate(Seen::new).limit(jobs.size()).toList();
         List<Gap> gaps = read(group, log, jobs, seen);
         List<ClaimCall.FindJob> unsettled = IntStream.range(0, jobs.size())
@@ -197,7 +204,7 @@ public final class JobLookup {
                 .toList();
         List<JobStatus> found = unsettled.isEmpty()
                 ? List.of()
-                : call(log.spec(), group.entry(), new ClaimCall.FindJobs(unsettled))
+                : call(log.spec(), group.entry(), new ClaimCall.FindJobs(unsettled, resultBytes))
                         .statuses();
         Map<Long, UUID> survivorIds = survivorIds(log, found.stream().map(JobStatus::survivor));
         Iterator<JobStatus> statuses = found.iterator();
@@ -339,6 +346,23 @@ public final class JobLookup {
 
     JobMessages messages(PartitionLog log, long[] offsets, Map<Long, DeadLetterCopy> copies) {
         return new JobMessages(catalog, openLogs, log, offsets, copies);
+    }
+
+    /**
+     * Returns the means to ask these partitions at once. A single partition keeps no other waiting, so it is asked on the
+     * caller's thread, and has the whole time of a call.
+     */
+    PartitionQuestions questionsFor(Collection<PartitionSpec> partitions, long atOnce) {
+        PartitionLog any =
+                partitions.size() > 1 ? openLogs.findNow(partitions.iterator().next()) : null;
+        return new PartitionQuestions(
+                openCalls,
+                any != null && any.appendsRemotely(),
+                Math.clamp(Math.min(atOnce, partitions.size()), 1, PartitionQuestions.AT_ONCE_MAX));
+    }
+
+    PartitionQuestions questionsFor(Collection<PartitionSpec> partitions) {
+        return questionsFor(partitions, PartitionQuestions.AT_ONCE_MAX);
     }
 
     PartitionLog open(PartitionSpec partition) {

@@ -6,8 +6,10 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.ReplyMemory;
 import io.keptlog.domain.claims.BatchCounts;
 import io.keptlog.domain.claims.JobStatus;
+import io.keptlog.domain.claims.JobValue;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService.Group;
@@ -26,12 +28,15 @@ import java.util.Objects;
 import java.util.UUID;
 import java.util.function.BiConsumer;
 import java.util.function.BiPredicate;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Looks up, awaits and cancels many jobs of a group at once. Each job gets its own answer, so a missing job or a
- * partition that is away fails no other job. The caller checks the permission before and afterwards. Thread-safe.
+ * Looks up, awaits and cancels many jobs of a group at once. Each job gets its own answer, and the partitions are asked
+ * at once, so a missing job or a partition that is away fails no other job. A reply ends early if its {@link ReplyMemory}
+ * cannot grow. The caller checks the permission before and afterwards. Thread-safe.
  */
 public final class ManyJobs {
     public static final int LOOKED_UP_MAX = 5_000;
@@ -39,6 +44,15 @@ public final class ManyJobs {
 
     /** A reply ends with the job whose payload and result reach this size. */
     private static final long REPLY_MAX_BYTES = 8 << 20;
+
+    /** Before each step, a reply asks for this much memory, and for twice what it has. */
+    private static final long STEP_BYTES = 1 << 20;
+
+    /** The heap of an answer whose error is that of its whole partition. */
+    private static final int FAILED_BYTES = 32;
+
+    /** Each range takes one read, and a question must be short. */
+    private static final int RANGES_PER_STEP = 32;
 
     private static final int READING_MAX_MILLIS = 3_000;
 
@@ -78,10 +92,11 @@ public final class ManyJobs {
     public record Failed(int index, KeptlogException error) {}
 
     /**
-     * @param found by partition and offset, with the survivors after the other jobs
+     * @param found in runs that have one partition and ascending offsets
      * @param more whether a limit has left jobs without an answer
+     * @param heapBytes about how much heap the answers take
      */
-    public record Answers(List<Found> found, List<Failed> failed, boolean more) {}
+    public record Answers(List<Found> found, List<Failed> failed, boolean more, long heapBytes) {}
 
     /**
      * @param follows whether the survivor answers for a job that has given way
@@ -118,6 +133,9 @@ public final class ManyJobs {
 
     private record Placed(int index, Asked asked) {}
 
+    /** Jobs with consecutive offsets, of which the first must have the id. */
+    private record Range(int index, long offset, int count, MessageSearch id) {}
+
     /** The state of one call. */
     private final class Request {
         private final GroupName name;
@@ -133,28 +151,39 @@ public final class ManyJobs {
         /** The error of each partition in which some jobs could not be cancelled. */
         private final Map<PartitionSpec, KeptlogException> unreached = new HashMap<>();
 
+        /** The error of each partition that has failed. It is not asked again, so a silent one costs only one wait. */
+        private final Map<PartitionSpec, KeptlogException> away = new HashMap<>();
+
+        private final ReplyMemory memory = ReplyMemory.current();
         private final List<Found> found = new ArrayList<>();
         private final List<Failed> failed = new ArrayList<>();
         private boolean cancelsBatches;
         private boolean follows;
         private boolean hasSurvivors;
         private long replyBytes;
+        private long heapBytes;
+        private long roomBytes;
         private boolean more;
+
+        /** The size of the results that one question may bring. The threads of the questions read it. */
+        private volatile int stepBytes;
 
         Request(GroupName name, List<Named> jobs, boolean withPayloads) {
             this.name = name;
             this.group = Group.find(catalog.state(), name);
             this.withPayloads = withPayloads;
             Map<Integer, MessageSearch> byId = new LinkedHashMap<>();
+            Map<PartitionSpec, List<Range>> unchecked = new LinkedHashMap<>();
             int index = 0;
             for (Named job : jobs) {
                 if (job.position == null) {
                     byId.put(index, job.id);
                 } else {
-                    place(index, job.position, job.count, job.id);
+                    place(index, job.position, job.count, job.id, unchecked);
                 }
                 index += job.count;
             }
+            checkIds(unchecked);
             if (!byId.isEmpty()) {
                 placeById(byId);
             }
@@ -181,19 +210,77 @@ public final class ManyJobs {
             return true;
         }
 
-        private void place(int index, Position first, int count, MessageSearch id) {
+        /** @param unchecked gets the ranges whose first job must be read before they are added */
+        private void place(
+                int index, Position first, int count, MessageSearch id, Map<PartitionSpec, List<Range>> unchecked) {
+            var range = new Range(index, first.offset(), count, id);
             try {
                 PartitionSpec partition = CatalogLookup.partition(group.topic(), first.partitionId());
                 if (count > 1 && !id.equals(MessageSearch.ANY)) {
-                    lookup.requireNoOtherId(lookup.open(partition), first.offset(), id);
-                }
-                for (int i = 0; i < count; i++) {
-                    add(partition, index + i, first.offset() + i, i == 0 ? id : MessageSearch.ANY);
+                    unchecked
+                            .computeIfAbsent(partition, one -> new ArrayList<>())
+                            .add(range);
+                } else {
+                    add(partition, range);
                 }
             } catch (KeptlogException e) {
-                for (int i = 0; i < count; i++) {
-                    failed.add(new Failed(index + i, e));
+                fail(range, e);
+            }
+        }
+
+        private void checkIds(Map<PartitionSpec, List<Range>> unchecked) {
+            try (PartitionQuestions questions = lookup.questionsFor(unchecked.keySet())) {
+                unchecked.forEach((partition, ranges) -> checkIds(questions, partition, ranges));
+                questions.handleAll();
+            }
+        }
+
+        private void checkIds(PartitionQuestions questions, PartitionSpec partition, List<Range> ranges) {
+            List<Range> some = ranges.subList(0, Math.min(ranges.size(), RANGES_PER_STEP));
+            questions.add(partition, 0, () -> refusals(partition, some), answer -> {
+                Map<Range, KeptlogException> refused;
+                try {
+                    refused = answer.get();
+                } catch (KeptlogException e) {
+                    away.put(partition, e);
+                    ranges.forEach(range -> fail(range, e));
+                    return;
                 }
+                refused.forEach(this::fail);
+                some.stream().filter(range -> !refused.containsKey(range)).forEach(range -> add(partition, range));
+                if (some.size() < ranges.size()) {
+                    checkIds(questions, partition, ranges.subList(some.size(), ranges.size()));
+                }
+            });
+        }
+
+        /** Returns the lasting errors of single ranges, and throws a temporary one. Thread-safe. */
+        private Map<Range, KeptlogException> refusals(PartitionSpec partition, List<Range> ranges) {
+            PartitionLog log = lookup.open(partition);
+            Map<Range, KeptlogException> refused = new LinkedHashMap<>();
+            for (Range range : ranges) {
+                try {
+                    lookup.requireNoOtherId(log, range.offset, range.id);
+                } catch (KeptlogException e) {
+                    if (e.retryAfterSeconds() > 0) {
+                        throw e;
+                    }
+                    refused.put(range, e);
+                }
+            }
+            return refused;
+        }
+
+        private void fail(Range range, KeptlogException error) {
+            heapBytes += FoundJob.HEAP_BYTES;
+            for (int i = 0; i < range.count; i++) {
+                failed.add(new Failed(range.index + i, error));
+            }
+        }
+
+        private void add(PartitionSpec partition, Range range) {
+            for (int i = 0; i < range.count; i++) {
+                add(partition, range.index + i, range.offset + i, i == 0 ? range.id : MessageSearch.ANY);
             }
         }
 
@@ -207,28 +294,38 @@ public final class ManyJobs {
                     .map(id -> Objects.requireNonNull(id.id()))
                     .toList();
             OriginalSearch.Result result = LongComputation.run(() -> search.findOriginals(group.topic(), ids));
+            KeptlogException notFound = notFound(result);
+            result.failures().stream()
+                    .filter(failure -> failure.error().retryAfterSeconds() > 0)
+                    .forEach(failure -> away.put(failure.where().partition(), failure.error()));
             byIndex.forEach((index, id) -> {
                 OriginalSearch.Original original = result.found().get(id.id());
                 if (original != null) {
                     add(original.where().partition(), index, original.offset(), id);
                 } else {
-                    failed.add(new Failed(index, notFound(result)));
+                    failed.add(new Failed(index, notFound));
                 }
             });
         }
 
         void await(JobLookup.Wait wait, Deadline deadline) {
+            // A wait that goes on with survivors keeps only the memory of the answers so far.
+            memory.hold(heapBytes);
             var ends = new EndWait(lookup, group.entry());
-            forEachPartition((partition, jobs) -> {
-                long end = lookup.open(partition).status().visibleEnd();
-                ends.add(
+            try (PartitionQuestions questions = lookup.questionsFor(pending.keySet())) {
+                forEachPartition((partition, jobs) -> ask(
+                        questions,
                         partition,
-                        jobs.stream()
-                                .mapToLong(job -> job.asked.offset())
-                                .filter(offset -> offset < end)
-                                .distinct()
-                                .toArray());
-            });
+                        log -> log.status().visibleEnd(),
+                        end -> ends.add(
+                                partition,
+                                jobs.stream()
+                                        .mapToLong(job -> job.asked.offset())
+                                        .filter(offset -> offset < end)
+                                        .distinct()
+                                        .toArray())));
+                questions.handleAll();
+            }
             BiPredicate<PartitionSpec, Placed> isOpen = (partition, job) -> ends.isOpen(partition, job.asked.offset());
             boolean hasAnAnswer = !failed.isEmpty() || !found.isEmpty() || !allPending(isOpen);
             ends.run(wait, hasAnAnswer && !wait.forAll() ? Deadline.inMillis(0) : deadline, waitingClients);
@@ -249,29 +346,45 @@ public final class ManyJobs {
 
         void cancel(boolean withBatches) {
             cancelsBatches = withBatches;
+            Map<PartitionSpec, JobCancellation.Targets> targets = new HashMap<>();
+            try (PartitionQuestions questions = lookup.questionsFor(pending.keySet())) {
+                forEachPartition((partition, jobs) -> {
+                    var ofPartition = new JobCancellation.Targets(withBatches);
+                    targets.put(partition, ofPartition);
+                    findTargets(questions, partition, jobs, 0, ofPartition);
+                });
+                questions.handleAll();
+            }
             forEachPartition((partition, jobs) -> {
-                PartitionLog log = lookup.open(partition);
-                var targets = new JobCancellation.Targets(withBatches);
-                var known = new ArrayList<Placed>();
-                var missing = new ArrayList<Failed>();
-                for (int next = 0; next < jobs.size(); ) {
-                    for (JobLookup.Answer answer : ask(log, jobs, next, false)) {
-                        Placed placed = jobs.get(next++);
-                        FoundJob job = answer.job();
-                        if (job == null) {
-                            missing.add(new Failed(placed.index, Objects.requireNonNull(answer.error())));
-                        } else {
-                            known.add(placed);
-                            targets.add(job);
-                        }
-                    }
-                }
-                failed.addAll(missing);
-                jobs.clear();
-                jobs.addAll(known);
-                KeptlogException error = cancellation.cancel(name, partition, group.entry(), targets);
+                KeptlogException error = cancellation.cancel(
+                        name, partition, group.entry(), Objects.requireNonNull(targets.get(partition)));
                 if (error != null) {
                     unreached.put(partition, error);
+                }
+            });
+        }
+
+        /** Adds the jobs from this place in the list on to the targets. Those that are missing leave the list. */
+        private void findTargets(
+                PartitionQuestions questions,
+                PartitionSpec partition,
+                List<Placed> jobs,
+                int from,
+                JobCancellation.Targets targets) {
+            List<Asked> some = step(jobs, from);
+            ask(questions, partition, log -> lookup.ask(group, log, some, false), answers -> {
+                int next = from;
+                for (JobLookup.Answer answer : answers) {
+                    FoundJob job = answer.job();
+                    if (job == null) {
+                        fail(jobs.remove(next), Objects.requireNonNull(answer.error()));
+                    } else {
+                        targets.add(job);
+                        next++;
+                    }
+                }
+                if (next < jobs.size()) {
+                    findTargets(questions, partition, jobs, next, targets);
                 }
             });
         }
@@ -279,30 +392,64 @@ public final class ManyJobs {
         /** Looks up the pending jobs until the reply is full, and leaves out those that are not wanted. */
         void answer(Predicate<FoundJob> wanted) {
             var enough = Deadline.inMillis(READING_MAX_MILLIS);
-            boolean unused = LongComputation.run(() -> {
-                forEachPartition((partition, jobs) -> {
-                    for (int step = 0; !jobs.isEmpty() && !more; step++) {
-                        more = replyBytes >= REPLY_MAX_BYTES
-                                || (enough.passed() && !(found.isEmpty() && failed.isEmpty()));
-                        if (!more) {
-                            answerSome(partition, jobs, wanted, step > 0);
+            growRoom();
+            // Each question can bring one result beyond its limit, so little memory allows only a few at once.
+            long atOnce = (roomBytes - heapBytes) / JobValue.RESULT_MAX_BYTES;
+            more = LongComputation.run(() -> {
+                try (PartitionQuestions questions = lookup.questionsFor(pending.keySet(), atOnce)) {
+                    forEachPartition((partition, jobs) -> askForAnswers(questions, partition, jobs, wanted));
+                    for (int step = 0; hasPending(); step++) {
+                        if (step >= pending.size()) {
+                            LongComputation.awaitTimeSlice();
                         }
+                        growRoom();
+                        if ((isFull() || enough.passed()) && hasAnswers()) {
+                            return true;
+                        }
+                        stepBytes = Math.clamp((roomBytes - heapBytes) / questions.atOnce(), 1, Integer.MAX_VALUE);
+                        boolean unused = questions.handleNext();
                     }
-                });
-                return true;
+                    return false;
+                }
+            });
+        }
+
+        private boolean hasPending() {
+            return pending.values().stream().anyMatch(jobs -> !jobs.isEmpty());
+        }
+
+        private boolean hasAnswers() {
+            return !found.isEmpty() || !failed.isEmpty();
+        }
+
+        private void growRoom() {
+            roomBytes = memory.growTowards(STEP_BYTES + 2 * heapBytes);
+        }
+
+        private boolean isFull() {
+            return replyBytes >= REPLY_MAX_BYTES || heapBytes >= roomBytes;
+        }
+
+        private void askForAnswers(
+                PartitionQuestions questions, PartitionSpec partition, List<Placed> jobs, Predicate<FoundJob> wanted) {
+            List<Asked> some = step(jobs, 0);
+            ask(questions, partition, log -> lookup.ask(group, log, some, true, stepBytes), answers -> {
+                take(partition, jobs, answers, wanted);
+                if (!jobs.isEmpty()) {
+                    askForAnswers(questions, partition, jobs, wanted);
+                }
             });
         }
 
         /** Answers for the first jobs of the list, and removes them from it. */
-        private void answerSome(
-                PartitionSpec partition, List<Placed> jobs, Predicate<FoundJob> wanted, boolean isLong) {
-            if (isLong) {
-                LongComputation.awaitTimeSlice();
-            }
-            List<JobLookup.Answer> answers = ask(lookup.open(partition), jobs, 0, true);
+        private void take(
+                PartitionSpec partition,
+                List<Placed> jobs,
+                List<JobLookup.Answer> answers,
+                Predicate<FoundJob> wanted) {
             KeptlogException notCancelled = unreached.get(partition);
             int taken = 0;
-            for (; taken < answers.size() && replyBytes < REPLY_MAX_BYTES; taken++) {
+            for (; taken < answers.size() && !isFull(); taken++) {
                 JobLookup.Answer answer = answers.get(taken);
                 int index = jobs.get(taken).index;
                 FoundJob job = answer.job();
@@ -311,11 +458,12 @@ public final class ManyJobs {
                     hasSurvivors = true;
                     askAgain(partition, new Placed(index, new Asked(survivor, MessageSearch.ANY)));
                 } else if (job == null) {
-                    failed.add(new Failed(index, Objects.requireNonNull(answer.error())));
+                    fail(jobs.get(taken), Objects.requireNonNull(answer.error()));
                 } else if (notCancelled != null && mayStillRun(job.status())) {
                     failed.add(new Failed(index, notCancelled));
                 } else if (wanted.test(job)) {
                     found.add(new Found(index, job));
+                    heapBytes += job.heapBytes();
                     replyBytes += job.status().resultBytes() + (withPayloads ? answer.payloadBytes() : 0);
                 } else {
                     askAgain(partition, jobs.get(taken));
@@ -331,29 +479,63 @@ public final class ManyJobs {
                     || (cancelsBatches && batch != null && batch.open() > 0);
         }
 
-        private List<JobLookup.Answer> ask(PartitionLog log, List<Placed> jobs, int from, boolean withResult) {
-            List<Asked> some = jobs.subList(from, Math.min(jobs.size(), from + JOBS_PER_STEP)).stream()
-                    .map(Placed::asked)
-                    .toList();
-            return lookup.ask(group, log, some, withResult);
+        private void fail(Placed job, KeptlogException error) {
+            failed.add(new Failed(job.index, error));
+            heapBytes += FoundJob.HEAP_BYTES;
         }
 
-        /** If the action fails for a partition, that error is the answer for all its jobs that are still pending. */
+        private static List<Asked> step(List<Placed> jobs, int from) {
+            return jobs.subList(from, Math.min(jobs.size(), from + JOBS_PER_STEP)).stream()
+                    .map(Placed::asked)
+                    .toList();
+        }
+
+        /**
+         * Queues a question for a partition that has pending jobs.
+         *
+         * @param call may run on another thread
+         */
+        private <T> void ask(
+                PartitionQuestions questions,
+                PartitionSpec partition,
+                Function<PartitionLog, T> call,
+                Consumer<T> handler) {
+            questions.add(
+                    partition,
+                    0,
+                    () -> call.apply(lookup.open(partition)),
+                    answer -> orFailPending(partition, () -> handler.accept(answer.get())));
+        }
+
         private void forEachPartition(BiConsumer<PartitionSpec, List<Placed>> action) {
             pending.forEach((partition, jobs) -> {
-                try {
-                    if (!jobs.isEmpty()) {
-                        action.accept(partition, jobs);
-                    }
-                } catch (KeptlogException e) {
-                    jobs.forEach(job -> failed.add(new Failed(job.index, e)));
-                    jobs.clear();
+                KeptlogException error = away.get(partition);
+                if (error != null) {
+                    failPending(partition, error);
+                } else if (!jobs.isEmpty()) {
+                    orFailPending(partition, () -> action.accept(partition, jobs));
                 }
             });
         }
 
+        /** If the action fails, its error is the answer for all jobs of the partition that are still pending. */
+        private void orFailPending(PartitionSpec partition, Runnable action) {
+            try {
+                action.run();
+            } catch (KeptlogException e) {
+                failPending(partition, e);
+            }
+        }
+
+        private void failPending(PartitionSpec partition, KeptlogException error) {
+            away.put(partition, error);
+            List<Placed> jobs = Objects.requireNonNull(pending.get(partition));
+            jobs.forEach(job -> failed.add(new Failed(job.index, error)));
+            jobs.clear();
+        }
+
         Answers answers() {
-            return new Answers(found, failed, more);
+            return new Answers(found, failed, more, heapBytes + (long) FAILED_BYTES * failed.size());
         }
     }
 

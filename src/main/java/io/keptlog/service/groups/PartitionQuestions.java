@@ -21,7 +21,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * Asks partitions short questions for one search, and handles the answers in the order in which they arrive, so that a
+ * Asks partitions short questions for one search or lookup, and handles the answers in the order in which they arrive, so that a
  * silent partition delays no other. In a cluster, each question runs on a thread of its own. On a single node, the
  * caller runs one after another. The handlers always run on the caller's thread. For one thread.
  */
@@ -29,7 +29,7 @@ final class PartitionQuestions implements AutoCloseable {
     /** The calls to a silent partition outlive their searches, so all searches together may have only this many. */
     static final int OPEN_PER_PARTITION_MAX = 16;
 
-    private static final int AT_ONCE_MAX = 32;
+    static final int AT_ONCE_MAX = 32;
 
     /** When no answer has come for this long, further questions are asked without waiting for the open ones. */
     private static final int SLOW_MILLIS = 100;
@@ -108,6 +108,7 @@ final class PartitionQuestions implements AutoCloseable {
 
     private final OpenCalls openCalls;
     private final boolean remote;
+    private final int atOnce;
     private final Queue<Question<?>> unasked = new PriorityQueue<>(
             Comparator.<Question<?>>comparingInt(one -> one.rank).thenComparingLong(one -> one.number));
     private final Set<Question<?>> open = new LinkedHashSet<>();
@@ -123,6 +124,12 @@ final class PartitionQuestions implements AutoCloseable {
 
     /** @param remote whether the partitions may be on other machines */
     PartitionQuestions(OpenCalls openCalls, boolean remote) {
+        this(openCalls, remote, AT_ONCE_MAX);
+    }
+
+    /** @param atOnce how many questions may be open, not counting the slow ones */
+    PartitionQuestions(OpenCalls openCalls, boolean remote, int atOnce) {
+        this.atOnce = atOnce;
         this.openCalls = openCalls;
         this.remote = remote;
     }
@@ -136,6 +143,19 @@ final class PartitionQuestions implements AutoCloseable {
      */
     <T> void add(PartitionSpec partition, int rank, Supplier<T> call, Consumer<Supplier<T>> handler) {
         unasked.add(new Question<>(partition, rank, call, handler));
+    }
+
+    /** Returns how many answers can be under way at once, not counting those of slow partitions. */
+    int atOnce() {
+        return remote ? atOnce : 1;
+    }
+
+    /** Handles all answers, including those to the questions that the handlers add. */
+    void handleAll() {
+        boolean more = true;
+        while (more) {
+            more = handleNext();
+        }
     }
 
     /** Handles the next answer, or fails the open questions if they stay silent. Returns false if no question is left. */
@@ -180,7 +200,7 @@ final class PartitionQuestions implements AutoCloseable {
     private boolean askMore() {
         int before = open.size();
         while (!unasked.isEmpty()
-                && prompt.size() < AT_ONCE_MAX
+                && prompt.size() < atOnce
                 && prompt.stream().allMatch(one -> one.rank >= unasked.element().rank)) {
             Question<?> question = unasked.remove();
             open.add(question);

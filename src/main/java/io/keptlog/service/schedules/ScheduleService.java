@@ -9,6 +9,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.LongComputation;
+import io.keptlog.domain.ReplyMemory;
 import io.keptlog.domain.Secrets;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
@@ -63,6 +64,9 @@ public final class ScheduleService {
 
     /** {@link #listAll} adds no more topics once it has run for this long. */
     private static final Duration LISTING_MAX = Duration.ofSeconds(10);
+
+    /** The heap that one schedule takes in a reply, without the texts that it shares with the catalog. */
+    private static final int VIEW_BYTES = 800;
 
     private final Catalog catalog;
     private final ScheduleRules rules;
@@ -121,6 +125,8 @@ public final class ScheduleService {
         TopicEntry found = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
         List<ScheduleEntry> schedules =
                 found.schedules().values().stream().filter(wanted).toList();
+        // Many lists can be half built at once, so each takes its memory first.
+        ReplyMemory.current().hold((long) VIEW_BYTES * schedules.size());
         return schedules.isEmpty()
                 ? List.of()
                 : LongComputation.run(() -> views(state, found, schedules, Deadline.in(STATES_MAX)));
@@ -148,11 +154,12 @@ public final class ScheduleService {
                 if (count >= LISTED_MAX || enough.passed()) {
                     break;
                 }
+                count += topic.schedules().size();
+                ReplyMemory.current().hold((long) VIEW_BYTES * count);
                 String streamName = Objects.requireNonNull(state.streams().get(topic.streamId()))
                         .name();
                 listed.add(new OfTopic(
                         streamName, topic, views(state, topic, topic.schedules().values(), forStates)));
-                count += topic.schedules().size();
             }
             return new Listing(listed, listed.size() < topics.size());
         });

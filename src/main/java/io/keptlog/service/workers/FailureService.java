@@ -16,9 +16,11 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.Deflater;
+import org.jspecify.annotations.Nullable;
 
 /** Keeps the details that workers give with their failures. In a cluster, each broker keeps those that it was given. Thread-safe. */
 public final class FailureService {
@@ -26,7 +28,9 @@ public final class FailureService {
     public static final int LISTED_MAX = 10;
 
     private static final int ASKING_MAX_MILLIS = 3_000;
-    private static final int REPLY_MAX_CHARS = 4 << 20;
+
+    /** The most text that the failures of many jobs have in one reply, without those of its last job. */
+    public static final int REPLY_MAX_CHARS = 4 << 20;
 
     private final Catalog catalog;
     private final DetailFiles log;
@@ -34,7 +38,8 @@ public final class FailureService {
     private final AllBrokers.Query<Job, Found> query;
     private final AllBrokers.Query<Jobs, OfJobs> queryForMany;
 
-    record Jobs(String group, List<FailureCodec.Job> jobs) {}
+    /** @param maxChars null for {@link #REPLY_MAX_CHARS}. A broker of 0.9.0 neither sends nor reads it */
+    record Jobs(String group, List<FailureCodec.Job> jobs, @Nullable Integer maxChars) {}
 
     /**
      * @param failures those of each of the first jobs
@@ -57,7 +62,7 @@ public final class FailureService {
         query = brokers.register("failures", Job.class, Found.class, job -> {
             var one = new FailureCodec.Job(job.partitionId(), job.incarnation(), job.offset());
             return new Found(
-                    findHere(log, new Jobs(job.group(), List.of(one))).failures.getFirst(), true);
+                    findHere(log, new Jobs(job.group(), List.of(one), null)).failures.getFirst(), true);
         });
         queryForMany = brokers.register("failures-of-jobs", Jobs.class, OfJobs.class, jobs -> findHere(log, jobs));
     }
@@ -98,8 +103,8 @@ public final class FailureService {
     }
 
     /** Returns the failures of each of the first jobs. It leaves out the later jobs if those failures are large. */
-    OfJobs findFirst(NamedGroup group, List<FailureCodec.Job> jobs, Deadline deadline) {
-        AllBrokers.Replies<OfJobs> all = queryForMany.ask(new Jobs(group.fileName(), jobs), deadline);
+    OfJobs findFirst(NamedGroup group, List<FailureCodec.Job> jobs, int maxChars, Deadline deadline) {
+        AllBrokers.Replies<OfJobs> all = queryForMany.ask(new Jobs(group.fileName(), jobs, maxChars), deadline);
         int answered = all.replies().stream()
                 .mapToInt(reply -> reply.failures.size())
                 .min()
@@ -121,7 +126,8 @@ public final class FailureService {
 
     private static OfJobs findHere(DetailFiles log, Jobs asked) {
         try {
-            return new OfJobs(FailureCodec.find(log, asked.group, asked.jobs, LISTED_MAX, REPLY_MAX_CHARS), true);
+            int maxChars = Objects.requireNonNullElse(asked.maxChars, REPLY_MAX_CHARS);
+            return new OfJobs(FailureCodec.find(log, asked.group, asked.jobs, LISTED_MAX, maxChars), true);
         } catch (IOException e) {
             throw KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY, "The details of failures cannot be read: " + e.getMessage() + ".", 1);

@@ -2,6 +2,7 @@
 package io.keptlog.service.workers;
 
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ReplyMemory;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobPage;
@@ -31,6 +32,12 @@ public final class JobDetails {
     /** The time for all details of one reply. */
     private static final int ASKING_MAX_MILLIS = 1_500;
 
+    /** The heap of one ending, or of one failure without its texts. */
+    private static final int DETAIL_BYTES = 150;
+
+    /** However little memory a reply has left, it may have this much text of failures. */
+    private static final int FAILURES_MIN_CHARS = 16 << 10;
+
     private final Catalog catalog;
     private final FailureService failures;
     private final AllBrokers.Query<Request, Reply> query;
@@ -46,7 +53,20 @@ public final class JobDetails {
      * @param failures the newest first; null if they were not asked for
      */
     public record Report(
-            FoundJob job, EndingLog.@Nullable Detail ending, @Nullable String user, @Nullable List<Failure> failures) {}
+            FoundJob job, EndingLog.@Nullable Detail ending, @Nullable String user, @Nullable List<Failure> failures) {
+        /** Returns about how much heap the details take beside the job. */
+        public long detailBytes() {
+            long ofFailures = failures == null
+                    ? 0
+                    : failures.stream()
+                            .mapToLong(one -> DETAIL_BYTES
+                                    + (long) Character.BYTES
+                                            * (one.reason().length()
+                                                    + one.detail().length()))
+                            .sum();
+            return ofFailures + (ending == null ? 0 : DETAIL_BYTES);
+        }
+    }
 
     /** @param hasAllFailures false if a broker did not answer, so that failures may be missing */
     public record Reports(List<Report> jobs, boolean hasAllFailures) {}
@@ -72,17 +92,23 @@ public final class JobDetails {
      * Returns the reports of the first jobs, with their failures. It leaves out the later jobs if those failures are large.
      *
      * @param jobs of one group
+     * @param heldBytes what the reply already needs of its {@link ReplyMemory}
      */
-    public Reports ofFirst(List<FoundJob> jobs) {
+    public Reports ofFirst(List<FoundJob> jobs, long heldBytes) {
         if (jobs.isEmpty()) {
             return without(jobs);
         }
+        long wantedChars = Math.min(
+                FailureService.REPLY_MAX_CHARS,
+                (long) jobs.size() * FailureService.LISTED_MAX * Failure.DETAIL_MAX_BYTES);
+        long roomBytes = ReplyMemory.current().growTowards(heldBytes + Character.BYTES * wantedChars) - heldBytes;
         FailureService.OfJobs found = failures.findFirst(
                 groupOf(jobs.getFirst()),
                 jobs.stream()
                         .map(job -> new FailureCodec.Job(
                                 job.partitionId(), job.partition().incarnation(), job.offset()))
                         .toList(),
+                Math.clamp(roomBytes / Character.BYTES, FAILURES_MIN_CHARS, FailureService.REPLY_MAX_CHARS),
                 Deadline.inMillis(ASKING_MAX_MILLIS));
         List<FoundJob> first = jobs.subList(0, found.failures().size());
         return new Reports(

@@ -41,7 +41,7 @@ class ManyJobsCodecTest {
         assertArrives(new ClaimCall.FindLabels(List.of(label.id()), 0, 50), new FoundLabels(Map.of(3L, label), true));
         assertArrives(new ClaimCall.CancelJobs(offsets), new Decided(2, 4L, null, offsets));
         assertArrives(
-                new ClaimCall.FindJobs(List.of(new ClaimCall.FindJob(3, null, true))),
+                new ClaimCall.FindJobs(List.of(new ClaimCall.FindJob(3, null, true)), 1_000),
                 new JobStatuses(List.of(done, JobStatus.NO_JOB)));
     }
 }

@@ -22,9 +22,13 @@ import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.TimedIds;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.ServiceFixture;
+import io.keptlog.service.groups.ClaimService.GroupName;
+import io.keptlog.service.groups.JobService.Position;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLogs;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -32,12 +36,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.mockito.Mockito;
 
-/** Searches in a topic whose partitions are on other machines, and whose partition 0 does not answer. */
+/** Searches and lookups in a topic whose partitions are on other machines, and whose partition 0 does not answer. */
 class SilentPartitionTest {
     private static final Duration PATIENCE = Duration.ofSeconds(15);
 
@@ -45,6 +50,7 @@ class SilentPartitionTest {
     private final CountDownLatch silenceEnds = new CountDownLatch(1);
     private final AtomicInteger silentCalls = new AtomicInteger();
     private JobIdSearch search;
+    private ManyJobs many;
 
     @BeforeEach
     void start() {
@@ -59,14 +65,21 @@ class SilentPartitionTest {
         var allDone = new ClaimRouter() {
             @Override
             public <R> R call(PartitionSpec partition, int groupId, ClaimCall<R> call, Deadline deadline) {
-                return call.replyType().cast(new JobStatuses(List.of(new JobStatus(null, JobEnd.DONE, false, 0))));
+                var done = new JobStatus(null, JobEnd.DONE, false, 0);
+                return call.replyType()
+                        .cast(
+                                switch (call) {
+                                    case ClaimCall.AwaitEnds ends -> ends.offsets();
+                                    case ClaimCall.FindJobs find ->
+                                        new JobStatuses(Collections.nCopies(find.jobs().size(), done));
+                                    default -> throw new AssertionError(call);
+                                });
             }
         };
-        search = new JobIdSearch(
-                server.catalogStore,
-                openLogs,
-                new JobLookup(server.catalogStore, openLogs, allDone, null),
-                server.clock);
+        var lookup = new JobLookup(server.catalogStore, openLogs, allDone, null);
+        search = new JobIdSearch(server.catalogStore, openLogs, lookup, server.clock);
+        many = new ManyJobs(
+                server.catalogStore, lookup, search, new JobCancellation(server.catalogStore, lookup, null), null);
     }
 
     private PartitionLog remote(int partition) {
@@ -119,6 +132,35 @@ class SilentPartitionTest {
             assertThat(page.jobs()).map(FoundJob::offset).containsExactly((long) i);
         }
         assertThat(silentCalls).hasValueLessThanOrEqualTo(PartitionQuestions.OPEN_PER_PARTITION_MAX);
+    }
+
+    @Test
+    void callsForManyJobsAnswerForTheOtherPartitions() {
+        var group = new GroupName(id(0), id(0), id(0));
+        var single = new ArrayList<ManyJobs.Named>();
+        var ranges = new ArrayList<ManyJobs.Named>();
+        for (int partition = 0; partition < 3; partition++) {
+            ranges.add(new ManyJobs.Named(new Position(partition, 0), 2, send(partition, Duration.ZERO)));
+            single.add(new ManyJobs.Named(new Position(partition, 0), 2, MessageSearch.ANY));
+            send(partition, Duration.ZERO);
+        }
+        var wait = new JobLookup.Wait(Duration.ofMinutes(1), true, 0, Runnable::run);
+
+        List<CompletableFuture<ManyJobs.Answers>> calls = Stream.<Supplier<ManyJobs.Answers>>of(
+                        () -> many.find(group, single, false, false),
+                        () -> many.find(group, ranges, false, false),
+                        () -> many.await(group, single, false, false, wait),
+                        () -> many.cancel(group, single, false, false))
+                .map(call -> CompletableFuture.supplyAsync(call, Thread::startVirtualThread))
+                .toList();
+
+        for (var call : calls) {
+            ManyJobs.Answers answers = assertThat(call).succeedsWithin(PATIENCE).actual();
+            assertThat(answers.more()).isFalse();
+            assertThat(answers.found()).map(ManyJobs.Found::index).containsExactlyInAnyOrder(2, 3, 4, 5);
+            assertThat(answers.failed()).map(ManyJobs.Failed::index).containsExactly(0, 1);
+            assertThat(answers.failed()).allMatch(job -> job.error().retryAfterSeconds() > 0);
+        }
     }
 
     @Test
