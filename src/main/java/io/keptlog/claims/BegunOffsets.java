@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import com.google.common.collect.Iterables;
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
 import com.google.common.collect.TreeRangeSet;
 import io.keptlog.domain.claims.JobEnd;
+import java.util.List;
 
 /**
  * Finds the jobs that have begun among those that a reset repeats, so that they do not expire when the group reads them
@@ -38,7 +38,7 @@ final class BegunOffsets {
         if (excess > 0) {
             begun.add(Range.closedOpen(
                     begun.span().lowerEndpoint(),
-                    Iterables.get(begun.asRanges(), excess).upperEndpoint()));
+                    List.copyOf(begun.asRanges()).get(excess).upperEndpoint()));
         }
         return OffsetRanges.of(begun);
     }
