@@ -11,7 +11,6 @@ import io.keptlog.domain.claims.ResultLoss;
 import io.keptlog.service.Micros;
 import io.keptlog.service.retention.ResultLogs.Results;
 import io.keptlog.service.retention.SegmentAges.AgedSegment;
-import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -60,7 +59,6 @@ public final class ResultEviction {
 
     private static final Duration WRITE_WAIT = Duration.ofSeconds(5);
 
-    private final Catalog catalog;
     private final ResultLogs logs;
     private final AwaitedResults awaited;
     private final DeletionGuard guard;
@@ -75,7 +73,6 @@ public final class ResultEviction {
     private long freeingSinceMicros;
 
     public ResultEviction(
-            Catalog catalog,
             ResultLogs logs,
             AwaitedResults awaited,
             DeletionGuard guard,
@@ -83,7 +80,6 @@ public final class ResultEviction {
             ClaimRouter router,
             DiskSpace disk,
             InstantSource clock) {
-        this.catalog = catalog;
         this.logs = logs;
         this.awaited = awaited;
         this.guard = guard;
