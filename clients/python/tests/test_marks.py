@@ -11,6 +11,7 @@ from zoneinfo import ZoneInfo
 import dateutil.tz
 import pytest
 from pydantic import BaseModel
+from support import eventually, working
 from test_values import VIENNA, Page, as_argument, as_result, exactly, received, signature_of
 
 import keptlog
@@ -108,3 +109,19 @@ def test_a_key_is_refused_for_arguments_that_differ_only_in_their_marks(keptlog_
     with pytest.raises(keptlog.RequestFailed) as refusal:
         once.send(Change(name=None))
     assert refusal.value.status == 422
+
+
+@pytest.mark.parametrize("method", ["schedule", "set_schedule"])
+def test_a_schedule_gives_its_jobs_the_marks_and_the_list(keptlog_server, queue, method):
+    arrived = []
+
+    @queue.task
+    def apply(change: Change):
+        arrived.append((change, "keptlog-members" in keptlog.current_job()._event["headers"]))
+
+    getattr(apply, method)("often", every="1s", arguments={"change": Change(at=VIENNA)})
+    with working(queue):
+        eventually(lambda: arrived)
+
+    assert exactly(arrived[0]) == exactly((Change(at=VIENNA), True))
+    assert queue.schedules()[0].headers == {}

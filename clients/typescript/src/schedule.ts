@@ -2,6 +2,7 @@
 import { type Duration, millis } from "./duration.js";
 import { isRefusal } from "./http/replies.js";
 import { tryParse, withDigits } from "./json.js";
+import { MEMBERS_HEADER } from "./members.js";
 import { checkName, checkOptions } from "./options.js";
 import { encodeInput, membersOf, type SendOptions } from "./prepared-job.js";
 import type { RemoteQueue } from "./remote-queue.js";
@@ -92,8 +93,9 @@ export function scheduleOf(name: string, task: string, schema: Schema | undefine
   let checked: Settings | undefined;
   async function settings(): Promise<Settings> {
     if (checked !== undefined) return checked;
-    if (schema !== undefined) await checkInput(schema, payload, task);
-    return (checked = { task, payload, cron, zone, every, key, headers, expires, unique: unique || undefined });
+    const listed = schema && (await checkInput(schema, payload, task));
+    const all = listed === undefined ? headers : { ...headers, [MEMBERS_HEADER]: listed };
+    return (checked = { task, payload, cron, zone, every, key, headers: all, expires, unique: unique || undefined });
   }
   return { name, settings };
 }

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { drain } from "keptlog/testing";
 import { z } from "zod";
-import { api, Fixture } from "./support/fixture.js";
+import { api, eventually, Fixture } from "./support/fixture.js";
 
 type Schema = z.ZodType | ReturnType<typeof strictLine>;
 
@@ -135,4 +135,19 @@ test("a repeat under an idempotency key may have another list", async (t) => {
     return [one, ...(await queue.sendMany(prepared, { idempotencyKey: "k" })).jobs].map(({ id }) => id);
   };
   assert.deepEqual(await idsFrom(plain), await idsFrom(typed));
+});
+
+test("the jobs of schedules have the list", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue();
+  const ran = new Set<string | undefined>();
+  const task = queue.task("pack", { schema: newLine }, (_, job) => void ran.add(job.key));
+  task.schedule("code", { every: "1s", input: GIFT, key: "code" });
+  await task.setSchedule("runtime", { every: "1s", input: GIFT, key: "runtime" });
+  f.work(queue);
+  await eventually(() => ran.size === 2);
+
+  assert.deepEqual(new Set(await storedLists(f)), new Set(['{"gift":{},"sku":{}}']));
+  for (const { headers } of await queue.schedules()) assert.deepEqual(headers, {});
+  await task.deleteSchedule("runtime");
 });

@@ -85,7 +85,7 @@ def schedule_of(
     members = event_members(task, options)
     interval = None if every is None else to_wire(every)
     key, headers, expires = members.get("key"), members.get("headers", {}), members.get("expires")
-    return Schedule(task, cron, interval, zone, key, payload.data.decode(), headers, expires, unique)
+    return Schedule(task, cron, interval, zone, key, payload.data.decode(), headers | payload.headers, expires, unique)
 
 
 def set_schedule(remote: RemoteQueue, name: str, schedule: Schedule) -> Steps[None]:

@@ -12,6 +12,7 @@ import io.keptlog.domain.catalog.ScheduleEntry.TimeAndCount;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.ScheduleStamp;
+import io.keptlog.domain.message.PayloadHeaders;
 import io.keptlog.domain.message.TaskName;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.Senders;
@@ -273,7 +274,8 @@ public final class ScheduleRules {
             if (name.equalsIgnoreCase(TaskName.HEADER)) {
                 throw invalid("To give the jobs the header " + TaskName.HEADER + ", set 'task'.", "headers");
             }
-            if (name.isEmpty() || name.toLowerCase(Locale.ROOT).startsWith("keptlog-")) {
+            boolean isReserved = name.toLowerCase(Locale.ROOT).startsWith("keptlog-") && !PayloadHeaders.contains(name);
+            if (name.isEmpty() || isReserved) {
                 throw invalid("The name of a header must not be empty or begin with 'keptlog-'.", "headers");
             }
             requireText(name + ":" + value, "headers");
