@@ -114,6 +114,42 @@ class DeploymentHistoriesTest extends WrittenHistory {
     }
 
     @Test
+    void twoProgramsKeepTheirSchedulesOfOneTask() {
+        var app = new Deployment(model);
+        List<Map<String, ?>> programs = List.of(
+                hourly("acme", "{\"tenant\": 1}", "a"),
+                hourly("globex", "{\"tenant\": 2}", "a"),
+                hourly("initech", "{\"tenant\": 2}", "b"));
+        programs.forEach(program -> declare(app, "start", program));
+        idle("9m");
+        programs.forEach(program -> declare(app, "repeat", program));
+        assertThat(app.running()).containsExactly("initech");
+
+        idle("1m");
+        programs.forEach(program -> declare(app, "repeat", program));
+        assertThat(app.running()).containsExactly("acme", "globex", "initech");
+        programs.forEach(program -> declare(app, "start", program));
+        assertThat(app.running()).containsExactly("acme", "globex", "initech");
+        app.end();
+    }
+
+    @Test
+    void theOldNameOfAnUnchangedScheduleStaysPausedThroughALongDeployment() {
+        var app = new Deployment(model);
+        declare(app, "start", hourly("old", "{}", "a"));
+        declare(app, "start", hourly("new", "{}", "a"));
+        idle("11m");
+        declare(app, "repeat", hourly("old", "{}", "a"));
+        assertThat(app.running()).containsExactly("new");
+        app.end();
+    }
+
+    private static Map<String, ?> hourly(String name, String payload, String key) {
+        return Map.of(
+                "schedules", Map.of(name, Map.of("every", "1h", "task", "report", "payload", payload, "key", key)));
+    }
+
+    @Test
     void aRepeatUndoesNothingThatAUserHasDoneAndAnExpiryIsNotShortened() {
         var app = new Deployment(model);
         Map<String, String> options =

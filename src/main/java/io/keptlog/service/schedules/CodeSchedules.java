@@ -8,6 +8,7 @@ import io.keptlog.domain.catalog.ScheduleEntry.Settings;
 import io.keptlog.domain.catalog.ScheduleEntry.TimeAndCount;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.service.schedules.ScheduleRules.Written;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -26,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * dropped once the live workers have abandoned it, or at once if a new schedule is the same under another name.
  */
 public final class CodeSchedules {
+    /** How long old workers are expected to run beside new ones. */
+    private static final Duration DEPLOYMENT_MAX = Duration.ofMinutes(10);
+
     private final ScheduleRules rules;
     private final CatalogState state;
     private final int userId;
@@ -117,7 +121,10 @@ public final class CodeSchedules {
         }
         ScheduleEntry wanted = rules.set(state, draft, name, written, Declarer.CODE, userId);
         ScheduleEntry twin = old == null || old.dropped() ? leftovers.twinOf(wanted.settings()) : null;
-        if (twin != null && old != null && !abandoned.contains(twin.name())) {
+        boolean twinIsLive = twin != null && !abandoned.contains(twin.name());
+        if (twin != null && old != null && twinIsLive && areBothMeant(old, wanted, twin, nowMillis)) {
+            add(Action.RESUMED, withLatestMissedTime(wanted, old));
+        } else if (twin != null && old != null && twinIsLive) {
             // This is an old worker that has started again. If it is a rollback, the twin is abandoned soon.
             warnings.add("The schedule '" + name + "' stays paused as long as workers declare '" + twin.name()
                     + "', which has replaced it.");
@@ -132,6 +139,15 @@ public final class CodeSchedules {
         } else {
             add(Action.CHANGED, continuing(old, wanted));
         }
+    }
+
+    /**
+     * Returns whether a dropped schedule that is still declared must run beside its twin. The twin makes other jobs, and
+     * a deployment that had renamed the schedule would be over by now. So the two belong to different programs.
+     */
+    static boolean areBothMeant(ScheduleEntry dropped, ScheduleEntry wanted, ScheduleEntry twin, long nowMillis) {
+        return !wanted.settings().equals(twin.settings())
+                && nowMillis - dropped.since().millis() >= DEPLOYMENT_MAX.toMillis();
     }
 
     /** See {@link Leftovers#twinOf}. */

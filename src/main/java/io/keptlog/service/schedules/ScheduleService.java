@@ -194,7 +194,7 @@ public final class ScheduleService {
             ScheduleEntry old = parent.schedules().get(name);
             check.accept(old == null ? null : old.settings());
             ScheduleEntry wanted = rules.set(state, parent, name, written, declarer, userId);
-            return declarer == Declarer.CODE && old != null && old.dropped() && isReplaced(parent, wanted)
+            return declarer == Declarer.CODE && old != null && old.dropped() && isReplaced(parent, old, wanted)
                     ? old
                     : wanted;
         });
@@ -202,10 +202,12 @@ public final class ScheduleService {
     }
 
     /** Returns whether live workers declare this schedule under another name, and that one runs. */
-    private boolean isReplaced(TopicEntry topic, ScheduleEntry schedule) {
+    private boolean isReplaced(TopicEntry topic, ScheduleEntry dropped, ScheduleEntry schedule) {
         ScheduleEntry twin =
                 CodeSchedules.twinOf(schedule.settings(), CodeSchedules.leftovers(topic, Set.of(schedule.name())));
-        return twin != null && live.declaresSchedule(topic, twin.name());
+        return twin != null
+                && live.declaresSchedule(topic, twin.name())
+                && !CodeSchedules.areBothMeant(dropped, schedule, twin, rules.nowMillis());
     }
 
     /** Changes only whether the schedule is paused, even if another user changes its settings at the same time. */
