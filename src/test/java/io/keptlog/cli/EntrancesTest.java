@@ -443,7 +443,9 @@ class EntrancesTest {
     }
 
     private Answer file(String stream, String entry, Map<String, ?> options) {
-        String text = "streams: {" + stream + ": " + entry.replace("%s", json(options)) + "}";
+        // Each case is a file of its own, so that it drops nothing from the case before it.
+        String text = "name: " + Client.freshName("case") + "\nstreams: {" + stream + ": "
+                + entry.replace("%s", json(options)) + "}";
         Map<String, String> variables = Map.of("SECRET", UUID.randomUUID().toString());
         Reply reply = root.send(
                 "POST",

@@ -348,7 +348,7 @@ class OutsideIdentityTest {
     void aFileDoesNotBringBackAnIdentityThatWasRemovedByHand() {
         String staying = identities(subject + "-staying");
         String both = (identities(subject) + staying).replace("][", ", ");
-        String file = "users: {%s: {identities: %s}}";
+        String file = "name: " + user + "\nusers: {%s: {identities: %s}}";
         apply(root, file.formatted(user, both)).expect(200);
         replace(root, user, staying).expect(204);
         apply(root, file.formatted(user, "[]")).expect(200);

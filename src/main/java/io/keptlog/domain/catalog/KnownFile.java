@@ -32,8 +32,10 @@ public record KnownFile(String id, int userId, Traits traits, Map<String, String
      * @param location the mark of the machine and the path from which it was last applied
      * @param ofServer whether a server has applied it at its start
      * @param sample the lowest marks of the names of its users, topics, groups and queues
+     * @param mixed whether some of its notes may be those of another file that only resembles it
      */
-    public record Traits(String name, String fileName, String location, boolean ofServer, List<String> sample) {
+    public record Traits(
+            String name, String fileName, String location, boolean ofServer, List<String> sample, boolean mixed) {
         public Traits {
             sample = List.copyOf(sample);
         }

@@ -5,6 +5,8 @@ import io.keptlog.domain.Identifier;
 import io.keptlog.domain.Quantities;
 import io.keptlog.domain.catalog.AccessKeyEntry;
 import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.DeclaredSecrets;
+import io.keptlog.domain.catalog.KnownFile;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.catalog.UserEntry.TokenEntry;
@@ -28,7 +30,8 @@ import java.util.stream.Stream;
 
 /**
  * Drafts the access keys and the personal access tokens of a user. A list that the file contains replaces those whose
- * secrets a file has declared, and leaves the others. Dropping one does not revoke its secret, so a rollback restores it.
+ * secrets a file has declared, {@link FileNotes#dropsFromList unless that was clearly another file}. Dropping one does not
+ * revoke its secret, so a rollback restores it.
  */
 final class CredentialPlanner {
     private final AccessKeyService keys;
@@ -47,22 +50,37 @@ final class CredentialPlanner {
         for (Entry key : declared.each(Shape.ACCESS_KEYS)) {
             user = withKey(key, user, state, draft);
             checkKey(key.name(), user, state, draft);
+            note(user, Shape.ACCESS_KEYS, key.name(), draft);
         }
         for (Entry token : declared.each(Shape.TOKENS)) {
             user = withToken(token, user, draft);
             checkToken(token, user, draft);
+            note(user, Shape.TOKENS, token.name(), draft);
         }
         return user;
     }
 
-    private static boolean drops(Entry declared, String list, String name) {
-        return declared.has(list) && !declared.get(list).members().containsKey(name);
+    /** Users who may change only themselves get no note, so that they cannot keep another file from deleting their tokens. */
+    private static void note(UserEntry owner, String list, String name, Draft draft) {
+        if (draft.held.everywhere().manageUsers()) {
+            draft.notes.declare(keyOf(owner, list, name), "");
+        }
+    }
+
+    private static String keyOf(UserEntry owner, String list, String name) {
+        return DeclaredSecrets.mark(KnownFile.keyOf(owner) + "/" + list + "/" + name);
+    }
+
+    private static boolean drops(Entry declared, UserEntry owner, String list, String name, Draft draft) {
+        return declared.has(list)
+                && !declared.get(list).members().containsKey(name)
+                && draft.notes.dropsFromList(keyOf(owner, list, name));
     }
 
     private static UserEntry withoutDroppedTokens(Entry declared, UserEntry owner, Draft draft) {
         UserEntry user = owner;
         for (TokenEntry token : owner.tokens().values()) {
-            if (drops(declared, Shape.TOKENS, token.name())
+            if (drops(declared, owner, Shape.TOKENS, token.name(), draft)
                     && draft.secrets.wasDeclared(Secret.ofToken(owner, token.name(), token.sha256Hex()))) {
                 draft.reportDeletion(Resource.user(owner.username()).token(token.name()));
                 draft.secrets.release(token.sha256Hex());
@@ -75,7 +93,7 @@ final class CredentialPlanner {
     private UserEntry withoutDroppedKeys(Entry declared, UserEntry owner, CatalogState state, Draft draft) {
         UserEntry user = owner;
         for (AccessKeyEntry key : Exporter.keys(state, owner).toList()) {
-            if (drops(declared, Shape.ACCESS_KEYS, key.name()) && wasDeclared(owner, key, draft)) {
+            if (drops(declared, owner, Shape.ACCESS_KEYS, key.name(), draft) && wasDeclared(owner, key, draft)) {
                 draft.reportDeletion(Resource.user(owner.username()).key(key.name()));
                 draft.secrets.release(key.id());
                 user = user.withoutAccessKey(key.name());

@@ -251,6 +251,7 @@ public final class DefinitionsService {
         schedules.plan(file, draft);
         snsTopics.plan(file, draft);
         users.plan(file, draft, passwords);
+        draft.notes.settleDoubts(file, draft::warn);
         draft.takeover.plan(draft);
         draft.leniency.warnings().forEach(draft::warn);
         return draft;

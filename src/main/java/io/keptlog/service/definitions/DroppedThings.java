@@ -33,6 +33,9 @@ final class DroppedThings {
             stays(thing, "the file has no list of them. To switch it off, add '" + list + ": {}'.", draft);
             return false;
         }
+        if (!draft.notes.maySwitchOff(thing.resource)) {
+            return false;
+        }
         draft.notes.forget(thing.key);
         Optional<String> other = draft.notes.otherDeclarer(thing.key, thing.value);
         if (other.isPresent()) {

@@ -18,20 +18,26 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Recognises a definitions file as a new version of one that the catalog knows, and limits that memory. To take two
- * files for one would switch off the other's users, while to take one for two only leaves things as they are. So a
- * doubtful file counts as a new one, and so does one that was forgotten.
+ * Finds the known file of which a definitions file is a new version, and limits the number of known files. A match is
+ * either sure or a guess. To take two files for one would switch off the other's users, so {@link FileNotes} drops
+ * nothing on a guess. A file that was forgotten counts as a new one.
  */
 final class FileIdentity {
     static final int FILES_MAX = 100;
     static final int NOTES_MAX = 10_000;
 
-    private static final int SAMPLE_MAX = 25;
+    private static final int SAMPLE_MAX = 100;
     private static final int NAME_MAX_CHARS = 100;
+    private static final int OFFERED_ID_CHARS = 8;
 
     private final Traits traits;
 
-    /** @param location as in {@link DefinitionsFile} */
+    record Match(KnownFile file, boolean isSure) {}
+
+    /**
+     * @param location the machine and the path of the file, or an empty text if they are not known
+     * @param ofServer whether a server applies the file at its start
+     */
     FileIdentity(Entry file, String location, boolean ofServer) {
         String name = Strings.nullToEmpty(file.text(Shape.NAME));
         if (name.length() > NAME_MAX_CHARS) {
@@ -43,10 +49,14 @@ final class FileIdentity {
                 Ascii.truncate(fileName, NAME_MAX_CHARS, ""),
                 location.isEmpty() || ofServer ? "" : DeclaredSecrets.mark(location),
                 ofServer,
-                sampleOf(file));
+                sampleOf(file),
+                false);
     }
 
-    /** Two files that declare mostly the same things also have mostly the same lowest marks. */
+    /**
+     * Returns the lowest marks of the file's users, topics, groups and queues, in ascending order. Two files that declare
+     * mostly the same things also have mostly the same lowest marks.
+     */
     private static List<String> sampleOf(Entry file) {
         var things = new ArrayList<Resource>();
         file.each(Shape.USERS).forEach(user -> things.add(Resource.user(user.name())));
@@ -71,30 +81,58 @@ final class FileIdentity {
         return traits;
     }
 
-    /** Returns the traits of this version. It keeps those of an earlier one that it says nothing about. */
-    Traits after(Traits earlier) {
+    /**
+     * Returns the traits to store for this version. They keep those of the earlier one that this one says nothing about.
+     *
+     * @param declaresMore whether this version declares anything that the earlier one did not
+     * @param mixed as in {@link Traits}
+     */
+    Traits after(Traits earlier, boolean declaresMore, boolean mixed) {
         return new Traits(
                 traits.name(),
                 traits.fileName().isEmpty() ? earlier.fileName() : traits.fileName(),
-                traits.location().isEmpty() ? earlier.location() : traits.location(),
-                traits.ofServer() || earlier.ofServer(),
-                traits.sample());
+                traits.location().isEmpty() && !declaresMore ? earlier.location() : traits.location(),
+                traits.ofServer() || (earlier.ofServer() && !declaresMore),
+                traits.sample(),
+                mixed);
     }
 
-    /** A file that has just got its name continues the one without a name that it was. */
-    Optional<KnownFile> earlierVersion(List<KnownFile> known) {
+    /** Returns the name with which a file says that it is a new version of this one, which has none. */
+    static String offeredName(KnownFile unnamed) {
+        return "file-" + Ascii.truncate(unnamed.id(), OFFERED_ID_CHARS, "");
+    }
+
+    /**
+     * Looks for a file of this name, then for one without a name at the same place, and then for one without a name that
+     * resembles this one. So a file that has just got its name continues the one that it was.
+     */
+    Optional<Match> earlierVersion(List<KnownFile> known) {
         List<KnownFile> unnamed = known.reversed().stream()
                 .filter(file -> file.traits().name().isEmpty())
                 .toList();
         return known.stream()
-                .filter(file -> !traits.name().isEmpty() && file.traits().name().equals(traits.name()))
+                .filter(file -> traits.name()
+                        .equals(file.traits().name().isEmpty() ? offeredName(file) : file.traits().name()))
                 .findAny()
+                .map(file -> new Match(file, true))
                 .or(() -> unnamed.stream()
                         .filter(file -> isAtTheSamePlace(file.traits()))
-                        .findFirst())
+                        .findFirst()
+                        .map(file -> new Match(file, isEditOf(file.traits()))))
                 .or(() -> unnamed.stream()
                         .filter(file -> resembles(file.traits()))
-                        .findFirst());
+                        .findFirst()
+                        .map(file -> new Match(file, false)));
+    }
+
+    /** Returns whether a known file that is not this one's earlier version cannot be an even earlier one. */
+    boolean isClearlyNot(Traits other) {
+        return !other.name().isEmpty()
+                || (knowsBothFileNames(other) && !traits.fileName().equals(other.fileName()));
+    }
+
+    boolean knowsBothFileNames(Traits other) {
+        return !traits.fileName().isEmpty() && !other.fileName().isEmpty();
     }
 
     private boolean isAtTheSamePlace(Traits earlier) {
@@ -103,16 +141,36 @@ final class FileIdentity {
                 : !traits.location().isEmpty() && traits.location().equals(earlier.location());
     }
 
+    /**
+     * Decides about a file at the same place. If it both lacks things and has new ones, it may be another file, because a
+     * script can write the file of each tenant to one path. A server has only one file of a name.
+     */
+    private boolean isEditOf(Traits earlier) {
+        boolean isSameFileOfServer = traits.ofServer() && traits.fileName().equals(earlier.fileName());
+        return !earlier.mixed()
+                && (isSameFileOfServer
+                        || includes(traits.sample(), earlier.sample())
+                        || includes(earlier.sample(), traits.sample()));
+    }
+
+    /** A full sample says nothing about the marks above its last one, so those count as included. */
+    private static boolean includes(List<String> sample, List<String> marks) {
+        return marks.stream()
+                .allMatch(mark ->
+                        sample.contains(mark) || (sample.size() == SAMPLE_MAX && mark.compareTo(sample.getLast()) > 0));
+    }
+
     /** Finds a file again that is applied from another checkout, or through a pipe. */
     private boolean resembles(Traits earlier) {
-        // A name of its own is the way to keep a partial file apart from the whole one.
-        boolean mayBeIt = traits.fileName().isEmpty() || earlier.fileName().isEmpty()
-                ? traits.name().isEmpty()
-                : traits.fileName().equals(earlier.fileName());
+        int ours = traits.sample().size();
+        int theirs = earlier.sample().size();
         long shared =
                 earlier.sample().stream().filter(traits.sample()::contains).count();
-        return mayBeIt
-                && 2 * shared > Math.max(earlier.sample().size(), traits.sample().size());
+        if (knowsBothFileNames(earlier)) {
+            return traits.fileName().equals(earlier.fileName()) && 2 * shared > Math.min(ours, theirs);
+        }
+        // People also pipe in small parts of a file, so the larger of the two counts, and a name keeps a part apart.
+        return traits.name().isEmpty() && 2 * shared > Math.max(ours, theirs);
     }
 
     /**

@@ -33,6 +33,7 @@ final class GroupSetters {
                 && keys.remove(GroupOption.RESULT_EXPIRY.key())) {
             draft.warnOfKeptExpiry(resource, GroupOption.RESULT_EXPIRY.key());
         }
+        keys.removeIf(key -> !draft.notes.mayReset(key + " for the " + resource));
         // A reset of a queue's dead letter queue also removes the name under which it would be connected again.
         if (options.queue() != null && keys.remove(GroupTexts.TARGET_TOPIC)) {
             keys.add(GroupTexts.TARGET_QUEUE);

@@ -91,12 +91,18 @@ public final class SchedulePlanner {
             }
         }
         for (ScheduleEntry old : topic.schedules().values()) {
-            if (old.runsFor(Declarer.FILE) && !seen.contains(old.name())) {
+            if (old.runsFor(Declarer.FILE)
+                    && !seen.contains(old.name())
+                    && draft.notes.dropsFromList(keyOf(topic, old.name()))) {
                 drop(lists.getFirst(), parent.schedule(old.name()), schedules, old, draft);
             }
         }
         draft.put(schedules);
         draft.takeover.schedules(parent, topic, seen);
+    }
+
+    private static String keyOf(TopicEntry topic, String name) {
+        return FileNotes.keyOf(topic, "schedule/" + name);
     }
 
     private void drop(Entry list, Resource resource, ScheduleDraft schedules, ScheduleEntry old, Draft draft) {
@@ -134,7 +140,7 @@ public final class SchedulePlanner {
         ScheduleEntry old = schedules.get(declared.name());
         Map<String, String> present = old == null ? Map.of() : texts(old.settings());
         Map<String, String> headers = old == null ? Map.of() : old.settings().headers();
-        String key = FileNotes.keyOf(topic, "schedule/" + declared.name());
+        String key = keyOf(topic, declared.name());
         Set<String> dropped = old == null
                 ? Set.of()
                 : draft.notes.dropSettings(
@@ -143,6 +149,7 @@ public final class SchedulePlanner {
         ScheduleEntry entry = declared.located(
                 () -> rules.set(draft.before, schedules, declared.name(), written, Declarer.FILE, draft.userId()));
         Settings settings = entry.settings();
+        draft.notes.declare(key, "");
         draft.notes.declareSettings(key, droppable(settings), declared.members().keySet());
         if (old == null || !old.settings().equals(settings)) {
             declared.requirePermission(held.sendMessages(), "send_messages");

@@ -17,6 +17,8 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.test.util.ReflectionTestUtils;
 import tools.jackson.databind.JsonNode;
@@ -127,6 +129,99 @@ class DroppedDefinitionsTest extends DefinitionsFixture {
         assertThat(logsIn()).isTrue();
         apply("name: shop-other\n" + NO_USERS);
         assertThat(logsIn()).isFalse();
+    }
+
+    /** Applies a file without a name, as 'keptlog apply' does from this machine and directory. */
+    private Reply applyAt(String directory, String text) {
+        DefinitionsFile file = file(text);
+        Map<String, Object> body = Map.of(
+                "text", file.text(), "variables", file.variables(), "location", directory + "/" + shop + ".yaml");
+        return root.send(
+                "POST", "/definitions", JsonMapper.shared().writeValueAsString(body), "Content-Type", Client.JSON);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"pc:/ours", "ci:/theirs"})
+    void aFileThatMayBeAnotherOneSwitchesNothingOff(String directory) {
+        String shared = "streams: {shop: {queues: {a: , b: , c: {%s}}}}\n";
+        String theirs = shared.formatted("") + "users: {web-admin: }\n";
+        applyAt("pc:/ours", shared.formatted("max_in_flight: 3") + USER).expect(200);
+
+        assertThat(applyAt(directory, theirs).refused(400).text("/reason")).contains(web, "max_in_flight", "'name: ");
+        assertThat(warnings(applyAt(directory, "name: shop\n" + theirs).expect(200)))
+                .singleElement()
+                .asString()
+                .contains(web);
+        applyAt(directory, "name: shop\n" + theirs).expect(200).has("/changes", List.of());
+        assertThat(logsIn()).isTrue();
+
+        assertThat(details(applyAt("pc:/ours", shared.formatted("") + NO_USERS))).contains("max_in_flight= (was 3)");
+        assertThat(logsIn()).isFalse();
+    }
+
+    @Test
+    void aSmallFileFromAnotherMachineDropsItsUserOnceItHasTheOfferedName() {
+        String second = "users: {web-admin: }";
+        applyAt("ci-1:/build", "users: {web: {password: '${PASSWORD}'}, web-admin: }").expect(200);
+
+        String reason = applyAt("ci-2:/build", second).refused(400).text("/reason");
+        applyAt("ci-3:/build", reason.replaceAll(".*'(name: [^']+)'.*", "$1\n") + second).expect(200);
+
+        assertThat(logsIn()).isFalse();
+    }
+
+    @Test
+    void aFileDoesNotInheritTheUsersOfOneThatItResembles() {
+        String shared = "streams: {shop: {queues: {a: , b: , c: }}}\n";
+        applyAt("pc:/ours", shared + USER).expect(200);
+        applyAt("pc:/theirs", shared).expect(200);
+        applyAt("pc:/theirs", shared + NO_USERS).refused(400);
+
+        applyAt("pc:/theirs", "name: shop\n" + shared).expect(200);
+        applyAt("pc:/theirs", "name: shop\n" + shared + NO_USERS).expect(200);
+
+        assertThat(logsIn()).isTrue();
+    }
+
+    @Test
+    void aPipedPartKeepsTheOptionsThatItLacksAndSaysSo() {
+        apply(ordersWith("groups: {billing: {lease: 1m}}"));
+        assertThat(warnings(apply(ordersWith("groups: {billing: {backoff: 9s}}"))))
+                .singleElement()
+                .asString()
+                .contains("lease", "'name: file-");
+        assertThat(optionOfBilling("lease")).isEqualTo("1m");
+    }
+
+    @Test
+    void aFileThatGetsANameKeepsItsUsers() {
+        applyAt("ci-1:/build", USER).expect(200);
+        applyAt("ci-2:/build", "name: shop\n" + USER).expect(200);
+        applyNamed(NO_USERS);
+        assertThat(logsIn()).isFalse();
+    }
+
+    @Test
+    void aFileLeavesTheTokensAndKeysThatOnlyAnotherHasDeclared() {
+        String lists = "users: {web: {personal_access_tokens: {}, access_keys: {}}}";
+        applyNamed(FILE);
+
+        apply("name: shop-other\n" + lists).has("/changes", List.of());
+
+        assertThat(applyNamed(lists).at("/changes").findValuesAsString("action")).containsExactly("delete", "delete");
+    }
+
+    @Test
+    void aFileLeavesTheSchedulesThatOnlyAnotherHasDeclared() {
+        String schedule = ordersWith("schedules: {%s: {cron: '@yearly', payload: x}}");
+        applyNamed(schedule.formatted("ours"));
+
+        apply("name: shop-other\n" + schedule.formatted("theirs"));
+        root.get(orders + "/schedules/ours").has("/paused", false);
+
+        applyNamed(ordersWith("schedules: {}"));
+        root.get(orders + "/schedules/ours").has("/paused", true);
+        root.get(orders + "/schedules/theirs").has("/paused", false);
     }
 
     @Test

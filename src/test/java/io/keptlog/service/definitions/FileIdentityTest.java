@@ -33,22 +33,28 @@ class FileIdentityTest {
     @CsvSource(
             textBlock =
                     """
-            one name,                            shop, pc:/a/x.yaml, abc, shop, ci:/b/y.yaml,  z,   true
-            two names at one place,              shop, pc:/a/x.yaml, abc, blog, pc:/a/x.yaml,  abc, false
-            a name that is taken out,            shop, pc:/a/x.yaml, abc, '',   pc:/a/x.yaml,  ab,  false
-            a name that is put in,               '',   pc:/a/x.yaml, abc, shop, ci:/b/x.yaml,  ab,  true
-            a named part of a piped file,        '',   '',           abc, part, '',            ab,  false
-            one place,                           '',   pc:/a/x.yaml, abc, '',   pc:/a/x.yaml,  z,   true
-            one path in two containers,          '',   c1:/a/x.yaml, abc, '',   c2:/a/x.yaml,  xyz, false
-            another checkout,                    '',   pc:/a/x.yaml, abc, '',   ci:/b/x.yaml,  ab,  true
-            two teams that share a user,         '',   pc:/a/x.yaml, ab,  '',   pc:/b/x.yaml,  bc,  false
-            two files that share most users,     '',   pc:/a/x.yaml, abc, '',   pc:/a/y.yaml,  abd, false
-            a pipe,                              '',   pc:/a/x.yaml, abc, '',   '',            ab,  true
-            a small part through a pipe,         '',   '',           abc, '',   '',            a,   false
-            a whole file after a small part,     '',   '',           a,   '',   '',            abc, false
-            the file of the server at a new path,'',   start/x.yaml, abc, '',   start/y.yaml,  z,   true
-            a copy of the file of the server,    '',   start/x.yaml, abc, '',   pc:/a/x.yaml,  ab,  true
-            a file beside that of the server,    '',   start/x.yaml, abc, '',   pc:/a/x.yaml,  z,   false
+            one name,                            shop, pc:/a/x.yaml, abc, shop, ci:/b/y.yaml,  z,   sure
+            two names at one place,              shop, pc:/a/x.yaml, abc, blog, pc:/a/x.yaml,  abc, none
+            a name that is taken out,            shop, pc:/a/x.yaml, abc, '',   pc:/a/x.yaml,  ab,  none
+            a name that is put in,               '',   pc:/a/x.yaml, abc, shop, pc:/a/x.yaml,  ab,  sure
+            a name that is put in elsewhere,     '',   pc:/a/x.yaml, abc, shop, ci:/b/x.yaml,  ab,  guess
+            the offered name,                    '',   '',           abc, file-id, '',         z,   sure
+            a named part of a piped file,        '',   '',           abc, part, '',            ab,  none
+            one place with less,                 '',   pc:/a/x.yaml, abc, '',   pc:/a/x.yaml,  '',  sure
+            one place with more,                 '',   pc:/a/x.yaml, a,   '',   pc:/a/x.yaml,  abc, sure
+            one place for two tenants,           '',   pc:/a/x.yaml, abc, '',   pc:/a/x.yaml,  abz, guess
+            one path in two containers,          '',   c1:/a/x.yaml, abc, '',   c2:/a/x.yaml,  xyz, none
+            another checkout,                    '',   pc:/a/x.yaml, ab,  '',   ci:/b/x.yaml,  a,   guess
+            two teams that share a user,         '',   pc:/a/x.yaml, ab,  '',   pc:/b/x.yaml,  bc,  none
+            two files that share most users,     '',   pc:/a/x.yaml, abc, '',   pc:/a/y.yaml,  abd, none
+            a pipe,                              '',   pc:/a/x.yaml, abc, '',   '',            ab,  guess
+            a small part through a pipe,         '',   '',           abc, '',   '',            a,   none
+            a whole file after a small part,     '',   '',           a,   '',   '',            abc, none
+            the file of the server,              '',   start/x.yaml, abc, '',   start/x.yaml,  z,   sure
+            the file of the server at a new path,'',   start/x.yaml, abc, '',   start/y.yaml,  ab,  sure
+            another file for the server,         '',   start/x.yaml, abc, '',   start/y.yaml,  z,   guess
+            a copy of the file of the server,    '',   start/x.yaml, abc, '',   pc:/a/x.yaml,  ab,  guess
+            a file beside that of the server,    '',   start/x.yaml, abc, '',   pc:/a/x.yaml,  z,   none
             """)
     void aFileIsANewVersionOfAnotherOnlyIfThatIsClear(
             String about,
@@ -58,15 +64,16 @@ class FileIdentityTest {
             String name,
             String location,
             String users,
-            boolean isTheSame) {
+            String expected) {
         var earlier = new KnownFile(
                 "id", 0, identity(earlierName, earlierLocation, earlierUsers).traits(), Map.of());
 
         assertThat(identity(name, location, users)
                         .earlierVersion(List.of(earlier))
-                        .isPresent())
+                        .map(match -> match.isSure() ? "sure" : "guess")
+                        .orElse("none"))
                 .as(about)
-                .isEqualTo(isTheSame);
+                .isEqualTo(expected);
     }
 
     @Test

@@ -373,7 +373,7 @@ class RevokedSecretsTest extends DefinitionsFixture {
 
     @Test
     void renamingAUserRevokesNothingButDeletingItThenDoes() {
-        String text = "users: {web: {password: '${PASSWORD}'}}";
+        String text = "name: shop\nusers: {web: {password: '${PASSWORD}'}}";
         apply(text);
         root.put("/users/" + web, "{'username': '%s'}", web + "2").expect(204);
         assertThat(warnings(apply(text))).isEmpty();
