@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { inspect } from "node:util";
+import { inspect, types } from "node:util";
 import { cancelWaiting } from "./admin.js";
 import type { Batch } from "./batch.js";
 import { type Duration, millis, TIMER_MAX } from "./duration.js";
@@ -117,6 +117,11 @@ export function defineTask(
     throw new TypeError("retryOn must be a function such as (error) => error instanceof TypeError.");
   }
   if (onDead !== undefined && typeof onDead !== "function") throw new TypeError("onDead must be a function.");
+  for (const [what, code] of Object.entries({ "The handler": handler, onDead })) {
+    if (types.isGeneratorFunction(code)) {
+      throw new TypeError(`${what} of "${name}" must not be a generator, because calling one does not run its body.`);
+    }
+  }
   if (typeof afterFailures !== "boolean") throw new TypeError("afterFailures must be true or false.");
   const rules = { timeLimit, maxDeliveries, backoff, hasOnDead: !!onDead };
   return { name, queue, handler, schema, retryOn, onDead, afterFailures, ignores: pathsOf(options.ignores), ...rules };

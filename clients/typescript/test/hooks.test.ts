@@ -134,7 +134,7 @@ test("only an error that a hook has caught is forgiven, also if the hook outlast
 test("a job is done if its hook has run the handler again after an error, and that has returned", async (t) => {
   const queue = new Fixture(t).queue({ maxDeliveries: 1 });
   queue.around(async ({ key }, run) => {
-    if (key === "together") return await Promise.allSettled([run(), run()]).then(() => undefined);
+    if (key === "together") return await Promise.allSettled([run(), run()]);
     const withTimeout = () => Promise.race([run(), gate().opened]);
     return await withTimeout().catch(withTimeout);
   });
@@ -151,6 +151,21 @@ test("a job is done if its hook has run the handler again after an error, and th
     (await sent.statuses()).map(({ result, reason }) => result ?? reason),
     ["charged", "Error: in the handler"],
   );
+});
+
+test("a generator is refused as a handler and as onDead, because its body would never run", (t) => {
+  const queue = new Fixture(t).queue();
+  function* plain() {
+    yield 1;
+  }
+  async function* asynchronous() {
+    yield await setImmediate(1);
+  }
+  for (const generator of [plain, asynchronous]) {
+    assert.throws(() => queue.task("own", generator), { name: "TypeError", message: /handler .* a generator/ });
+    const declare = () => queue.task("hook", { onDead: generator }, () => 1);
+    assert.throws(declare, { name: "TypeError", message: /onDead .* a generator/ });
+  }
 });
 
 test("a task with onDead does not run in another queue that has only one delivery", async (t) => {
