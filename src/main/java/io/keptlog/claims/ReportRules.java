@@ -143,8 +143,9 @@ final class ReportRules {
     }
 
     /**
-     * Returns whether the claim has given the job up already. The server also takes jobs out of a claim when an earlier
-     * job of their key comes again. That does for a retry or a return, but a rejection has then not been applied.
+     * Returns whether this outcome needs no refusal, because the job has already been released from the claim. That is
+     * so if the worker repeats its call, or if the server has taken the job back because an earlier job of its key
+     * comes again. In that second case, the job will run again, so a rejection has had no effect and is refused.
      */
     private boolean isRepeated(Claim claim, long offset, JobOutcome outcome) {
         Job job = machine.state().window.get(offset);
