@@ -611,6 +611,11 @@ paths:
           description: >-
             Store the events only if the first of them gets this offset. Needs a partition.
           schema: {type: integer, format: int64, minimum: 0}
+        - name: Keptlog-Expected-Partitions
+          in: header
+          description: >-
+            Store the events only if the topic has this number of partitions. A repeat of stored events is confirmed with any number.
+          schema: {type: integer, format: int64, minimum: 0}
       requestBody:
         content:
           application/json:

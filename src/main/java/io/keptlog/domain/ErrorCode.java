@@ -229,6 +229,11 @@ public enum ErrorCode {
      * stored.
      */
     OFFSET_MISMATCH(412),
+    /**
+     * The topic does not have the number of partitions in {@code Keptlog-Expected-Partitions}; {@code partitions_count} is its number. The
+     * batch was not stored. Choose its partitions again.
+     */
+    PARTITIONS_CHANGED(412),
     /** The cursor of a read of events is damaged, or belongs to another topic or partition. */
     INVALID_CURSOR(400),
     /** A body in the binary form, or a record in it, does not match its checksum. Nothing was stored. */

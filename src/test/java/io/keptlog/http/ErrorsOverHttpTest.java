@@ -313,6 +313,10 @@ class ErrorsOverHttpTest {
                         Client.JSON,
                         "Keptlog-Expected-Offset",
                         "1000000"));
+        way(
+                ErrorCode.PARTITIONS_CHANGED,
+                "Keptlog-Expected-Partitions",
+                () -> root.send("POST", topic + "/events", "a", "Keptlog-Expected-Partitions", "99"));
         way(ErrorCode.PAYLOAD_TOO_LARGE, null, () -> root.tryProduce(topic, 0, List.of("x".repeat(2_000_000))));
         way(ErrorCode.BAD_REQUEST, "ack", () -> root.post(messages + "?ack=persisted", "{}"));
         way(ErrorCode.INVALID_COMMAND, "kind", () -> root.get(messages + "?kind=sideways"));

@@ -26,6 +26,8 @@ final class Sends {
     /** More jobs than a group keeps in a partition when memory is short. */
     static final int MANY = 300;
 
+    private static final String EXPECTED_PARTITIONS = "Keptlog-Expected-Partitions";
+
     private static final String ID = "/confirmations/0/message_id";
 
     private static final List<Map.Entry<String, String>> MISREAD = List.of(
@@ -38,7 +40,11 @@ final class Sends {
     private Sends() {}
 
     static void events(Model model, Dice dice) {
-        events(dice.pick(model.topics()), dice, dice.oneIn(2) ? 1 : 1 + dice.below(3));
+        Topic topic = dice.pick(model.topics());
+        if (model.step % 3 == 0) {
+            refuseOtherPartitions(topic, model.step % 2 == 0 ? "a" : null);
+        }
+        events(topic, dice, dice.oneIn(2) ? 1 : 1 + dice.below(3));
     }
 
     static void many(Model model, Dice dice) {
@@ -69,6 +75,9 @@ final class Sends {
         var headers = new ArrayList<>(List.of("Content-Type", "text/plain"));
         headers.addAll(persisted ? List.of("Keptlog-Durability", "persisted") : List.of());
         headers.addAll(repeats ? List.of("Idempotency-Key", messages.getFirst().name) : List.of());
+        if (model.step % 5 == 0) {
+            headers.addAll(List.of(EXPECTED_PARTITIONS, Integer.toString(topic.partitions)));
+        }
         String task = messages.getFirst().task;
         long expires = messages.getFirst().expiresMillis;
         long meantFor = messages.getFirst().meantForMillis;
@@ -96,6 +105,22 @@ final class Sends {
             }
         }
         return reply;
+    }
+
+    /** Sends an event for a number of partitions that the topic does not have. If it were stored, a reader would meet a message that was never sent. */
+    private static void refuseOtherPartitions(Topic topic, @Nullable String key) {
+        Reply reply = topic.model
+                .api
+                .http(
+                        "POST",
+                        topic.path + "/events" + (key == null ? "" : "?key=" + key),
+                        "misrouted",
+                        "Content-Type",
+                        "text/plain",
+                        EXPECTED_PARTITIONS,
+                        Integer.toString(topic.partitions + 1))
+                .once(412);
+        Rule.SERVER_WORKS.require(!Api.isDone(reply), "%s has stored an event for other partitions", topic);
     }
 
     /** Repeats a send that is stored and synced, once as it was and once with another task. Neither may store anything. */

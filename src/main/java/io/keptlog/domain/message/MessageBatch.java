@@ -214,6 +214,11 @@ public record MessageBatch(
                 || expectedOffset == offset;
     }
 
+    /** Returns this batch with an expected offset that no log reaches. Its append finds the stored messages, or fails with OFFSET_MISMATCH. */
+    public MessageBatch onlyAsRepeat() {
+        return at(Long.MAX_VALUE - count);
+    }
+
     /**
      * Says that the batch was not stored, because it would not have got its expected offset.
      *

@@ -68,6 +68,11 @@ public enum ReplyHeader {
             Type.INT32,
             "sendEvents 20.",
             "How many partitions the topic has, for senders that choose partitions and may not read the topic."),
+    CHECKS_PARTITIONS(
+            "Keptlog-Checks-Partitions",
+            Type.TEXT,
+            "sendEvents 20.",
+            "`true` if every broker accepts `Keptlog-Expected-Partitions`. It is missing during a rolling upgrade from 0.9.0."),
     MAX_EVENT_BYTES(
             "Keptlog-Max-Event-Bytes",
             Type.INT32,

@@ -54,7 +54,8 @@ import org.springframework.stereotype.Component;
 class SendBatchesHandler {
     private static final Logger LOG = LoggerFactory.getLogger(SendBatchesHandler.class);
     private static final Extras.Known KNOWN = new Extras.Known(
-            Set.of("split", WriteHeaders.FOLLOWS), List.of(KeptHeaders.OWN_PREFIX, WriteHeaders.DURABILITY_WANTED));
+            Set.of("split", WriteHeaders.FOLLOWS),
+            List.of(KeptHeaders.OWN_PREFIX, WriteHeaders.DURABILITY_WANTED, WriteOptions.EXPECTED_PARTITIONS));
     /** How long a result waits for the others, so that most replies take one write. */
     private static final Duration LINGER = Duration.ofMillis(10);
     /** About what a batch takes besides its records, mainly the stack of a thread that waits. */
@@ -92,7 +93,8 @@ class SendBatchesHandler {
                     "With split=batches, each batch has its own idempotency key. Remove the header.",
                     IdempotencyHeader.NAME);
         }
-        WriteOptions options = confirmations.optionsOf(request);
+        WriteOptions options =
+                confirmations.optionsOf(request).expectingPartitions(WriteHeaders.expectedPartitions(request));
         StoredCompression compression = events.compression(at.stream(), at.topic());
         if (compression != StoredCompression.NONE) {
             ReplyHeader.STORED_COMPRESSION.set(response, compression.wireName());
@@ -204,7 +206,9 @@ class SendBatchesHandler {
                 send.options.wanted(),
                 send.options.archived(),
                 batch.idempotencyKey() == null ? batch.producer() : null,
-                MessageBatch.ANY_OFFSET);
+                MessageBatch.ANY_OFFSET,
+                null,
+                send.options.expectedPartitions());
     }
 
     private Result confirm(Send send, Batch batch, EventBatches appends) {

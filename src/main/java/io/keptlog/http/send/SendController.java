@@ -77,6 +77,9 @@ class SendController {
         Topic at = resources.topicToSendEventsTo(request);
         // A client that computes partitions needs their number, also if it may not read the topic.
         ReplyHeader.PARTITIONS_COUNT.set(response, Integer.toString(events.partitionsCount(at.stream(), at.topic())));
+        if (events.checksPartitions()) {
+            ReplyHeader.CHECKS_PARTITIONS.set(response, "true");
+        }
         if (SendBatchesHandler.handles(request)) {
             batches.serve(at, request, response);
         } else {

@@ -86,6 +86,7 @@ public class SendEventsHandler {
                     KeptHeaders.OWN_PREFIX,
                     WriteHeaders.DURABILITY_WANTED,
                     WriteHeaders.EXPECTED_OFFSET,
+                    WriteOptions.EXPECTED_PARTITIONS,
                     WriteHeaders.PRODUCER_ID,
                     WriteHeaders.PRODUCER_EPOCH,
                     WriteHeaders.PRODUCER_SEQUENCE));
@@ -136,7 +137,8 @@ public class SendEventsHandler {
 
     void serve(Topic at, HttpServletRequest request, HttpServletResponse response) throws IOException {
         Extras.refuseAll(request, KNOWN);
-        WriteOptions options = confirmations.optionsOf(request);
+        WriteOptions options =
+                confirmations.optionsOf(request).expectingPartitions(WriteHeaders.expectedPartitions(request));
         String split = parameter(request, "split");
         boolean records = "records".equalsIgnoreCase(split);
         EventRules rules = EventRules.parse(

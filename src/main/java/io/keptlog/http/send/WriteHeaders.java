@@ -117,6 +117,11 @@ public final class WriteHeaders {
         return offset;
     }
 
+    static @Nullable Long expectedPartitions(HttpServletRequest request) {
+        String text = request.getHeader(WriteOptions.EXPECTED_PARTITIONS);
+        return text == null ? null : Long.valueOf(WireValues.u32(text, WriteOptions.EXPECTED_PARTITIONS));
+    }
+
     static boolean follows(@Nullable String parameter) {
         if (parameter != null && !parameter.equalsIgnoreCase("true") && !parameter.equalsIgnoreCase("false")) {
             throw new KeptlogException(ErrorCode.BAD_REQUEST, "'follows' must be true or false.", FOLLOWS);

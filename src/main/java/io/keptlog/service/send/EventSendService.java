@@ -14,6 +14,7 @@ import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.FormatGate;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.function.IntFunction;
@@ -107,6 +108,11 @@ public final class EventSendService {
         return CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC)
                 .partitions()
                 .size();
+    }
+
+    /** Whether every broker knows {@link WriteOptions#expectedPartitions}. One of an earlier release refuses such a request. */
+    public boolean checksPartitions() {
+        return catalog.uses(Format.BEGUN_JOBS);
     }
 
     /** For a request that sends messages instead of events, under an idempotency key. */

@@ -75,11 +75,11 @@ record IdempotentAppend(PartitionLog log, Route route, DurabilityStrategy visibl
         throw refusal;
     }
 
-    /** Sends the first messages again to learn where they are. No log reaches the expected offset, so this never stores them. */
+    /** Sends the first messages again to learn where they are. This never stores them. */
     private Content compareFirst(int messages, MessageBatch batch) {
         MessageBatch first = batch.first(messages);
         try {
-            return compare(first, log.append(first.at(Long.MAX_VALUE - messages), deadline));
+            return compare(first, log.append(first.onlyAsRepeat(), deadline));
         } catch (KeptlogException e) {
             throw e.code() == ErrorCode.OFFSET_MISMATCH
                     ? KeptlogException.retryable(

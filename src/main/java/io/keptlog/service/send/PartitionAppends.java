@@ -103,6 +103,9 @@ public final class PartitionAppends {
                     withoutKey = null;
                 }
                 return appends.apply(open);
+            } catch (KeptlogException e) {
+                boolean isNoRepeat = e.code() == ErrorCode.OFFSET_MISMATCH || e.code() == ErrorCode.PARTITION_NOT_FOUND;
+                throw isNoRepeat && hasOtherPartitions() ? partitionsChanged(pass.topic()) : e;
             } finally {
                 open = null;
                 // A request that has failed still gets receipts for what it has appended, so it needs this check too.
@@ -111,6 +114,23 @@ public final class PartitionAppends {
                 }
             }
         }
+    }
+
+    /** Whether the sender has expected another number of partitions. Such a request can only repeat what is stored. */
+    private boolean hasOtherPartitions() {
+        Long expected = options.expectedPartitions();
+        return expected != null
+                && expected != Objects.requireNonNull(open).partitions().size();
+    }
+
+    private KeptlogException partitionsChanged(TopicEntry present) {
+        int count = present.partitions().size();
+        return new KeptlogException(
+                        ErrorCode.PARTITIONS_CHANGED,
+                        "The batch was not stored, because the topic's number of partitions is " + count + ", not "
+                                + options.expectedPartitions() + ".",
+                        WriteOptions.EXPECTED_PARTITIONS)
+                .with("partitions_count", count);
     }
 
     private boolean isStillOwn(Route route, TopicEntry present) {
@@ -336,7 +356,7 @@ public final class PartitionAppends {
     /** @param route of an earlier batch; null lets the partitioning choose */
     private Pending send(@Nullable Route route, Partitioning partitioning, MessageBatch batch) {
         Integer user = options.followingUser();
-        return user == null || options.producer() == null || events > 0
+        return user == null || options.producer() == null || events > 0 || hasOtherPartitions()
                 ? sendNow(route, partitioning, batch)
                 : produce.held().appendInSequence(user, options.producer(), () -> sendNow(route, partitioning, batch));
     }
@@ -348,6 +368,9 @@ public final class PartitionAppends {
 
     private Pending sendChecked(@Nullable Route route, Partitioning partitioning, MessageBatch batch) {
         MessageBatch stamped = options.applyTo(batch, events);
+        if (hasOtherPartitions() && batch.expectedOffset() == MessageBatch.ANY_OFFSET) {
+            stamped = stamped.onlyAsRepeat();
+        }
         return route != null
                 ? produce.append(route, stamped)
                 : produce.append(stream, topic, partitioning, stamped, options.wanted());

@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param producer the stamp of the request's first message
  * @param expectedOffset the only offset at which the first message may be stored, or {@link MessageBatch#ANY_OFFSET}
  * @param followingUser if the request follows one of its producer that may still be under way: the user for whom it is held back
+ * @param expectedPartitions the only number of partitions with which the topic may store the messages, or null for any
  */
 public record WriteOptions(
         boolean waits,
@@ -22,23 +23,32 @@ public record WriteOptions(
         boolean archived,
         @Nullable ProducerStamp producer,
         long expectedOffset,
-        @Nullable Integer followingUser) {
+        @Nullable Integer followingUser,
+        @Nullable Long expectedPartitions) {
+    public static final String EXPECTED_PARTITIONS = "Keptlog-Expected-Partitions";
+
     public WriteOptions(
             boolean waits,
             @Nullable Durability wanted,
             boolean archived,
             @Nullable ProducerStamp producer,
             long expectedOffset) {
-        this(waits, wanted, archived, producer, expectedOffset, null);
+        this(waits, wanted, archived, producer, expectedOffset, null, null);
     }
 
     /** For a producer's request that is stored only behind the messages before it, and waits briefly for them. */
     public WriteOptions following(int userId) {
-        return new WriteOptions(waits, wanted, archived, producer, MessageBatch.ONLY_FOLLOWING, userId);
+        return new WriteOptions(
+                waits, wanted, archived, producer, MessageBatch.ONLY_FOLLOWING, userId, expectedPartitions);
+    }
+
+    public WriteOptions expectingPartitions(@Nullable Long count) {
+        return new WriteOptions(waits, wanted, archived, producer, expectedOffset, followingUser, count);
     }
 
     WriteOptions persisted() {
-        return new WriteOptions(waits, Durability.PERSISTED, archived, producer, expectedOffset, followingUser);
+        return new WriteOptions(
+                waits, Durability.PERSISTED, archived, producer, expectedOffset, followingUser, expectedPartitions);
     }
 
     /** @param messagesBefore messages of the same request in earlier batches */

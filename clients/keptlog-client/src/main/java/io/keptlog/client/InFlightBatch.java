@@ -94,7 +94,7 @@ final class InFlightBatch {
 
     /** Only the server can find the first try of an idempotency key after partitions were added, so it chooses the partition. */
     boolean isRoutedByServer() {
-        return !hasSequence() && !first().namesPartition;
+        return !hasSequence() && !first().namesPartition();
     }
 
     boolean hasFailed() {

@@ -19,8 +19,6 @@ import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.IntFunction;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
@@ -36,6 +34,9 @@ import tools.jackson.databind.JsonNode;
  * it. It is then repeated unchanged, with the same sequence numbers, until the server decides. Whenever messages fail, a new producer epoch begins, so
  * that a delayed request cannot be stored after later messages.
  *
+ * <p>When its {@link PartitionLayout} is outdated, the sender forms no more batches. It repeats those in doubt until the server has said whether
+ * they are stored, and then moves all other messages to the next layout.
+ *
  * <p>Thread-safe. Futures complete under this object's lock.
  */
 final class PartitionSender {
@@ -48,15 +49,9 @@ final class PartitionSender {
     private static final long EXPIRY_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     private final ProducerContext producer;
-    /** That of the partition's present owner. */
-    private final Supplier<RequestDispatcher> dispatcher;
-
-    /** Those of its topic, by owner. */
-    private final IntFunction<ProduceRequests> requests;
-
+    private final PartitionLayout layout;
     private final int partition;
     private final SendQueue queue;
-    private final Runnable onResult;
     private final Backoff backoff = new Backoff();
     /** Oldest first. While no request is in flight, all of them are in doubt, and their oldest messages may have expired already. */
     private final Deque<InFlightBatch> batches = new ArrayDeque<>();
@@ -74,19 +69,11 @@ final class PartitionSender {
     private long noPipeliningUntilNanos = notBeforeNanos;
     private @Nullable IOException lastFailure;
 
-    /** @param onResult runs whenever an attempt has ended */
-    PartitionSender(
-            ProducerContext producer,
-            Supplier<RequestDispatcher> dispatcher,
-            IntFunction<ProduceRequests> requests,
-            int partition,
-            Runnable onResult) {
-        this.requests = requests;
+    PartitionSender(ProducerContext producer, PartitionLayout layout, int partition) {
         this.producer = producer;
-        this.dispatcher = dispatcher;
+        this.layout = layout;
         this.partition = partition;
         this.queue = new SendQueue(producer.buffer());
-        this.onResult = onResult;
         this.batchBytes = producer.batchBytes();
     }
 
@@ -95,20 +82,30 @@ final class PartitionSender {
     }
 
     ProduceRequests requests(int owner) {
-        return requests.apply(owner);
+        return layout.requestsFor(owner);
     }
 
     int partition() {
         return partition;
     }
 
-    void add(PendingMessage message) {
-        wake(queue.add(message));
+    /** Returns false if this sender has moved its messages to the next layout, and takes no more. */
+    boolean add(PendingMessage message) {
+        Wakeup wakeup = queue.add(message);
+        if (wakeup == null) {
+            return false;
+        }
+        wake(wakeup);
+        if (producer.threads().isShutdown()) {
+            // The producer was closed meanwhile, perhaps before this queue existed.
+            queue.abort();
+        }
+        return true;
     }
 
-    private void wake(Wakeup reason) {
+    void wake(Wakeup reason) {
         if (reason != Wakeup.NONE) {
-            dispatcher.get().ready(this, reason == Wakeup.FULL_BATCH);
+            layout.dispatcherOf(partition).ready(this, reason == Wakeup.FULL_BATCH);
         }
     }
 
@@ -172,6 +169,10 @@ final class PartitionSender {
 
     private @Nullable Attempt oldest() {
         expire();
+        if (batches.isEmpty() && layout.isOutdated()) {
+            layout.moveOn(queue);
+            return null;
+        }
         if (System.nanoTime() - notBeforeNanos < 0) {
             return null;
         }
@@ -219,6 +220,7 @@ final class PartitionSender {
     private boolean mayPipeline() {
         long nowNanos = System.nanoTime();
         if (batches.isEmpty()
+                || layout.isOutdated()
                 || batches.size() >= producer.requestsPerPartition()
                 || nowNanos - noPipeliningUntilNanos < 0
                 || batchMessages < BATCH_MESSAGES_MAX) {
@@ -263,7 +265,7 @@ final class PartitionSender {
             return;
         }
         batch.result = result;
-        onResult.run();
+        layout.answered(partition);
         while (!batches.isEmpty()) {
             Result oldest = batches.getFirst().result;
             if (oldest == null || (oldest.failure() != null && requestsInFlight > 0)) {
@@ -311,7 +313,7 @@ final class PartitionSender {
         boolean follows = result.attempt().follows();
         if (!follows
                 && failure instanceof ServerRefused refused
-                && (resetSequence(batch, refused) || splitBatch(batch, refused))) {
+                && (leaveLayout(batch, refused) || resetSequence(batch, refused) || splitBatch(batch, refused))) {
             return;
         }
         if (Retry.isTransient(failure)) {
@@ -357,6 +359,24 @@ final class PartitionSender {
 
     private void backOff(IOException failure) {
         notBeforeNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(backoff.nextMillis(failure));
+    }
+
+    /**
+     * Handles the refusal of an outdated number of partitions. The server would have confirmed a stored batch, so all messages go back into
+     * the queue. Returns false if it could not look for a batch in doubt, because the partition is gone.
+     */
+    private boolean leaveLayout(InFlightBatch oldest, ServerRefused refused) {
+        JsonNode count = refused.error().path("partitions_count");
+        if (!refused.isCode("partitions_changed") || !count.isInt()) {
+            return false;
+        }
+        layout.learn(count.asInt(), true);
+        if (!refused.changedNothing() || (oldest.inDoubt && partition >= count.asInt())) {
+            return false;
+        }
+        startNewEpoch();
+        queue.requeue(queue.inFlight());
+        return true;
     }
 
     /** Handles a refusal of the producer's id or sequence. Returns true if no batch is in the log, so that all can be sent with new numbers. */

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -13,7 +15,10 @@ final class PendingMessage {
     final CompletableFuture<Receipt> future = new CompletableFuture<>();
     final long deadlineNanos;
     final @Nullable String idempotencyKey;
-    final boolean namesPartition;
+    /** The partition that the caller has named, or -1. */
+    final int namedPartition;
+    /** The unsigned hash by which the server would choose the partition, or -1 if any partition will do. */
+    final long routingHash;
     /** False if no record can hold the message. Its bytes are then JSON, which has room for job options, and lets the server say what is wrong. */
     final boolean isRecord;
 
@@ -34,7 +39,9 @@ final class PendingMessage {
     PendingMessage(Message message, long deadlineNanos) {
         this.deadlineNanos = deadlineNanos;
         this.idempotencyKey = message.idempotencyKey();
-        this.namesPartition = message.partition().isPresent();
+        this.namedPartition = message.partition().orElse(-1);
+        byte[] key = routingKey(message);
+        this.routingHash = key == null ? -1 : Integer.toUnsignedLong(Xxh32.hash(key));
         byte[] record = Records.of(message);
         this.isRecord = record != null;
         if (record != null) {
@@ -51,6 +58,16 @@ final class PendingMessage {
         this.fingerprint = jsonTail == null ? 0 : JsonEvents.fingerprint(message.payload(), jsonTail);
         this.bodyBytes = bytes.length;
         this.bufferBytes = bytes.length + (jsonTail == null ? 0 : jsonTail.length) + OVERHEAD_BYTES;
+    }
+
+    private static byte @Nullable [] routingKey(Message message) {
+        String name = message.jobOptions().name();
+        String instead = name != null ? name : message.idempotencyKey();
+        return message.keyBytes() == null && instead != null ? instead.getBytes(UTF_8) : message.keyBytes();
+    }
+
+    boolean namesPartition() {
+        return namedPartition >= 0;
     }
 
     /** Its part of a request's body. */

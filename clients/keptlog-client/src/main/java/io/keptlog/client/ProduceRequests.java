@@ -15,8 +15,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.ObjLongConsumer;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,18 +48,29 @@ final class ProduceRequests {
     private final Map<String, String> headers;
     private final String eventsPath;
     private final int owner;
-    private final ObjLongConsumer<Answer> onHead;
+    private final Consumer<Answer> onHead;
     private final AtomicInteger mismatches = new AtomicInteger();
+    private final AtomicBoolean topicIsCompressed;
     private volatile long combinedBytesMax;
-    private volatile boolean topicIsCompressed;
     private volatile boolean nextGoesAlone;
 
-    /** @param onHead sees the head of each response before its results count, with the System.nanoTime at which its request was sent */
-    ProduceRequests(ProducerContext producer, String topicPath, int owner, ObjLongConsumer<Answer> onHead) {
+    /**
+     * @param headers of every request
+     * @param topicIsCompressed what the last reply about the topic has said, whichever object has received it
+     * @param onHead sees the head of each response before its results count
+     */
+    ProduceRequests(
+            ProducerContext producer,
+            String topicPath,
+            Map<String, String> headers,
+            int owner,
+            AtomicBoolean topicIsCompressed,
+            Consumer<Answer> onHead) {
         this.client = producer.client();
-        this.headers = producer.headers();
+        this.headers = headers;
         this.eventsPath = topicPath + "/events";
         this.owner = owner;
+        this.topicIsCompressed = topicIsCompressed;
         this.onHead = onHead;
         this.combinedBytesMax = producer.batchBytes();
     }
@@ -152,7 +164,7 @@ final class ProduceRequests {
         Request build() throws IOException {
             String path = eventsPath + "?split=batches" + (follows() ? "&follows=true" : "");
             request = binary(path, headers, new MultiBatchBody(attempts), timeout(attempts))
-                    .withOnHead(head -> onHead.accept(head, sentNanos))
+                    .withOnHead(onHead)
                     .withOnPartialBody(response::readPart);
             return request;
         }
@@ -264,7 +276,7 @@ final class ProduceRequests {
     }
 
     private @Nullable Body compressed(Body body) throws IOException {
-        if (!topicIsCompressed || body.length() < COMPRESS_FROM_BYTES || !Codecs.hasZstd()) {
+        if (!topicIsCompressed.get() || body.length() < COMPRESS_FROM_BYTES || !Codecs.hasZstd()) {
             return null;
         }
         var plain = new ByteArrayOutputStream((int) body.length());
@@ -274,16 +286,14 @@ final class ProduceRequests {
     }
 
     private Answer exchange(Request request) throws IOException, InterruptedException {
-        long sentNanos = System.nanoTime();
-        Answer answer =
-                client.sendToOwner(request.withOnHead(head -> onHead.accept(head, sentNanos)), owner, Duration.ZERO);
+        Answer answer = client.sendToOwner(request.withOnHead(onHead), owner, Duration.ZERO);
         succeeded(answer);
         return answer;
     }
 
     private void succeeded(Answer answer) {
         mismatches.set(0);
-        topicIsCompressed = !answer.header("Keptlog-Stored-Compression").isEmpty();
+        topicIsCompressed.set(!answer.header("Keptlog-Stored-Compression").isEmpty());
     }
 
     /** Counts the damage, and returns false once it seems permanent. An error that names an event is about a record that was damaged here. */

@@ -17,6 +17,7 @@ import java.util.stream.Stream;
  * Sends messages to any topic. Thread-safe, and fastest when all threads share one.
  * <p>A lone message is sent at once. Under load, messages that arrive while a request is in flight share the next one, whatever their
  * topics and partitions, and a full request does not wait for the reply. The producer retries by itself, without duplicates, and keeps the order of each partition. Messages without a key are spread over the partitions.
+ * When the topic's number of partitions changes, the messages that are not stored yet move to their new partitions, in the order of each key.
  * <p>Futures complete on the producer's threads, in the order of each partition. A callback must not wait for another receipt; use an
  * {@code Async} method of the future for slow work. Cancelling a future does not take its message back.
  */
@@ -65,14 +66,12 @@ public final class Producer implements AutoCloseable {
             requireOpen();
             long startNanos = System.nanoTime();
             long blockEndNanos = startNanos + maxBlock.toNanos();
-            PartitionSender sender =
-                    sendersOf(new Name(stream, topic), blockEndNanos).senderOf(message, blockEndNanos);
+            TopicProducer senders = sendersOf(new Name(stream, topic), blockEndNanos);
             var pending = new PendingMessage(message, startNanos + deliveryTimeout.toNanos());
+            PartitionSender sender = senders.senderOf(pending, blockEndNanos);
             reserve(sender.queue(), pending.bufferBytes(), blockEndNanos);
-            sender.add(pending);
-            if (shared.threads().isShutdown()) {
-                // The producer was closed meanwhile, perhaps before this queue existed.
-                sender.queue().abort();
+            if (!sender.add(pending)) {
+                senders.add(pending);
             }
             return pending.future;
         } catch (KeptlogException e) {
@@ -167,6 +166,22 @@ public final class Producer implements AutoCloseable {
 
     private boolean awaitResults(Duration timeout) throws InterruptedException {
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
+        long movesBefore;
+        do {
+            movesBefore = moves();
+            if (!awaitPresentMessages(deadlineNanos)) {
+                return false;
+            }
+        } while (moves() != movesBefore);
+        return true;
+    }
+
+    private long moves() {
+        return topics.values().stream().mapToLong(TopicProducer::moves).sum();
+    }
+
+    /** Waits until the messages have their results, or have moved to other queues. */
+    private boolean awaitPresentMessages(long deadlineNanos) throws InterruptedException {
         Map<SendQueue, Long> counts = queues().collect(Collectors.toMap(queue -> queue, SendQueue::added));
         for (Map.Entry<SendQueue, Long> count : counts.entrySet()) {
             if (!count.getKey().awaitFinished(count.getValue(), deadlineNanos)) {

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The messages for one partition that have no result yet, oldest first. Any thread adds. The {@link PartitionSender} drains and finishes the
@@ -32,6 +33,7 @@ final class SendQueue {
     private long added;
     private long finished;
     private boolean aborted;
+    private volatile boolean retired;
 
     /** When the partition's sender wants to be polled. */
     enum Wakeup {
@@ -66,9 +68,13 @@ final class SendQueue {
         return heldBytes.get() > (long) SHARE * buffer.availablePermits();
     }
 
-    /** Returns the wakeup that this message has triggered, which the caller must pass on. */
+    /** Returns the wakeup that this message has triggered, which the caller must pass on, or null if the queue is retired. */
+    @Nullable
     Wakeup add(PendingMessage message) {
         synchronized (this) {
+            if (retired) {
+                return null;
+            }
             if (!aborted) {
                 unsent.add(message);
                 unsentBytes += message.bodyBytes();
@@ -143,6 +149,23 @@ final class SendQueue {
             unsent.addFirst(inFlight.removeLast());
             unsentBytes += unsent.getFirst().bodyBytes();
         }
+    }
+
+    /**
+     * Removes all messages, none of which may be in flight. They keep their part of the buffer, and the caller must report them as
+     * {@link #finished} once other queues have them. If there are none, the queue is retired, and takes no more.
+     */
+    synchronized List<PendingMessage> takeAllOrRetire() {
+        List<PendingMessage> all = new ArrayList<>(unsent);
+        unsent.clear();
+        unsentBytes = 0;
+        heldBytes.set(0);
+        retired = all.isEmpty();
+        return all;
+    }
+
+    boolean isRetired() {
+        return retired;
     }
 
     synchronized int inFlight() {
@@ -224,7 +247,7 @@ final class SendQueue {
         return removed;
     }
 
-    private synchronized void finished(int count) {
+    synchronized void finished(int count) {
         finished += count;
         notifyAll();
     }
@@ -234,7 +257,7 @@ final class SendQueue {
         return added;
     }
 
-    /** Waits until this many messages have their results, and returns false at the deadline. */
+    /** Waits until this many messages have their results or have moved to other queues, and returns false at the deadline. */
     synchronized boolean awaitFinished(long count, long deadlineNanos) throws InterruptedException {
         while (finished < count) {
             long leftNanos = deadlineNanos - System.nanoTime();
