@@ -10,6 +10,7 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.IdempotencyWindow;
+import io.keptlog.domain.catalog.ResizeMark;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
@@ -367,10 +368,19 @@ public final class CatalogService {
                 return current.schedules().isEmpty()
                         ? new CatalogChange.PartitionsRemoved(current.streamId(), current.id(), (int) count)
                         : new CatalogChange.PartitionsRemovedAt(
-                                current.streamId(), current.id(), (int) count, Micros.now(clock));
+                                current.streamId(), current.id(), (int) count, closedAtMicros(current));
             });
         }
         deletions.wake();
+    }
+
+    /**
+     * Returns when the topic was closed to sends. The schedules of a removed partition continue from that time, so that
+     * they still make the jobs that have become due since.
+     */
+    private long closedAtMicros(TopicEntry topic) {
+        ResizeMark mark = topic.resize();
+        return mark == null ? Micros.now(clock) : TimeUnit.MILLISECONDS.toMicros(mark.atMillis());
     }
 
     /** Throws if the topic cannot have so many fewer partitions. */

@@ -18,6 +18,21 @@ class MoveTaskControllerTest extends DeadLetterFixture {
     }
 
     @Test
+    void aTaskMovesEachMessageOnceWhileBothQueuesGetPartitions() {
+        sqs.create("other", "").expect(200);
+        int messages = 20;
+        IntStream.range(0, messages).forEach(i -> send("dead", "m" + i, ""));
+        start("dead", to("other") + ", 'MaxNumberOfMessagesPerSecond': 40").expect(200);
+        for (int i = 0; i < 8; i++) {
+            root.post(stream + "/topics/" + (i % 2 == 0 ? "other" : "dead") + "/partitions", "{'partitions_count': 1}")
+                    .expect(200, 204);
+        }
+
+        ends("dead", "COMPLETED").has("/Results/0/ApproximateNumberOfMessagesMoved", messages);
+        root.get(stream + "/topics/other").has("/messages_count", messages);
+    }
+
+    @Test
     void lettersGoBackToTheSourcesThatTheQueueLists() {
         sqs.create("mails", redriveTo("dead", "1")).expect(200);
         fail("jobs", "a", "b");

@@ -182,6 +182,20 @@ class SchedulerTest {
     }
 
     @Test
+    void aTimeThatPassesWhileARemovalHoldsBackSendsGetsItsJob() {
+        server.catalog.addPartitions(id(0), id(0), 1, (resized, newCount) -> {});
+        set("1h", keyOfSecondPartition(), false);
+        runAfter("PT59M59S");
+        server.catalog.removePartitions(id(0), id(0), 1, (resized, newCount) -> {
+            if (resized.resize() != null) {
+                server.passes(Duration.ofSeconds(2));
+            }
+        });
+        runAfter("PT1S");
+        assertThat(jobs()).isOne();
+    }
+
+    @Test
     void aScheduleFollowsItsKeyWithoutRepeatingATime() {
         set("1h", keyOfSecondPartition(), false);
         runAfter("PT2H");
