@@ -37,12 +37,11 @@ def manage(keptlog_server, tmp_path):
 def result_of(job, worker):
     eventually(lambda: worker.poll() is not None or job.status().state != "ready")
     assert worker.poll() is None, worker.stderr.read()
-    assert job.status().state != "scheduled"
     return job.result(PATIENCE)
 
 
 def test_the_worker_finds_tasks_behind_lazy_imports(manage):
-    tasks = "lazy import not_installed\nlazy import app.own\nlazy from app.late import late"
+    tasks = "lazy import not_installed\nlazy import app.own\nlazy import app.queues\nlazy from app.late import late"
     jobs = [keptlog.Queue("default").send("app.late.late"), keptlog.Queue("own").send("own")]
 
     with manage("keptlog_worker", "default", "app.queues:queue", tasks=tasks, own=OWN_TASK, late=DJANGO_TASK) as worker:

@@ -30,10 +30,19 @@ def import_task_modules(imports: tuple[str, ...] = (), eagerly: bool = True) -> 
 
 def _resolve_lazy_imports(module: ModuleType) -> None:
     for name in [name for name, member in vars(module).items() if type(member) is LazyImportType]:
-        try:
-            getattr(module, name)
-        except Exception as error:  # noqa: BLE001 - The import may be lazy because only some machines can do it.
-            log.warning("A lazy import has failed, so it brings no task: %s.%s. %r", module.__name__, name, error)
+        if type(package := _resolved(f"{module.__name__}:{name}")) is ModuleType:
+            # `lazy import shop.jobs` binds only `shop`, and leaves the submodule pending.
+            for pending in sorted(sys.lazy_modules):
+                if pending.startswith(f"{package.__name__}."):
+                    _resolved(pending)
+
+
+def _resolved(name: str) -> object:
+    try:
+        return pkgutil.resolve_name(name)
+    except Exception as error:  # noqa: BLE001 - The import may be lazy because only some machines can do it.
+        log.warning("The lazy import of %s has failed, so it brings no task. %r", name, error)
+        return None
 
 
 def _with_submodules(name: str) -> Iterator[ModuleType]:
