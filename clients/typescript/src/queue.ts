@@ -92,7 +92,7 @@ export class Queue {
     options: TaskOptions<NoInference<Input>> & { schema?: undefined },
     handler: Handler<Input, Result>,
   ): Task<AsJson<Input>, AsJson<Awaited<Result>>, Name>;
-  task(name: string, second: TaskOptions | Handler<never, unknown>, third?: Handler<never, unknown>): AnyTask {
+  task(name: string, second: TaskOptions<never> | Handler<never, unknown>, third?: Handler<never, unknown>): AnyTask {
     checkName(name, "A task's name");
     if (typeof second === "function" && third !== undefined) {
       throw new TypeError(`The options of the task "${name}" must come before its handler.`);

@@ -56,7 +56,7 @@ export type Handler<Input, Result> = (input: Input, job: RunningJob) => Result;
 /** Surrounds each try of a job. `run` calls the next hook or the handler, and returns or throws what that does. */
 export type AroundHook = (job: RunningJob, run: () => Promise<unknown>) => unknown;
 
-export interface TaskOptions<Input = never> {
+export interface TaskOptions<Input = unknown> {
   /** How long one try may take. Then `job.signal` is aborted, which fails the try if the handler has it. Default: an hour. */
   timeLimit?: Duration | undefined;
   /**
@@ -87,7 +87,7 @@ export interface TaskDefinition extends TaskRules {
   readonly handler: Handler<never, unknown>;
   readonly schema: Schema | undefined;
   readonly retryOn: TaskOptions["retryOn"];
-  readonly onDead: TaskOptions["onDead"];
+  readonly onDead: TaskOptions<never>["onDead"];
   readonly afterFailures: boolean;
   readonly ignores: readonly Path[];
 }
@@ -97,7 +97,7 @@ const OPTIONS = ["schema", "timeLimit", "maxDeliveries", "backoff", "retryOn", "
 export function defineTask(
   queue: Queue,
   name: string,
-  options: TaskOptions & { schema?: Schema },
+  options: TaskOptions<never> & { schema?: Schema },
   handler: Handler<never, unknown> | undefined,
 ): TaskDefinition {
   if (typeof handler !== "function") throw new TypeError(`The task "${name}" needs a function as its last argument.`);

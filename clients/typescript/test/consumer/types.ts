@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // This file is only compiled. It fails if a type is lost, or if a mistake is accepted.
-import { Queue } from "keptlog";
+import { Queue, type TaskOptions } from "keptlog";
 import { z } from "zod";
 
 type Same<One, Other> = (<T>() => T extends One ? 1 : 2) extends <T>() => T extends Other ? 1 : 2 ? true : false;
@@ -24,6 +24,11 @@ queue.task("hooked", { schema, onDead: (input) => typeOf(input.day).is<Date>(tru
 queue.task("hooked too", { onDead: (photo) => typeOf(photo).is<Photo>(true) }, (photo: Photo) => photo.url);
 // @ts-expect-error The hook expects another input than the handler.
 queue.task("badly hooked", { onDead: (input: { id: number }) => input.id }, (photo: Photo) => photo.url);
+
+const shared: TaskOptions = { timeLimit: "10m" };
+const sharing = queue.task("sharing", shared, (photo: Photo) => photo.url);
+typeOf(await (await sharing.send({ url: "a" })).result()).is<string>(true);
+queue.task("sharing too", { ...shared, schema }, (input) => typeOf(input.day).is<Date>(true));
 
 typeOf(await (await resize.send({ url: "a" })).result()).is<{ url: string; at: string }>(true);
 typeOf((await resize.job("id").status()).result?.url).is<string | undefined>(true);
