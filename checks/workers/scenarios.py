@@ -25,7 +25,7 @@ from collections.abc import Callable
 
 from proxy import Reply, Request, page
 from rig import LANGUAGES
-from stage import PASSWORD, PATIENCE_SECONDS, USER, Stage, wait
+from stage import PASSWORD, PATIENCE_SECONDS, USER, Job, Stage, wait
 
 # Each scenario has its languages. The slowest come first, so that the others run while those wait.
 SCENARIOS: dict[Callable[[Stage], None], tuple[str, ...]] = {}
@@ -397,6 +397,20 @@ def jobs_for_newer_code_are_put_off(stage: Stage) -> None:
     stage.logs("newer")
     assert not stage.said()
     assert set(outcomes) == {"reject", "unstarted"}, f"A job that has not begun could no longer expire: {outcomes}"
+
+
+@scenario(("python", "typescript"))
+def a_job_runs_only_if_the_worker_has_the_members_that_its_sender_lists(stage: Stage) -> None:
+    stage.queue()
+    topic, payload = f"/streams/{stage.stream}/topics/rules", {"action": "return", "value": 1}
+    for name, listed in (("newer", '{"dry_run":{},"name":{}}'), ("same", '{"action":{},"name":{},"value":{}}')):
+        stage.server.call("POST", f"{topic}/events?task=act", payload | {"name": name}, {"Keptlog-Header-keptlog-members": listed})
+    newer, same = (Job(stage.server, name, "", f"{topic}/consumer-groups/rules/jobs/0/{n}") for n, name in enumerate(("newer", "same")))
+    stage.start()
+    same.becomes("done")
+    status = wait("the newer job to go back", lambda: "due" in (now := newer.status()) and now)
+    assert "dry_run" in status["reason"] and not status.get("delivery_count"), status
+    stage.logs("ignores")
 
 
 @scenario(("python", "typescript"))
