@@ -67,6 +67,18 @@ def test_one_job_of_a_name_stays(keptlog_server, queue, option, survivor):
     assert ran == [survivor, 3]
 
 
+def test_a_job_whose_survivor_is_forgotten_has_not_failed(keptlog_server, queue):
+    named = queue.task(name="t")(lambda: "ran").with_options(replace="doc-7")
+    first = named.send()
+    for _ in range(2):
+        queue.send_many([named.prepare() for _ in range(5_001)])
+    keptlog_server.drain(queue)
+
+    with pytest.raises(keptlog.ResultGone, match="no longer knows"):
+        first.result(0)
+    assert first.status().result_gone
+
+
 def test_a_waiting_result_follows_its_job_through_replacements_but_statuses_do_not(proxy):
     queue = keptlog.Queue("jobs", client=keptlog.Client(proxy.url))
     price = queue.task(name="price")(lambda n: n).with_options(replace="price")

@@ -94,7 +94,7 @@ export function statusOf<Result>(job: WireJob, id = job.message_id ?? NO_ID): Jo
 /** @internal Returns the error for a job that has ended without being done. */
 export function failureOf(job: WireJob, id = job.message_id ?? NO_ID): JobFailed | undefined {
   const { state, skip_reason: skipReason } = job;
-  if (state === "done" || state === "finished") return undefined;
+  if (state === "done" || isOutcomeForgotten(job)) return undefined;
   const why = { gave_way: "It gave way to another job of its name.", expired: "It expired before it began." };
   return new JobFailed(id, state, (skipReason && why[skipReason]) ?? job.reason, skipReason);
 }
@@ -113,7 +113,12 @@ export function resultOf(job: WireJob, id = job.message_id ?? NO_ID): unknown {
 }
 
 function isResultGone(job: WireJob): boolean {
-  return job.result_gone === true || job.result_error !== undefined || job.state === "finished";
+  return job.result_gone === true || job.result_error !== undefined || isOutcomeForgotten(job);
+}
+
+/** The outcome of a job that gave way is that of its survivor, which the server knows only for a while. */
+function isOutcomeForgotten(job: WireJob): boolean {
+  return job.state === "finished" || (job.skip_reason === "gave_way" && job.gave_way_to_id === undefined);
 }
 
 /** @internal */

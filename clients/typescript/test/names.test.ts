@@ -2,7 +2,7 @@
 // The jobs that are sent with unique or replace.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { JobNotFound, Reject, TimeoutError } from "keptlog";
+import { JobNotFound, Reject, ResultGone, TimeoutError } from "keptlog";
 import { drain } from "keptlog/testing";
 import { api, eventually, Fixture, gate, inState, PATIENCE } from "./support/fixture.js";
 import { startProxy } from "./support/proxy.js";
@@ -22,6 +22,18 @@ test("unique runs the oldest waiting job and replace the newest, and all senders
   assert.equal(await found.result(), 1);
   const { id, state, skipReason, gaveWayTo, input } = await found.status();
   assert.deepEqual([id, state, skipReason, gaveWayTo, input], [dropped.id, "skipped", "gave_way", kept.id, { n: 2 }]);
+});
+
+test("a job whose survivor is forgotten has not failed", async (t) => {
+  const queue = new Fixture(t).queue();
+  const task = queue.task("reindex", ({ n }: { n: number }) => n);
+  const first = await task.send({ n: 0 }, { replace: "a" });
+  for (const n of [1, 2]) {
+    await queue.sendMany(Array.from({ length: 5_001 }, () => task.prepare({ n }, { replace: "a" })));
+  }
+  await drain(queue);
+
+  await assert.rejects(first.result(), ResultGone);
 });
 
 test("a result that is being awaited follows each replacement, also to a failure", async (t) => {

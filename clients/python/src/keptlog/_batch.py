@@ -15,7 +15,7 @@ from ._options import SendOptions, event_members
 from ._remote import RemoteQueue
 from ._sends import NO_ID, Receipt, event_of
 from ._signature import Payload
-from ._status import JobStatus, status_of
+from ._status import JobStatus, is_outcome_forgotten, status_of
 from ._steps import Steps, run, run_async
 from ._wire import EventBatch
 
@@ -130,7 +130,7 @@ class Batch:
         jobs = yield from wait_for(self._remote, self._places(), None)
         # A failure comes first, because a result that is gone would only make the last job try again.
         for job in jobs:
-            if job["state"] not in ("done", "finished"):
+            if job["state"] != "done" and not is_outcome_forgotten(job):
                 try:
                     result_of(job, job.get("message_id") or NO_ID, self._decode)
                 except JobFailed as error:

@@ -12,7 +12,7 @@ from ._lookups import Place
 from ._remote import RemoteQueue
 from ._running import CURRENT
 from ._sends import Receipt
-from ._status import JobStatus, status_of
+from ._status import JobStatus, is_outcome_forgotten, status_of
 from ._steps import Steps, run, run_async
 from ._wire import WireJob
 
@@ -117,7 +117,7 @@ def wait_for(
 
 def result_of[R](job: WireJob, id: str, decode: Decode[R]) -> R:
     """Returns the result of a job that has ended."""
-    if job["state"] == "finished":
+    if is_outcome_forgotten(job):
         raise ResultGone(f"The job {id} has finished, but the server no longer knows its outcome.")
     if job["state"] != "done":
         raise JobFailed(id, job["state"], _skip_text(job) or job.get("reason"), job.get("skip_reason"))
@@ -132,6 +132,5 @@ def _skip_text(job: WireJob) -> str | None:
     if job.get("skip_reason") == "expired":
         return "It expired before it began."
     if job.get("skip_reason") == "gave_way":
-        other = f"the job {job['gave_way_to_id']}" if "gave_way_to_id" in job else "another job"
-        return f"It gave way to {other}, which has the same name."
+        return f"It gave way to the job {job.get('gave_way_to_id')}, which has the same name."
     return None

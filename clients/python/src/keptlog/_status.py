@@ -114,7 +114,12 @@ def status_of(job: WireJob, id: str | None = None) -> JobStatus:
 
 
 def is_result_gone(job: WireJob) -> bool:
-    return job["state"] == "finished" or bool(job.get("result_gone")) or "result_error" in job
+    return is_outcome_forgotten(job) or bool(job.get("result_gone")) or "result_error" in job
+
+
+def is_outcome_forgotten(job: WireJob) -> bool:
+    """The outcome of a job that gave way is that of its survivor, which the server knows only for a while."""
+    return job["state"] == "finished" or (job.get("skip_reason") == "gave_way" and "gave_way_to_id" not in job)
 
 
 def _arguments_of(job: WireJob) -> Any:
