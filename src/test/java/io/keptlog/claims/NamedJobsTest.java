@@ -30,6 +30,8 @@ import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.TaskName;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.SyncTarget;
+import io.keptlog.system.harness.Await;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -455,7 +457,8 @@ class NamedJobsTest {
         var random = new Random(1);
         IntFunction<EventAttributes> reminder = i -> after(1_000 + random.nextInt(1 << 30), replace("order-" + i));
         send(reminders, reminder);
-        assertThat(node.counts().scheduled()).isEqualTo(reminders);
+        // One count reads only for a limited time.
+        Await.until("all are read", Duration.ofMinutes(1), () -> node.counts().scheduled() == reminders);
         // The reminders fit, but not beside a second copy of their pages.
         node.memoryBytes = 3_300_000;
         node.restart(false);
