@@ -161,7 +161,7 @@ test("a generator is refused as a handler and as onDead, because its body would 
   async function* asynchronous() {
     yield await setImmediate(1);
   }
-  for (const generator of [plain, asynchronous]) {
+  for (const generator of [plain, asynchronous] as (() => unknown)[]) {
     assert.throws(() => queue.task("own", generator), { name: "TypeError", message: /handler .* a generator/ });
     const declare = () => queue.task("hook", { onDead: generator }, () => 1);
     assert.throws(declare, { name: "TypeError", message: /onDead .* a generator/ });
