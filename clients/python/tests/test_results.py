@@ -37,6 +37,15 @@ def test_any_json_is_a_result(keptlog_server, queue, value):
     assert not job.status().result_gone
 
 
+def test_a_number_may_have_more_digits_than_python_reads_by_default(keptlog_server, queue):
+    number = 7**6_000
+    job = queue.task(name="negate")(lambda number: -number).send(number)
+    keptlog_server.drain(queue)
+
+    are_equal = job.result(0) == -number, job.status().arguments == {"number": number}
+    assert are_equal == (True, True)
+
+
 def test_a_job_that_is_not_done_is_never_pending(keptlog_server, api, queue):
     @queue.task
     def refuse():

@@ -2,7 +2,6 @@
 """Requests to one server."""
 
 import io
-import json
 import re
 import ssl
 from collections.abc import Callable, Iterable, Mapping
@@ -11,6 +10,7 @@ from urllib.parse import urlsplit
 
 import urllib3
 
+from . import _json
 from ._errors import RequestFailed
 from ._pools import PIECE_BYTES, new_pool
 from ._tracing import no_new_trace
@@ -37,7 +37,7 @@ class Reply(NamedTuple):
     def json(self) -> Any:
         """Raises a transient RequestFailed if the body is not JSON, so that the caller tries again."""
         try:
-            return json.loads(self.body.decode())
+            return _json.parse(self.body.decode())
         except ValueError as error:
             raise RequestFailed(NOT_JSON) from error
 

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """A queue's schedules on the server."""
 
-import json
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal, NamedTuple
 from urllib.parse import quote
 
+from . import _json
 from ._durations import Duration, to_wire
 from ._errors import RequestFailed
 from ._options import SendOptions, event_members
@@ -112,7 +112,7 @@ def _path_of(name: str) -> str:
 
 def _status_of(schedule: Any) -> ScheduleStatus:
     try:
-        arguments = json.loads(schedule["payload"])
+        arguments = _json.parse(schedule["payload"])
     except ValueError:  # A schedule from a file or a command can have any text.
         arguments = None
     texts = ("name", "task", "cron", "every", "zone", "key", "expires", "declared_by", "problem")

@@ -2,11 +2,11 @@
 """The state of a job, as the server reports it."""
 
 import base64
-import json
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal
 
+from . import _json
 from ._lookups import OPEN_STATES
 from ._sends import NO_ID
 from ._wire import WireJob
@@ -127,6 +127,6 @@ def _arguments_of(job: WireJob) -> Any:
         return job["data"]
     try:
         # A sender such as an SQS client gives its JSON no content type.
-        return json.loads(job.get("text") or base64.b64decode(job.get("base64", "")))
+        return _json.parse(job.get("text") or base64.b64decode(job.get("base64", "")))
     except ValueError, RecursionError:
         return None

@@ -4,13 +4,12 @@
 import binascii
 import contextlib
 import inspect
-import json
 import logging
 import threading
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
-from .. import _tracing
+from .. import _json, _tracing
 from .._errors import Interrupted
 from .._running import CURRENT, RunningJob
 from .._transport import log
@@ -195,7 +194,7 @@ class Delivery:
 
 def _object_in(event: WireEvent) -> dict[str, Any]:
     try:
-        members = json.loads(binascii.a2b_base64(event["base64"]))
+        members = _json.parse(binascii.a2b_base64(event["base64"]))
     except (ValueError, RecursionError) as error:
         raise TypeError(f"The job's payload is not JSON: {error}") from None
     if not isinstance(members, dict):
