@@ -136,6 +136,57 @@ def test_a_job_that_does_not_fit_for_another_reason_says_that_reason():
         from_json(signature_of(Item), {"gift": True, "sku": 7})
 
 
+@pytest.mark.parametrize("alias", ["alias", "validation_alias"])
+def test_a_field_takes_only_the_names_that_its_model_reads(alias):
+    def aliased(**config):
+        return create_model("M", __config__=config, sku=str, gift=(bool, Field(False, **{alias: "isGift"})))
+
+    payload, only_alias = signature_of(NewLine).encode_arguments([NEW_LINE], {}), aliased()
+    assert "value.gift" in received(signature_of(only_alias), payload).surplus
+    for option in ("validate_by_name", "populate_by_name"):
+        values, surplus = received(signature_of(aliased(**{option: True})), payload)
+        assert (values["value"].gift, surplus) == (True, None)
+    assert as_argument(signature_of(only_alias), only_alias(sku="a")) == only_alias(sku="a")
+
+
+def test_removing_a_member_keeps_those_that_an_inner_model_allows():
+    order = holding(create_model("Open", __config__={"extra": "allow"}), extra="forbid")
+    members = {"value": {"lines": NEW_ROW, "old": 1}}
+
+    values, surplus = signature_of(order).decode_arguments(members, {}, [("value", "old")])
+    assert (values["value"].model_dump(), surplus) == ({"lines": NEW_ROW}, None)
+    assert members == {"value": {"lines": NEW_ROW, "old": 1}}
+
+
+def test_the_inline_mark_of_an_old_job_is_no_member():
+    members = {"value": {"sku": "a", "keptlog-unset": []}, "dpi": 72}
+
+    assert signature_of(StrictLine).decode_arguments(members, {}, [("dpi",)]) == ({"value": StrictLine(sku="a")}, None)
+
+
+class NewerLine(NewLine):
+    note: str = ""
+
+
+@dataclass
+class NewerItem(NewItem):
+    note: str = ""
+
+
+@pytest.mark.parametrize(("small", "large"), [(Line, NewerLine), (Item, NewerItem)])
+@pytest.mark.parametrize("removed", [{}, {"old": 1}])
+def test_a_union_chooses_the_class_that_takes_most_members(small, large, removed):
+    arguments = signature_of(small | large).decode_arguments({"value": NEW_ROW | removed}, {}, [("value", "old")])
+
+    assert arguments == ({"value": large(**NEW_ROW)}, None)
+
+
+def test_removing_a_parameter_leaves_the_other_arguments_alone():
+    arguments = signature_of(Item | dict).decode_arguments({"value": NEW_ROW, "dpi": 72}, {}, [("dpi",)])
+
+    assert arguments == ({"value": NEW_ROW}, None)
+
+
 class Tagged(BaseModel):
     line: Line
 

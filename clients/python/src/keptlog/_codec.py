@@ -42,6 +42,7 @@ from ._hints import (
     origin,
     required_keys,
 )
+from ._parts import EACH, parts
 
 type Converter = Callable[[Any], Any]
 """Converts a value in one direction, and raises TypeError or ValueError if it does not fit."""
@@ -132,6 +133,10 @@ class Codec:
     def load(self, value: Any) -> Any:
         if self._adapter is None or (type(value) is self._hint and self._hint in _JSON_SCALARS):
             return value
+        if _models.DROPS_UNKNOWN.get():
+            # A value that fits as it is must not get another member of its union by dropping something.
+            with contextlib.suppress(TypeError), _models.DROPS_UNKNOWN.set(False):
+                return self.load(value)
         try:
             if self.names_only_json:
                 return self._adapter.validate_python(value, strict=True)
@@ -447,7 +452,7 @@ def _read_by(load: Converter) -> Any:
 
 
 def _union(members: tuple[Any, ...]) -> Any:
-    """JSON names no class. The first member that fits counts, unless a class has exactly the fields of the value."""
+    """JSON names no class. The first member that fits counts, unless another class fits the value's names better."""
     members = tuple(one for member in members for one in _classes_behind(member))
     # The text of a date would fit a datetime too, as midnight, so the date comes first.
     days = [kind for kind in members if _is_class(kind, datetime.date) and not _is_class(kind, datetime.datetime)]
@@ -465,13 +470,15 @@ def _union(members: tuple[Any, ...]) -> Any:
     if all(one in (Any, types.NoneType) for one in checked):
         return Any
     classes = [Codec(member) for member in members if has_fields(origin(member)) or is_typed_dict(origin(member))]
+    takes_any_name = Any in checked or Hints(*members).takes_any_name
 
-    def exact_class(marked: Any) -> Any:
+    def best_class(marked: Any) -> Any:
         value = _marks.split_inline(marked)[0] if _marks.has_inline(json.dumps(marked)) else marked
-        with_same_names = []
+        with_same_names, fitting = [], []
         for codec in classes:
             with contextlib.suppress(TypeError):
                 written = _write(loaded := codec.load(marked), codec.hints)
+                fitting.append((sum(part.step != EACH for part in parts(loaded, value, codec.hints)), loaded))
                 if codec.hints.declared and not value.keys() <= codec.hints.declared.keys():
                     continue
                 if written == value:
@@ -479,12 +486,15 @@ def _union(members: tuple[Any, ...]) -> Any:
                 # Another sender may spell a time differently, or order a set in another way.
                 if isinstance(written, dict) and isinstance(value, dict) and written.keys() == value.keys():
                     with_same_names.append(loaded)
-        if not with_same_names:
-            raise TypeError("no class of the union has these fields")
-        return with_same_names[0]
+        if with_same_names:
+            return with_same_names[0]
+        # A sender may leave out a field with a default. An earlier class may then fit too, by dropping members.
+        if fitting and not takes_any_name and (best := max(fitting, key=lambda one: one[0])) is not fitting[0]:
+            return best[1]
+        raise TypeError("no class of the union has these fields")
 
     if len(classes) > 1:
-        checked = (_read_by(exact_class), *checked)
+        checked = (_read_by(best_class), *checked)
     union = typing.Union[checked]  # noqa: UP007
     has_choice = len(set(checked) - {types.NoneType}) > 1
     return Annotated[union, pydantic.Field(union_mode="left_to_right")] if has_choice else union

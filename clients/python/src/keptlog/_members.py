@@ -6,6 +6,7 @@ docs/reference/workers.md describes. The worker runs the job if its own annotati
 """
 
 import contextlib
+import copy
 import functools
 import json
 from collections import abc
@@ -15,7 +16,8 @@ from typing import Any, NamedTuple
 import pydantic
 
 from ._hints import NO_HINTS, Hints, fields, has_fields
-from ._parts import EACH, keys_of, parts, unwrapped
+from ._marks import INLINE_UNSET
+from ._parts import EACH, is_read_from, keys_of, parts, unwrapped
 
 HEADER = "keptlog-members"
 _HEADER_MAX_CHARS = 4_096
@@ -23,6 +25,8 @@ _WIDTHS = (256, 64, 16, 4)
 
 type Tree = dict[str, Tree]
 type Path = tuple[str, ...]
+type Place = tuple[str | int, ...]
+"""The names and indexes that lead to one member of a payload."""
 
 
 def add_declared(tree: Tree, value: Any, written: Any, hints: Hints) -> Tree:
@@ -30,7 +34,8 @@ def add_declared(tree: Tree, value: Any, written: Any, hints: Hints) -> Tree:
     if isinstance(written, dict | list) and hints.classes:
         value, hints = unwrapped(value, hints)
         for part in parts(value, written, hints):
-            if part.step != EACH or isinstance(written[part.key], dict | list):
+            is_declared = part.step != EACH and is_read_from(value, part.place, part.key)
+            if is_declared or (part.step == EACH and isinstance(written[part.key], dict | list)):
                 add_declared(tree.setdefault(part.step, {}), part.value, written[part.key], part.hints)
         if isinstance(value, pydantic.BaseModel) and value.__pydantic_decorators__.model_serializers:
             # The model's JSON need not have the names of its fields.
@@ -89,16 +94,20 @@ class Holder(NamedTuple):
     """The same for a dataclass among the members, which follows the model that contains it."""
 
 
-def surplus(tree: Any, holders: Sequence[Holder], only_forbidden: bool, path: Path = ()) -> Iterator[Path]:
-    """Yields the paths of a tree, or of a payload, that the values at this place do not provide for."""
+def surplus(tree: Any, holders: Sequence[Holder], only_forbidden: bool, path: Place = ()) -> Iterator[Place]:
+    """Yields the members of a list of members, or of a payload, that none of the holders takes.
+
+    With `only_forbidden`, it leaves out those that a holder drops or keeps without an error.
+    """
     branches = tree.items() if isinstance(tree, dict) else enumerate(tree) if isinstance(tree, list) else ()
     for key, subtree in branches:
         found = [(holder.members[key], holder) for holder in holders if key != EACH and key in holder.members]
-        inner = (*path, key if isinstance(key, str) else EACH)
-        if not found and key != EACH:
+        inner = (*path, key)
+        if not found and key not in (EACH, INLINE_UNSET):
             extras = {holder.extra for holder in holders}
             if (extras == {"forbid"}) if only_forbidden else (extras and extras <= {"forbid", None}):
                 yield inner
+                continue
         if subtree and isinstance(subtree, dict | list):
             if not found:
                 # The names of a mapping may have changed as they were read, and a set has no indexes.
@@ -116,7 +125,8 @@ def _holder(value: Any, hints: Hints, extra: str | None) -> Holder | None:
             extra = kind.model_config.get("extra")
             members = dict.fromkeys(_other_names(kind), (None, NO_HINTS))
         for name, member in fields(value, skips_missing=True).items():
-            members |= dict.fromkeys(keys_of(value, name), (member, hints.field(kind, name)))
+            keys = (key for key in keys_of(value, name) if is_read_from(value, name, key))
+            members |= dict.fromkeys(keys, (member, hints.field(kind, name)))
         return Holder(members, extra, extra)
     if not hints.classes:
         return None
@@ -141,6 +151,21 @@ def _other_names(kind: type[pydantic.BaseModel]) -> Iterator[Any]:
         for alias in getattr(field.validation_alias, "choices", [field.validation_alias]):
             if isinstance(alias, pydantic.AliasPath):
                 yield alias.path[0]
+
+
+def path_of(place: Place) -> Path:
+    return tuple(key if isinstance(key, str) else EACH for key in place)
+
+
+def without(members: Mapping[str, Any], places: Iterable[Place]) -> dict[str, Any]:
+    """Returns a copy of a payload that lacks these members."""
+    rest = copy.deepcopy(dict(members))
+    for *outer, name in places:
+        holder: Any = rest
+        for key in outer:
+            holder = holder[key]
+        del holder[name]
+    return rest
 
 
 def is_ignored(path: Path, ignored: Path) -> bool:

@@ -68,6 +68,20 @@ def keys_of(value: Any, name: str) -> list[str]:
     return [field.serialization_alias or name, *(one for one in aliases if isinstance(one, str)), name]
 
 
+def is_read_from(value: Any, name: Any, key: str) -> bool:
+    """Says whether a field gets its value from this name in JSON. A model with an alias may drop the field's own name.
+
+    A field that is set counts for each of its names, because a validator may have moved the member.
+    """
+    if not isinstance(value, pydantic.BaseModel) or name in value.model_fields_set:
+        return True
+    field, config = type(value).model_fields.get(name), value.model_config
+    alias = field.validation_alias if field else None
+    if key == name and (alias is None or config.get("validate_by_name") or config.get("populate_by_name")):
+        return True
+    return config.get("validate_by_alias", True) and key in getattr(alias, "choices", [alias])
+
+
 def _canonical(value: Any) -> str:
     """Returns a text that a value shares with its JSON, whatever the order of the sets in it is."""
     value = pydantic_core.to_jsonable_python(value, round_trip=True, fallback=str)

@@ -97,7 +97,7 @@ class Signature:
             except ValueError as error:
                 raise self._misfit(f"{name}: {error}") from None
         if any(listed.values()) or not listed.keys() <= values.keys():
-            surplus += _members.surplus(listed, [self._holder(values)], only_forbidden=False)
+            surplus += map(_members.path_of, _members.surplus(listed, [self._holder(values)], only_forbidden=False))
         surplus = [path for path in surplus if not any(_members.is_ignored(path, one) for one in ignores)]
         for name, *inner in ignores:
             if not inner and name not in self._codecs:
@@ -113,7 +113,9 @@ class Signature:
                 known = members if self._rest else known_members(members, self._codecs)
                 values = self._convert(known, self._load, self._load_rest)
             if dropped := list(_members.surplus(members, [self._holder(values)], only_forbidden=True)):
-                return values, dropped
+                # That reading has also dropped members which a model allows, so it only serves to find the surplus.
+                values = self._convert(_members.without(members, dropped), self._load, self._load_rest)
+                return values, list(map(_members.path_of, dropped))
             raise
 
     def _holder(self, values: Mapping[str, Any]) -> _members.Holder:
