@@ -19,13 +19,29 @@ type Tree = Map<string, Tree>;
  * its names, so those become {@link EACH} until the header is small.
  */
 export function listMembers(input: unknown, output: unknown): string | undefined {
-  const tree = addMembers(new Map(), input, output, []);
-  for (const width of WIDTHS) {
-    const text = textOf(tree, WIDTHS[0], width);
-    if (text.length <= HEADER_MAX_CHARS) return text === "{}" ? undefined : text;
+  const text = textWithin(addMembers(new Map(), input, output, []), HEADER_MAX_CHARS, true);
+  return text === "{}" ? undefined : text;
+}
+
+function textWithin(tree: Tree, maxChars: number, isOutermost: boolean): string {
+  const whole = textOf(tree, WIDTHS[0], WIDTHS[0]);
+  if (whole.length <= maxChars) return whole;
+  if (tree.size <= WIDTHS[0]) {
+    // A few members often take most of the room, as a webhook's body does. The members beside them keep their paths.
+    const texts = new Map(Array.from(tree, ([name, branch]) => [name, textOf(branch, WIDTHS[0], WIDTHS[0])]));
+    const large = [...texts].filter(([, text]) => text.length > whole.length / 4);
+    const room = large.reduce((sum, [, text]) => sum + text.length, maxChars - whole.length);
+    if (large.length > 0 && room >= maxChars / 4) {
+      for (const [name] of large) texts.set(name, textWithin(branchOf(tree, name), room / large.length, false));
+      return objectText(texts);
+    }
   }
-  const outermost = textOf(new Map([...tree.keys()].map((name) => [name, new Map() as Tree])), Infinity, 0);
-  return outermost.length <= HEADER_MAX_CHARS ? outermost : undefined;
+  for (const width of WIDTHS.slice(1)) {
+    const text = textOf(tree, isOutermost ? WIDTHS[0] : width, width);
+    if (text.length <= maxChars) return text;
+  }
+  const names = objectText(new Map(Array.from(tree.keys(), (name) => [name, "{}"])));
+  return names.length <= maxChars ? names : "{}";
 }
 
 function addMembers(tree: Tree, input: unknown, output: unknown, parents: unknown[]): Tree {
@@ -33,6 +49,10 @@ function addMembers(tree: Tree, input: unknown, output: unknown, parents: unknow
   const isSingle = input !== undefined && !isComposite(input);
   if (!isComposite(output) || isSingle || parents.length === DEPTH_MAX || parents.includes(output)) return tree;
   const hasNames = isObject(output) && !(Symbol.iterator in output);
+  // If the schema has filtered an array, an object must not be taken for the null or the text that had its index.
+  if (Array.isArray(input) && Array.isArray(output) && input.length !== output.length && input.some(isComposite)) {
+    input = input.filter(isComposite);
+  }
   parents.push(output);
   for (const [key, member] of entriesOf(output)) {
     if (hasNames ? member === undefined : !isComposite(member)) continue;
@@ -44,11 +64,14 @@ function addMembers(tree: Tree, input: unknown, output: unknown, parents: unknow
 
 function textOf(tree: Tree, ownWidth: number, width: number): string {
   const folded: Tree = tree.size > ownWidth ? new Map([[EACH, [...tree.values()].reduce(merge, new Map())]]) : tree;
-  const members = [...folded.keys()].sort().flatMap((name) => {
-    const inner = textOf(branchOf(folded, name), width, width);
-    return name === EACH && inner === "{}" ? [] : `${asciiJson(name)}:${inner}`;
-  });
-  return `{${members.join()}}`;
+  return objectText(new Map(Array.from(folded, ([name, branch]) => [name, textOf(branch, width, width)])));
+}
+
+/** Joins the texts of an object's members. */
+function objectText(texts: Map<string, string>): string {
+  const members = [...texts].filter(([name, text]) => name !== EACH || text !== "{}");
+  members.sort(([one], [other]) => (one < other ? -1 : 1));
+  return `{${members.map(([name, text]) => `${asciiJson(name)}:${text}`).join()}}`;
 }
 
 function merge(into: Tree, tree: Tree): Tree {

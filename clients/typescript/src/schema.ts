@@ -71,6 +71,13 @@ export async function readInput(
   for (let round = 0; validation.issues !== undefined; round++) {
     const rest = structuredClone(input);
     const paths = validation.issues.flatMap((issue) => removeUnknown(rest, issue, ignoresPath));
+    if (paths.length === 0) {
+      // The issue of a union names only the union's own place.
+      for (const issue of validation.issues) {
+        const { holder, path } = follow(rest, keysOf(issue));
+        for (const ignored of removeIgnored(holder, path, ignoresPath)) paths.push(ignored);
+      }
+    }
     if (paths.length === 0 || round === REMOVALS_MAX) throw misfit(validation.issues, task);
     for (const path of paths) removed.push(path);
     validation = await schema["~standard"].validate((input = rest));
@@ -85,17 +92,36 @@ function removeUnknown(input: unknown, issue: LibraryIssue, ignoresPath: (path: 
   const keys = keysOf(issue);
   const isUnknown = Array.isArray(issue.keys) || issue.expected === "never" || issue.expected === "removed";
   const names = Array.isArray(issue.keys) ? issue.keys.map(String) : keys.splice(-1);
-  const path: string[] = [];
-  let holder = input;
-  for (const key of keys) {
-    if (typeof holder !== "object" || holder === null || !Object.hasOwn(holder, key)) return [];
-    path.push(Array.isArray(holder) ? EACH : key);
-    holder = Reflect.get(holder, key);
-  }
+  const { holder, path } = follow(input, keys);
   if (!isObject(holder)) return [];
   const unknown = names.filter((name) => Object.hasOwn(holder, name) && (isUnknown || ignoresPath([...path, name])));
   for (const name of unknown) Reflect.deleteProperty(holder, name);
   return unknown.map((name) => [...path, name]);
+}
+
+/** Deletes the ignored members at all depths of a value, and yields their paths. */
+function* removeIgnored(value: unknown, path: Path, ignoresPath: (path: Path) => boolean): Generator<Path> {
+  if (typeof value !== "object" || value === null) return;
+  for (const [key, member] of Object.entries(value)) {
+    const inner = [...path, Array.isArray(value) ? EACH : key];
+    if (isObject(value) && ignoresPath(inner)) {
+      Reflect.deleteProperty(value, key);
+      yield inner;
+    } else yield* removeIgnored(member, inner, ignoresPath);
+  }
+}
+
+/** Returns the value that these names and indexes lead to, which may be undefined, and its path. */
+function follow(input: unknown, keys: string[]): { holder: unknown; path: Path } {
+  const path: string[] = [];
+  let holder = input;
+  for (const key of keys) {
+    if (typeof holder !== "object" || holder === null || !Object.hasOwn(holder, key))
+      return { holder: undefined, path };
+    path.push(Array.isArray(holder) ? EACH : key);
+    holder = Reflect.get(holder, key);
+  }
+  return { holder, path };
 }
 
 function keysOf({ path = [] }: Issue): string[] {

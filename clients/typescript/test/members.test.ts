@@ -16,6 +16,13 @@ const inList = (item: z.ZodType) => z.object({ lines: z.array(item) });
 const inRecord = (item: z.ZodType) => z.object({ lines: z.record(z.string(), item) });
 const asMap = (item: z.ZodType) => z.record(z.string(), item).transform((all) => new Map(Object.entries(all)));
 const many = (value: unknown) => Object.fromEntries(Array.from({ length: 2_000 }, () => [randomUUID(), value]));
+const named = (count: number, value: unknown) =>
+  Object.fromEntries(Array.from({ length: count }, (_, index) => [`member_${index}`, value]));
+const withEvent = (item: z.ZodObject) => z.object({ order: item.extend({ event: z.unknown() }) });
+const BESIDE_EVENT = { order: { ...GIFT, event: named(4, named(4, named(4, named(4, named(4, 1))))) } };
+const withoutNulls = (item: z.ZodType) =>
+  inList(item.nullable()).transform(({ lines }) => ({ lines: lines.filter(Boolean) }));
+const strictUnion = z.union([line.strict(), line.extend({ note: z.string().optional() }).strict()]);
 
 /** A strict object that reports one unknown member at a time, as Valibot does with "never" and ArkType with "removed". */
 function strictLine(expected: string) {
@@ -60,6 +67,8 @@ test("a member that only the sender's schema produces is left to newer code, unl
     [inList(newLine), { lines: [GIFT, GIFT] }, inList(line.strict()), "lines.*.gift"],
     [inRecord(newLine), { lines: many(GIFT) }, inRecord(line), "lines.*.gift"],
     [asMap(newLine), { a: GIFT }, asMap(line), "*.gift"],
+    [withEvent(newLine), BESIDE_EVENT, withEvent(line), "order.gift"],
+    [withoutNulls(newLine), { lines: [null, GIFT] }, withoutNulls(line), "lines.*.gift"],
   ];
   for (const [sender, input, worker, path] of cases) {
     const { state, reason = "", deliveryCount } = await statusAfter(f, sender, input, worker, ["other"]);
@@ -82,6 +91,7 @@ test("a schema may pick a few members, convert values, and be newer than the sen
     [inList(newLine), { lines: [GIFT] }, inList(line), ["lines.gift"]],
     [inRecord(newLine), { lines: { a: GIFT } }, inRecord(line), ["lines.*.gift"]],
     [newLine, GIFT, newLine.required(), ["gift"]],
+    [inList(newLine), { lines: [GIFT] }, inList(strictUnion), ["lines.gift"]],
   ];
   for (const [index, [sender, input, worker, ignores]] of cases.entries()) {
     assert.equal((await statusAfter(f, sender, input, worker, ignores)).state, "done", `case ${index}`);
