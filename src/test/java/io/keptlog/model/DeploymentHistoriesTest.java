@@ -121,12 +121,10 @@ class DeploymentHistoriesTest extends WrittenHistory {
                 hourly("globex", "{\"tenant\": 2}", "a"),
                 hourly("initech", "{\"tenant\": 2}", "b"));
         programs.forEach(program -> declare(app, "start", program));
-        idle("9m");
-        programs.forEach(program -> declare(app, "repeat", program));
+        repeatForMinutes(9, app, programs);
         assertThat(app.running()).containsExactly("initech");
 
-        idle("1m");
-        programs.forEach(program -> declare(app, "repeat", program));
+        repeatForMinutes(1, app, programs);
         assertThat(app.running()).containsExactly("acme", "globex", "initech");
         programs.forEach(program -> declare(app, "start", program));
         assertThat(app.running()).containsExactly("acme", "globex", "initech");
@@ -138,10 +136,39 @@ class DeploymentHistoriesTest extends WrittenHistory {
         var app = new Deployment(model);
         declare(app, "start", hourly("old", "{}", "a"));
         declare(app, "start", hourly("new", "{}", "a"));
-        idle("11m");
-        declare(app, "repeat", hourly("old", "{}", "a"));
+        repeatForMinutes(11, app, List.of(hourly("old", "{}", "a"), hourly("new", "{}", "a")));
         assertThat(app.running()).containsExactly("new");
         app.end();
+    }
+
+    @Test
+    void aLateRollbackOfARenamedAndChangedScheduleRunsEachTimeOnce() {
+        var app = new Deployment(model);
+        Map<String, ?> old = hourly("old", "{}", "a");
+        Map<String, ?> renamed = hourly("new", "{}", "b");
+        declare(app, "start", old);
+        declare(app, "start", renamed);
+        idle("61m");
+        declare(app, "repeat", renamed);
+
+        declare(app, "start", old);
+        repeatForMinutes(2, app, List.of(old, renamed));
+        assertThat(app.running()).containsExactly("new");
+        for (int i = 0; i < 8; i++) {
+            idle("15s");
+            declare(app, "repeat", old);
+        }
+
+        assertThat(app.running()).containsExactly("old");
+        assertThat(app.times("report")).isNotEmpty().doesNotHaveDuplicates();
+        app.end();
+    }
+
+    private void repeatForMinutes(int minutes, Deployment app, List<Map<String, ?>> programs) {
+        for (int i = 0; i < minutes; i++) {
+            idle("1m");
+            programs.forEach(program -> declare(app, "repeat", program));
+        }
     }
 
     private static Map<String, ?> hourly(String name, String payload, String key) {

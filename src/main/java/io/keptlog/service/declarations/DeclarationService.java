@@ -151,7 +151,14 @@ public final class DeclarationService {
 
         private CodeSchedules.Plan planSchedules(CatalogState state, TopicEntry topic) {
             return CodeSchedules.plan(
-                    rules, state, topic, declared.schedules(), isRepeat, abandonedSchedules, worker.userId());
+                    rules,
+                    state,
+                    topic,
+                    declared.schedules(),
+                    isRepeat,
+                    abandonedSchedules,
+                    schedule -> live.hasDeclaredScheduleFor(topic, found.group, schedule, CodeSchedules.DEPLOYMENT_MAX),
+                    worker.userId());
         }
 
         private void announce(OptionPlan plan) {

@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CodeSchedules {
     /** How long old workers are expected to run beside new ones. */
-    private static final Duration DEPLOYMENT_MAX = Duration.ofMinutes(10);
+    public static final Duration DEPLOYMENT_MAX = Duration.ofMinutes(10);
 
     private final ScheduleRules rules;
     private final CatalogState state;
@@ -86,6 +87,8 @@ public final class CodeSchedules {
 
     /**
      * @param abandoned the leftovers that no live worker declares
+     * @param outlastsDeployment whether live workers have declared the schedule of a name for {@link #DEPLOYMENT_MAX}.
+     *     A rollback declares a name that was dropped long ago, and its twin is still live for a while
      * @throws io.keptlog.domain.KeptlogException as {@link ScheduleRules#set} does
      */
     public static Plan plan(
@@ -95,12 +98,13 @@ public final class CodeSchedules {
             Map<String, Written> declared,
             boolean isRepeat,
             Set<String> abandoned,
+            Predicate<String> outlastsDeployment,
             int userId) {
         var plan = new CodeSchedules(rules, state, topic, declared.keySet(), userId);
         new TreeMap<>(declared).forEach((name, written) -> {
             ScheduleEntry old = topic.schedules().get(name);
             if (!isRepeat || (old != null && old.dropped())) {
-                plan.declare(name, written, abandoned);
+                plan.declare(name, written, abandoned, outlastsDeployment.test(name));
             }
         });
         for (String name : abandoned) {
@@ -112,7 +116,7 @@ public final class CodeSchedules {
         return new Plan(plan.steps, plan.warnings, plan.leftovers.names());
     }
 
-    private void declare(String name, Written written, Set<String> abandoned) {
+    private void declare(String name, Written written, Set<String> abandoned, boolean outlastsDeployment) {
         ScheduleEntry old = draft.get(name);
         if (old != null && old.declarer() == Declarer.RUNTIME) {
             warnings.add("The schedule '" + name + "' that the code declares is not set, because an application has"
@@ -122,7 +126,11 @@ public final class CodeSchedules {
         ScheduleEntry wanted = rules.set(state, draft, name, written, Declarer.CODE, userId);
         ScheduleEntry twin = old == null || old.dropped() ? leftovers.twinOf(wanted.settings()) : null;
         boolean twinIsLive = twin != null && !abandoned.contains(twin.name());
-        if (twin != null && old != null && twinIsLive && areBothMeant(old, wanted, twin, nowMillis)) {
+        if (twin != null
+                && old != null
+                && twinIsLive
+                && outlastsDeployment
+                && areBothMeant(old, wanted, twin, nowMillis)) {
             add(Action.RESUMED, withLatestMissedTime(wanted, old));
         } else if (twin != null && old != null && twinIsLive) {
             // This is an old worker that has started again. If it is a rollback, the twin is abandoned soon.

@@ -77,8 +77,18 @@ public final class LiveDeclarations {
      */
     record Summary(boolean settled, Set<Long> names, Set<Long> workers) {}
 
-    /** The maps say when each fingerprint was last heard. All times come from the ticker. */
-    private record Heard(long sinceNanos, long lastNanos, Map<Long, Long> names, Map<Long, Long> workers) {}
+    /**
+     * All times come from the ticker.
+     *
+     * @param names when each fingerprint was last heard, and so is {@code workers}
+     * @param namesSince since when each of the names has been live without a break
+     */
+    private record Heard(
+            long sinceNanos,
+            long lastNanos,
+            Map<Long, Long> names,
+            Map<Long, Long> namesSince,
+            Map<Long, Long> workers) {}
 
     /** Notes what a worker declares. Call this before its declaration is stored, so that no other worker drops it at once. */
     public void declared(TopicEntry topic, GroupEntry group, Worker worker, Set<String> options, Set<String> schedules) {
@@ -97,12 +107,18 @@ public final class LiveDeclarations {
     private boolean remember(Notice notice) {
         groups.asMap().compute(notice.group, (group, old) -> {
             long now = ticker.read();
-            Heard before = old == null ? new Heard(now, now, Map.of(), Map.of()) : old;
+            Heard before = old == null ? new Heard(now, now, Map.of(), Map.of(), Map.of()) : old;
             var names = recent(before.names, now, LIVE);
             var known = recent(before.workers, now, WORKERS_REMEMBERED);
-            notice.names.forEach(name -> names.put(name, now));
+            var namesSince = new HashMap<>(before.namesSince);
+            namesSince.keySet().retainAll(names.keySet());
+            for (Long name : notice.names) {
+                names.put(name, now);
+                namesSince.putIfAbsent(name, now);
+            }
             known.put(notice.worker, now);
-            return new Heard(isOlder(before.lastNanos, now, SILENCE_MAX) ? now : before.sinceNanos, now, names, known);
+            long since = isOlder(before.lastNanos, now, SILENCE_MAX) ? now : before.sinceNanos;
+            return new Heard(since, now, names, namesSince, known);
         });
         return true;
     }
@@ -133,6 +149,18 @@ public final class LiveDeclarations {
         return topic.groups().values().stream()
                 .anyMatch(group ->
                         summary(new NamedGroup(topic, group).id()).names.contains(ofSchedule(name)));
+    }
+
+    /** Returns whether this broker has heard the group's workers declare this schedule for so long, without a break. */
+    public boolean hasDeclaredScheduleFor(TopicEntry topic, GroupEntry group, String name, Duration time) {
+        Heard heard = groups.getIfPresent(new NamedGroup(topic, group).id());
+        if (heard == null) {
+            return false;
+        }
+        long now = ticker.read();
+        Long last = heard.names.get(ofSchedule(name));
+        Long since = heard.namesSince.get(ofSchedule(name));
+        return last != null && since != null && !isOlder(last, now, LIVE) && isOlder(since, now, time);
     }
 
     /** Returns those of these options that the group's workers have abandoned. */
