@@ -254,7 +254,7 @@ public enum TopicOption {
         var texts = new TreeMap<String, String>();
         var reset = new TreeSet<String>();
         for (TopicOption option : values()) {
-            if (keys.contains(option.key) && option.updatable && !wouldShorten(option.key, current, defaults)) {
+            if (keys.contains(option.key) && canReset(option.key, current, defaults)) {
                 String text = defaults.options().get(option.key);
                 if (text == null) {
                     reset.add(option.key);
@@ -265,6 +265,11 @@ public enum TopicOption {
         }
         var settings = new TopicSettings(Map.of(), texts, reset);
         return settings.isEmpty() ? current : forUpdate(current, settings);
+    }
+
+    /** Whether {@link #withDefaults} returns this option to its default. */
+    public static boolean canReset(String key, TopicOptions current, TopicSettings defaults) {
+        return valueOf(key.toUpperCase(Locale.ROOT)).updatable && !wouldShorten(key, current, defaults);
     }
 
     /** Whether this option is a duration, and a new topic with these settings has a shorter one. */

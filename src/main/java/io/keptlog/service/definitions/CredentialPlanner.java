@@ -30,8 +30,8 @@ import java.util.stream.Stream;
 
 /**
  * Drafts the access keys and the personal access tokens of a user. A list that the file contains replaces those whose
- * secrets a file has declared, {@link FileNotes#dropsFromList unless that was clearly another file}. Dropping one does not
- * revoke its secret, so a rollback restores it.
+ * secrets a file has declared, {@link FileNotes#dropsFromList unless that was another file with a name}. Dropping one
+ * does not revoke its secret, so a rollback restores it.
  */
 final class CredentialPlanner {
     private final AccessKeyService keys;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.definitions;
 
+import io.keptlog.domain.catalog.KnownFile;
 import io.keptlog.service.definitions.Outcome.Resource;
 import java.util.List;
 import java.util.Optional;
@@ -33,18 +34,27 @@ final class DroppedThings {
             stays(thing, "the file has no list of them. To switch it off, add '" + list + ": {}'.", draft);
             return false;
         }
+        Optional<KnownFile> other = draft.notes.leaveToOther(thing.key, thing.value);
+        if (other.isPresent()) {
+            stays(
+                    thing,
+                    describe(other.get().traits()) + " declares it too. If that file no longer exists, apply one with"
+                            + " 'name: " + FileIdentity.offeredName(other.get()) + "' and '" + list + ": {}'.",
+                    draft);
+            return false;
+        }
         if (!draft.notes.maySwitchOff(thing.resource)) {
             return false;
         }
         draft.notes.forget(thing.key);
-        Optional<String> other = draft.notes.otherDeclarer(thing.key, thing.value);
-        if (other.isPresent()) {
-            stays(thing, other.get() + " declares it too.", draft);
-            return false;
-        }
         draft.report(
                 draft.declare(thing.resource), false, List.of("switched off, because the file no longer declares it"));
         return true;
+    }
+
+    private static String describe(KnownFile.Traits other) {
+        String name = other.name().isEmpty() ? other.fileName() : other.name();
+        return name.isEmpty() ? "another file" : "the file '" + name + "'";
     }
 
     static void stays(Unnamed thing, String because, Draft draft) {

@@ -97,9 +97,10 @@ final class FileIdentity {
                 mixed);
     }
 
-    /** Returns the name with which a file says that it is a new version of this one, which has none. */
-    static String offeredName(KnownFile unnamed) {
-        return "file-" + Ascii.truncate(unnamed.id(), OFFERED_ID_CHARS, "");
+    /** Returns the name with which a file says that it is a new version of this one, even if this one has no name. */
+    static String offeredName(KnownFile file) {
+        String own = file.traits().name();
+        return own.isEmpty() ? "file-" + Ascii.truncate(file.id(), OFFERED_ID_CHARS, "") : own;
     }
 
     /**
@@ -111,8 +112,7 @@ final class FileIdentity {
                 .filter(file -> file.traits().name().isEmpty())
                 .toList();
         return known.stream()
-                .filter(file -> traits.name()
-                        .equals(file.traits().name().isEmpty() ? offeredName(file) : file.traits().name()))
+                .filter(file -> traits.name().equals(offeredName(file)))
                 .findAny()
                 .map(file -> new Match(file, true))
                 .or(() -> unnamed.stream()
@@ -123,12 +123,6 @@ final class FileIdentity {
                         .filter(file -> resembles(file.traits()))
                         .findFirst()
                         .map(file -> new Match(file, false)));
-    }
-
-    /** Returns whether a known file that is not this one's earlier version cannot be an even earlier one. */
-    boolean isClearlyNot(Traits other) {
-        return !other.name().isEmpty()
-                || (knowsBothFileNames(other) && !traits.fileName().equals(other.fileName()));
     }
 
     boolean knowsBothFileNames(Traits other) {
@@ -175,7 +169,7 @@ final class FileIdentity {
 
     /**
      * Returns the files within the limits. Whoever has the most files loses one, and the file with the most notes loses
-     * its oldest, so that nobody can push out those of others.
+     * its oldest, so that nobody can push out those of others. Files with a name and those of servers are kept longest.
      *
      * @param files the one that was changed last is at the end
      */
@@ -187,6 +181,8 @@ final class FileIdentity {
             kept.remove(Collections.max(
                     kept,
                     Comparator.comparingInt((KnownFile file) -> byUser.count(file.userId()))
+                            .thenComparing(file -> file.traits().name().isEmpty()
+                                    && !file.traits().ofServer())
                             .thenComparing(file -> file.traits().isAnonymous())));
         }
         int excess = kept.stream().mapToInt(file -> file.notes().size()).sum() - NOTES_MAX;

@@ -9,6 +9,7 @@ import io.keptlog.domain.catalog.KnownFile;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.claims.OptionSetter;
 import io.keptlog.service.definitions.FileIdentity.Match;
+import io.keptlog.service.definitions.Outcome.Resource;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.HexFormat;
@@ -21,6 +22,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -103,7 +105,7 @@ final class FileNotes {
     }
 
     /** Works like {@link #mayReset}, for a user, an inbox or a subscription. */
-    boolean maySwitchOff(Outcome.Resource thing) {
+    boolean maySwitchOff(Resource thing) {
         doubtsAThing |= isGuess;
         return mayReset("the " + thing);
     }
@@ -111,6 +113,7 @@ final class FileNotes {
     /**
      * Call this after all planners. If something was not dropped because of a guess, it refuses a file without a name.
      * It only warns of a file with a new name, and of the settings that a piped file lacks, which is often just a part.
+     * It also only warns of a server's own file, because nobody is there to correct it, and workers need the rest.
      */
     void settleDoubts(Entry file, Consumer<String> warn) {
         if (identity == null || earlier == null || doubts.isEmpty()) {
@@ -121,13 +124,14 @@ final class FileNotes {
                 + String.join(", ", Iterables.limit(doubts, DOUBTS_SHOWN_MAX))
                 + (doubts.size() > DOUBTS_SHOWN_MAX ? ", and more" : "");
         if (hasName()) {
-            warn.accept("This file has a new name, and resembles " + other + ". That is not switched off or reset.");
+            warn.accept("This file has a new name, and resembles " + other + ". All of that stays as it is. If you"
+                    + " have taken it out on purpose, switch it off or reset it by hand.");
             return;
         }
         String advice = "This file has no name, and may be a new version of " + other + ". If it is, add 'name: "
-                + FileIdentity.offeredName(earlier) + "' to it, and that is switched off or reset. If it is another"
-                + " file, give it a name of your own.";
-        if (doubtsAThing || identity.knowsBothFileNames(earlier.traits())) {
+                + FileIdentity.offeredName(earlier) + "' to it, and all of that will be switched off or reset. If it"
+                + " is another file, give it a name of your own.";
+        if (!identity.traits().ofServer() && (doubtsAThing || identity.knowsBothFileNames(earlier.traits()))) {
             throw file.invalid(advice);
         }
         warn.accept(advice);
@@ -156,13 +160,23 @@ final class FileNotes {
     }
 
     /** Returns the settings that the file has set to their present values and no longer names, and forgets them. */
-    Set<String> dropSettings(String thing, Map<String, String> present, Set<String> named) {
+    Set<String> dropSettings(Resource resource, String thing, Map<String, String> present, Set<String> named) {
+        return dropSettings(resource, thing, present, named, setting -> true);
+    }
+
+    /** @param wouldChange whether dropping a setting changes its value. If not, it is no reason to refuse a guess */
+    Set<String> dropSettings(
+            Resource resource,
+            String thing,
+            Map<String, String> present,
+            Set<String> named,
+            Predicate<String> wouldChange) {
         var dropped = new TreeSet<String>();
         for (String setting : Sets.difference(present.keySet(), named)) {
             String key = keyOf(thing, setting);
             if (!hasDeclared(key, present.getOrDefault(setting, ""))) {
                 notes.remove(key);
-            } else if (mayReset("the setting " + setting)) {
+            } else if (wouldChange.test(setting) ? mayReset(setting + " for the " + resource) : !isGuess) {
                 notes.remove(key);
                 dropped.add(setting);
             }
@@ -205,27 +219,29 @@ final class FileNotes {
         notes.remove(key);
     }
 
-    /** Returns how a message can name another file that declares this too. */
-    Optional<String> otherDeclarer(String key, String value) {
+    /** Returns another file that declares this too, if there is one. A sure match then forgets its own note. */
+    Optional<KnownFile> leaveToOther(String key, String value) {
         String mark = DeclaredSecrets.mark(value);
-        return others.stream()
+        Optional<KnownFile> declarer = others.stream()
                 .filter(other -> mark.equals(other.notes().get(key)))
-                .map(KnownFile::traits)
-                .map(other -> other.name().isEmpty() ? other.fileName() : other.name())
-                .map(name -> name.isEmpty() ? "another file" : "the file '" + name + "'")
                 .findFirst();
+        if (declarer.isPresent() && !isGuess) {
+            forget(key);
+        }
+        return declarer;
     }
 
     /**
      * Returns whether the file drops a token, a key or a schedule that its list lacks, and forgets it. It leaves only those
-     * that it has never declared, while a clearly different file has. The others include those from an earlier release,
-     * which has stored only that some file has declared them.
+     * that it has never declared, while a file with a name has. A file without a name may be this one under an
+     * earlier file name, such as a temporary one, and a token that was taken out of it must not go on working.
      */
     boolean dropsFromList(String key) {
         return notes.remove(key) != null
                 || identity == null
                 || others.stream()
-                        .noneMatch(other -> other.notes().containsKey(key) && identity.isClearlyNot(other.traits()));
+                        .noneMatch(other -> other.notes().containsKey(key)
+                                && !other.traits().name().isEmpty());
     }
 
     void noteDroppedUser(String key) {

@@ -246,7 +246,7 @@ public final class GroupPlanner {
                 options.isEmpty() && reset.isEmpty()
                         ? base
                         : entry.located(() -> groups.withOptions(state, topic, base, options, reset, draft.userId())));
-        GroupEntry group = withoutDroppedDetails(entry, keyOf(topic, named), named, draft);
+        GroupEntry group = withoutDroppedDetails(entry, one.resource, keyOf(topic, named), named, draft);
         // Another spelling of a value changes only its setter, which needs no permission and is noted later.
         if (old == null
                 || !old.equals(
@@ -297,12 +297,14 @@ public final class GroupPlanner {
                 group.options().withQueue(tags.located(() -> QueueAdmin.withTags(untagged, tags.texts(), List.of()))));
     }
 
-    private GroupEntry withoutDroppedDetails(Entry entry, String key, GroupEntry group, Draft draft) {
+    private GroupEntry withoutDroppedDetails(
+            Entry entry, Resource resource, String key, GroupEntry group, Draft draft) {
         QueueEntry queue = group.options().queue();
         if (queue == null) {
             return group;
         }
-        for (String detail : draft.notes.dropSettings(key, GroupTexts.details(group), GroupTexts.namedDetails(entry))) {
+        for (String detail :
+                draft.notes.dropSettings(resource, key, GroupTexts.details(group), GroupTexts.namedDetails(entry))) {
             queue = detail.startsWith(GroupTexts.TAG)
                     ? QueueAdmin.withTags(queue, Map.of(), List.of(detail.substring(GroupTexts.TAG.length())))
                     : queues.withoutAttribute(queue, detail);

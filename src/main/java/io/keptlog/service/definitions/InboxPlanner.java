@@ -67,7 +67,7 @@ public final class InboxPlanner {
         String key = keyOf(topic, declared.name());
         Set<String> named = declared.members().keySet();
         Map<String, String> texts = written(present);
-        texts.keySet().removeAll(draft.notes.dropSettings(key, texts, named));
+        texts.keySet().removeAll(draft.notes.dropSettings(resource, key, texts, named));
         InboxEntry.Settings settings = settings(declared, texts);
         List<String> differences = Draft.differences(written(present), written(settings));
         String oldDigest = old == null ? null : old.sha256Hex();

@@ -49,9 +49,9 @@ public final class SnsPlanner {
         Entry tags = declared.get(Shape.TAGS);
         String key = DeclaredSecrets.mark("sns/" + stream.id() + "/" + present.name() + "/" + present.createdAtMicros());
         Set<String> droppedAttributes = draft.notes.dropSettings(
-                key, present.attributes(), attributes.members().keySet());
+                resource, key, present.attributes(), attributes.members().keySet());
         Set<String> droppedTags = draft.notes.dropSettings(
-                key + Shape.TAGS, present.tags(), tags.members().keySet());
+                resource, key + Shape.TAGS, present.tags(), tags.members().keySet());
         SnsTopicEntry untagged = attributes.located(() -> rules.withAttributes(
                 present, attributes.withEmpty(droppedAttributes).texts()));
         SnsTopicEntry topic = tags.located(() -> rules.withTags(untagged, tags.texts(), droppedTags));
@@ -102,7 +102,7 @@ public final class SnsPlanner {
         Map<String, String> texts = declared.texts();
         if (old != null) {
             draft.notes
-                    .dropSettings(keyOf(old), present, named)
+                    .dropSettings(resource, keyOf(old), present, named)
                     .forEach(name -> texts.put(name, name.equals(SnsRules.RAW) ? "false" : ""));
         }
         SnsTopicEntry changed = declared.located(() -> rules.withSubscription(topic, queue, texts));

@@ -217,9 +217,11 @@ public final class TopicPlanner {
     private static TopicEntry withoutDropped(Entry declared, Resource resource, TopicEntry topic, Draft draft) {
         TopicSettings defaults = defaultsOf(topic);
         Set<String> dropped = draft.notes.dropSettings(
+                resource,
                 FileNotes.keyOf(topic, Shape.OPTIONS),
                 TopicOption.written(topic.options(), defaults),
-                declared.get(Shape.OPTIONS).members().keySet());
+                declared.get(Shape.OPTIONS).members().keySet(),
+                key -> TopicOption.canReset(key, topic.options(), defaults));
         dropped.stream()
                 .filter(key -> TopicOption.wouldShorten(key, topic.options(), defaults))
                 .forEach(key -> draft.warnOfKeptExpiry(resource, key));

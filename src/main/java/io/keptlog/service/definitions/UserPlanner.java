@@ -103,7 +103,9 @@ public final class UserPlanner {
         Set<String> named = declared.members().keySet();
         Map<String, String> inactive = Map.of(Shape.STATUS, INACTIVE);
         boolean wasDropped = draft.notes.takeDroppedUser(key);
-        boolean statusIsDropped = !draft.notes.dropSettings(key, inactive, named).isEmpty();
+        boolean statusIsDropped = !draft.notes
+                .dropSettings(Resource.user(user.username()), key, inactive, named, status -> !user.active())
+                .isEmpty();
         boolean isToBeInactive = INACTIVE.equalsIgnoreCase(
                 Strings.nullToEmpty(declared.text(Shape.STATUS)).strip());
         draft.notes.declare(key, "");

@@ -133,9 +133,12 @@ class DroppedDefinitionsTest extends DefinitionsFixture {
 
     /** Applies a file without a name, as 'keptlog apply' does from this machine and directory. */
     private Reply applyAt(String directory, String text) {
+        return applyFrom(directory + "/" + shop + ".yaml", text);
+    }
+
+    private Reply applyFrom(String location, String text) {
         DefinitionsFile file = file(text);
-        Map<String, Object> body = Map.of(
-                "text", file.text(), "variables", file.variables(), "location", directory + "/" + shop + ".yaml");
+        Map<String, Object> body = Map.of("text", file.text(), "variables", file.variables(), "location", location);
         return root.send(
                 "POST", "/definitions", JsonMapper.shared().writeValueAsString(body), "Content-Type", Client.JSON);
     }
@@ -191,6 +194,98 @@ class DroppedDefinitionsTest extends DefinitionsFixture {
                 .asString()
                 .contains("lease", "'name: file-");
         assertThat(optionOfBilling("lease")).isEqualTo("1m");
+    }
+
+    @Test
+    void aFileWithoutANameIsAppliedAgainAndGrowsFromAnywhere() {
+        String text = FILE.replace("users:", "users:\n  web-admin:");
+        for (String version : List.of(FILE, text)) {
+            applyAt("ci-1:/build", version).expect(200);
+            applyAt("ci-2:/build", version).expect(200).has("/changes", List.of());
+            apply(version).has("/changes", List.of());
+            applyAt("ci-3:/build", version).expect(200).has("/changes", List.of());
+        }
+        assertThat(logsIn()).isTrue();
+    }
+
+    @Test
+    void aGuessRefusesNothingThatWouldStayAnyway() {
+        String text = "streams: {shop: {queues: {mails: }, topics: {orders: {%s}, mails: {%s}}}}\n"
+                + "users: {web-admin: {%s}, %s}";
+        applyNamed(USER);
+        applyAt(
+                        "ci-1:/build",
+                        text.formatted(
+                                "options: {segment_size: 1MiB}",
+                                "options: {message_expiry: 30d}",
+                                "status: inactive",
+                                "web: "))
+                .expect(200);
+        root.put("/users/" + web + "-admin", "{'status': 'active'}").expect(204);
+
+        applyAt("ci-2:/build", text.formatted("", "", "", "")).expect(200).has("/changes", List.of());
+    }
+
+    @Test
+    void aRefusalNamesTheThingWhoseSettingWouldBeReset() {
+        applyAt("ci-1:/build", ordersWith("options: {message_expiry: 1h}")).expect(200);
+
+        assertThat(applyAt("ci-2:/build", ordersWith("")).refused(400).text("/reason"))
+                .contains("message_expiry for the topic " + shop + "/orders");
+    }
+
+    @Test
+    void aServerAppliesTheRestOfAFileThatMayBeAnotherOne(@Autowired DefinitionsService definitions) {
+        String next = "users: {web-admin: }";
+        forgetAllFiles();
+        try {
+            definitions.applyAtStart(file(USER).at("/etc/v1.yaml"), shop);
+            List<String> warnings = List.of();
+            for (int start = 0; start < 2; start++) {
+                warnings = definitions
+                        .applyAtStart(file(next).at("/etc/v2.yaml"), shop)
+                        .warnings();
+                assertThat(warnings).singleElement().asString().contains(web, "'name: file-");
+            }
+            root.get("/users/" + web + "-admin").expect(200);
+            assertThat(logsIn()).isTrue();
+
+            String name = warnings.getFirst().replaceAll(".*'(name: [^']+)'.*", "$1\n");
+            definitions.applyAtStart(file(name + next).at("/etc/v2.yaml"), shop);
+            assertThat(logsIn()).isFalse();
+        } finally {
+            forgetAllFiles();
+        }
+    }
+
+    private void forgetAllFiles() {
+        catalog.change(state -> new CatalogChange.DefinitionsApplied(
+                List.of(), List.of(), List.of(), state.definitions().withKnownFiles(List.of())));
+    }
+
+    @Test
+    void aFileUnderANewFileNameStillDropsItsTokensKeysAndSchedules() {
+        String schedule = "---\n" + ordersWith("schedules: {%s: {cron: '@yearly', payload: x}}");
+        applyFrom("ci:/tmp/" + shop + ".1", FILE + schedule.formatted("before")).expect(200);
+
+        String lists = "users: {web: {personal_access_tokens: {}, access_keys: {}}}\n";
+        applyFrom("ci:/tmp/" + shop + ".2", lists + schedule.formatted("after")).expect(200);
+
+        withToken().get("/users/me").expect(401);
+        assertThat(root.as(web, password).get("/access-keys").json()).isEmpty();
+        root.get(orders + "/schedules/before").has("/paused", true);
+    }
+
+    @Test
+    void theWarningSaysHowToEndTheClaimOfAFileThatIsGone() {
+        applyFrom("pc:/" + shop + ".yml", USER).expect(200);
+        applyAt("pc:", USER).expect(200);
+        String warning = warnings(applyAt("pc:", NO_USERS).expect(200)).getFirst();
+        assertThat(warning).contains("'name: file-", "'users: {}'");
+
+        apply(warning.replaceAll(".*'(name: [^']+)'.*", "$1\n") + NO_USERS);
+
+        assertThat(logsIn()).isFalse();
     }
 
     @Test
@@ -346,8 +441,7 @@ class DroppedDefinitionsTest extends DefinitionsFixture {
 
     @Test
     void aServerLearnsWhatItsUnchangedFileDeclaresOnceTheUpgradeIsOver(@Autowired DefinitionsService definitions) {
-        catalog.change(state -> new CatalogChange.DefinitionsApplied(
-                List.of(), List.of(), List.of(), state.definitions().withKnownFiles(List.of())));
+        forgetAllFiles();
         DefinitionsFile first = file(USER + ordersWith("groups: {billing: {on_dead_letter: skip}}"));
         var upgrading = new UpgradingCatalog(catalog);
         upgrading.upgrading(true);

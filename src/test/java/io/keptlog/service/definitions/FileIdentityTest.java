@@ -90,6 +90,19 @@ class FileIdentityTest {
     }
 
     @Test
+    void temporaryFilesPushOutNeitherNamedOnesNorThatOfTheServer() {
+        var files = new ArrayList<>(List.of(
+                known("named", 1, "shop", 1),
+                new KnownFile("server", 1, identity("", AT_THE_START, "a").traits(), Map.of())));
+        while (files.size() <= FileIdentity.FILES_MAX) {
+            String path = "/tmp/" + files.size();
+            files.add(new KnownFile(path, 1, identity("", path, "a").traits(), Map.of()));
+        }
+
+        assertThat(FileIdentity.limited(files)).map(KnownFile::id).startsWith("named", "server", "/tmp/3");
+    }
+
+    @Test
     void theLargestFileLosesItsOldestNotes() {
         List<KnownFile> kept =
                 FileIdentity.limited(List.of(known("small", 1, "a", 2), known("large", 2, "b", FileIdentity.NOTES_MAX)));
