@@ -1102,7 +1102,7 @@ components:
         jobs: {type: array, items: {$ref: "#/components/schemas/Job"}}
         cursor: {type: string, description: Absent behind the last page.}
     Job:
-      description: An event with these members too. If its message was deleted, it has only its partition_id and offset beside them.
+      description: An event with these members too. If its message was deleted, it has only its partition_id and offset beside them, and its id if it has a result.
       allOf:
         - {$ref: "#/components/schemas/Event"}
         - type: object
@@ -1132,7 +1132,7 @@ components:
                 open: {type: integer, format: int32, description: The jobs for which the last job waits.}
             skip_reason: {type: string, enum: [gave_way, expired], description: "Only for a job that the server itself has skipped: it gave way to a job of the same name, or it expired before it began."}
             gave_way_to: {type: integer, format: int64, description: "The offset of the job, in the same partition, that has stayed in this job's place. It is kept for the last 10,000 such jobs, or for fewer while memory is short."}
-            gave_way_to_id: {type: string, description: "The message_id of that job, unless its message is gone."}
+            gave_way_to_id: {type: string, description: "The message_id of that job, unless its message is gone and it has no result."}
             started: {type: string, format: date-time, description: "When a running job was handed out. Absent if that was before a restart or a failover."}
             progress: {description: "The JSON that the worker of a running job has last reported."}
             cancelled: {type: boolean, description: "Only if true: the running job is cancelled."}

@@ -233,7 +233,7 @@ class ResultHistoriesTest extends WrittenHistory {
         var before = new ArrayList<ObjectNode>();
         for (int offset = 0; offset < 40; offset++) {
             before.add(((ObjectNode) model.api.get(group.path + "/jobs/0/" + offset))
-                    .retain("partition_id", "offset", "id", "message_id", "time", "task", "state", "result"));
+                    .retain("partition_id", "offset", "id", "message_id", "task", "state", "result"));
         }
         idle("10m");
         model.server.restart();

@@ -107,19 +107,20 @@ final class EventJson {
         out.put(",\"" + name + "\":\"" + EventTime.text(millis) + "\"");
     }
 
-    /** Adds the id and the time to an open event. */
-    void identify(long idHigh, long idLow, long appendMicros) throws IOException {
+    /** Adds the id to an open event. */
+    void identify(long idHigh, long idLow) throws IOException {
         out.put(",\"id\":\"");
         out.number(idHigh, idLow);
-        out.put("\",\"time\":\"");
-        out.put(time(appendMicros));
         out.put('"');
     }
 
     /** The same under another offset. */
     void describe(int partitionId, long offset, RecordReader message, EventAttributes attributes) throws IOException {
         position(partitionId, offset);
-        identify(message.idHigh(), message.idLow(), message.timestampMicros());
+        identify(message.idHigh(), message.idLow());
+        out.put(",\"time\":\"");
+        out.put(time(message.timestampMicros()));
+        out.put('"');
         if (attributes.deliverAtMillis() != EventAttributes.AT_ONCE) {
             time("deliver_at", attributes.deliverAtMillis());
         }

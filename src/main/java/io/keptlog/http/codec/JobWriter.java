@@ -36,7 +36,7 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * Writes jobs as events with further members. A job whose message is gone has only its position and, if it has a result, its id, time and task beside those members.
+ * Writes jobs as events with further members. A job whose message is gone has only its position and, if it has a result, its id and task beside those members.
  * Thread-safe. All methods leave the stream open, and fail as those of {@link PollWriter} do.
  */
 public final class JobWriter {
@@ -223,11 +223,12 @@ public final class JobWriter {
         describeMessage(message, attributes, job.sourceQueue().apply(attributes), json, buffer);
     }
 
+    /** Leaves out the time, although the label has it, because clients take a job with a time for one with a payload. */
     private static void beginWithoutMessage(FoundJob job, EventJson json) throws IOException {
         json.position(job.partitionId(), job.offset());
         JobLabel label = job.status().label();
         if (label != null) {
-            json.identify(label.id().getMostSignificantBits(), label.id().getLeastSignificantBits(), label.appendMicros());
+            json.identify(label.id().getMostSignificantBits(), label.id().getLeastSignificantBits());
             json.text("message_id", label.id().toString());
             optional("task", label.task(), json);
         }

@@ -283,14 +283,7 @@ public final class Admin {
     }
 
     private static JobCalls.Place place(String stream, JobReport job) {
-        Event event = job.event();
-        return place(
-                stream,
-                job.topic(),
-                job.group(),
-                job.partition(),
-                job.offset(),
-                event == null ? null : event.messageId());
+        return place(stream, job.topic(), job.group(), job.partition(), job.offset(), job.messageId());
     }
 
     private static JobCalls.Place place(

@@ -68,6 +68,16 @@ public final class JobReport {
         return json.path("offset").asLong();
     }
 
+    /** The id of the job's message, or null if the message is gone and the job has no result. */
+    @Nullable
+    UUID messageId() {
+        String id = json.path("message_id").stringValue(null);
+        if (id != null) {
+            return UUID.fromString(id);
+        }
+        return event == null ? null : event.messageId();
+    }
+
     /** The job's message, or null if the message is gone. */
     public @Nullable Event event() {
         return event;
@@ -136,7 +146,7 @@ public final class JobReport {
                 .toList();
     }
 
-    /** The name of the job's task, also if Celery or Laravel has sent it. It is null if the job has none, or if its message is gone. */
+    /** The name of the job's task, also if Celery or Laravel has sent it. It is null if the job has none, or if its message is gone and it has no result. */
     public @Nullable String task() {
         return json.path("task").stringValue(null);
     }
