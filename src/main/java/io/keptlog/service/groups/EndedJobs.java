@@ -177,7 +177,7 @@ public final class EndedJobs {
             historyMillis = found.historyMillis();
             skips = found.skips();
             maybeSkipped = found.maybeSkipped();
-            survivorIds = lookup.survivorIds(log, skips.values().stream().map(Skip::survivor));
+            survivorIds = lookup.survivorIds(group, log, skips.values().stream().map(Skip::survivor));
             toOffset = found.searchedFrom();
             boolean isEmpty = found.offsets().length == 0;
             if (isEmpty && toOffset <= fromOffset) {

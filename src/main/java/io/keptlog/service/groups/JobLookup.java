@@ -29,6 +29,7 @@ import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Iterator;
@@ -206,7 +207,7 @@ public final class JobLookup {
                 ? List.of()
                 : call(log.spec(), group.entry(), new ClaimCall.FindJobs(unsettled, resultBytes))
                         .statuses();
-        Map<Long, UUID> survivorIds = survivorIds(log, found.stream().map(JobStatus::survivor));
+        Map<Long, UUID> survivorIds = survivorIds(group, log, found.stream().map(JobStatus::survivor));
         Iterator<JobStatus> statuses = found.iterator();
         var answers = new ArrayList<Answer>(jobs.size());
         for (Seen one : seen) {
@@ -303,8 +304,8 @@ public final class JobLookup {
         }
     }
 
-    /** Reads the ids of the messages at these offsets. It leaves out those that are gone or damaged. */
-    Map<Long, UUID> survivorIds(PartitionLog log, Stream<@Nullable Long> survivors) {
+    /** Reads the ids of the jobs at these offsets. It leaves out those whose message is gone or damaged, unless they have a result. */
+    Map<Long, UUID> survivorIds(Group group, PartitionLog log, Stream<@Nullable Long> survivors) {
         long[] offsets = survivors
                 .filter(Objects::nonNull)
                 .mapToLong(Long::longValue)
@@ -323,6 +324,20 @@ public final class JobLookup {
             // Damage to one message must not hide the status of another job. A lookup of the survivor reports it.
             if (e.code() != ErrorCode.PARTITION_DAMAGED) {
                 throw e;
+            }
+        }
+        List<ClaimCall.FindJob> gone = Arrays.stream(offsets)
+                .filter(offset -> !ids.containsKey(offset))
+                .mapToObj(offset -> new ClaimCall.FindJob(offset, null, false))
+                .toList();
+        if (!gone.isEmpty()) {
+            List<JobStatus> statuses = call(log.spec(), group.entry(), new ClaimCall.FindJobs(gone, null))
+                    .statuses();
+            for (int i = 0; i < statuses.size(); i++) {
+                JobLabel label = statuses.get(i).label();
+                if (label != null) {
+                    ids.put(gone.get(i).offset(), label.id());
+                }
             }
         }
         return ids;
