@@ -39,7 +39,8 @@ final class DroppedThings {
             stays(
                     thing,
                     describe(other.get().traits()) + " declares it too. If that file no longer exists, apply one with"
-                            + " 'name: " + FileIdentity.offeredName(other.get()) + "' and '" + list + ": {}'.",
+                            + " 'name: " + FileIdentity.offeredName(other.get()) + "' and '" + list + ": {}',"
+                            + " which switches off the " + list + " that only that file declares.",
                     draft);
             return false;
         }
