@@ -6273,6 +6273,14 @@ paths:
           type: integer
           format: int64
           minimum: 0
+      - description: Store the events only if the topic has this number of partitions.
+          A repeat of stored events is confirmed with any number.
+        in: header
+        name: Keptlog-Expected-Partitions
+        schema:
+          type: integer
+          format: int64
+          minimum: 0
       requestBody:
         content:
           application/cloudevents-batch+json:
@@ -6344,6 +6352,8 @@ paths:
           headers:
             Iggy-Durability:
               $ref: "#/components/headers/Iggy-Durability"
+            Keptlog-Checks-Partitions:
+              $ref: "#/components/headers/Keptlog-Checks-Partitions"
             Keptlog-Max-Event-Bytes:
               $ref: "#/components/headers/Keptlog-Max-Event-Bytes"
             Keptlog-Partitions-Count:
@@ -6364,6 +6374,8 @@ paths:
           headers:
             Iggy-Durability:
               $ref: "#/components/headers/Iggy-Durability"
+            Keptlog-Checks-Partitions:
+              $ref: "#/components/headers/Keptlog-Checks-Partitions"
             Keptlog-Max-Event-Bytes:
               $ref: "#/components/headers/Keptlog-Max-Event-Bytes"
             Keptlog-Partitions-Count:
@@ -6379,6 +6391,8 @@ paths:
           headers:
             Iggy-Durability:
               $ref: "#/components/headers/Iggy-Durability"
+            Keptlog-Checks-Partitions:
+              $ref: "#/components/headers/Keptlog-Checks-Partitions"
             Keptlog-Max-Event-Bytes:
               $ref: "#/components/headers/Keptlog-Max-Event-Bytes"
             Keptlog-Partitions-Count:
@@ -7442,8 +7456,10 @@ paths:
   /streams/{stream_id}/topics/{topic_id}/partitions:
     post:
       description: "Needs manage_topic. Messages with the same key may go to a different\
-        \ partition afterwards, so the answer is 409 while an ordered group that protects\
-        \ its jobs has unfinished ones."
+        \ partition afterwards, so the answer is 409 while an unfinished job's name\
+        \ would move, or its key in an ordered group. Sends wait for the change. A\
+        \ warning names the consumers for which retention will not wait in the new\
+        \ partitions."
       operationId: createPartitions
       parameters:
       - example: orders
@@ -7498,8 +7514,8 @@ paths:
     delete:
       description: "Needs manage_topic. Their messages and stored offsets have been\
         \ deleted when the reply arrives. The answer is 409 while they have unfinished\
-        \ jobs, or while an ordered group has any. Only groups that protect their\
-        \ jobs count."
+        \ jobs, or while a job's key or name would move, as for adding partitions.\
+        \ Only groups that protect their jobs count. Sends wait for the change."
       operationId: deletePartitions
       parameters:
       - example: orders
@@ -9358,6 +9374,11 @@ components:
         \ such as `from_offset=0, total=40, failed=1`."
       schema:
         type: string
+    Keptlog-Checks-Partitions:
+      description: '`true` if every broker accepts `Keptlog-Expected-Partitions`.
+        It is missing during a rolling upgrade from 0.9.0.'
+      schema:
+        type: string
     Keptlog-Claim-Id:
       description: "With `Accept: application/octet-stream`: the id of the claim."
       schema:
@@ -10769,6 +10790,12 @@ components:
     CreatePartitions:
       type: object
       properties:
+        dry_run:
+          type:
+          - boolean
+          - "null"
+          description: "Changes nothing, but gets the same refusal or warning."
+          example: false
         partitions_count:
           type: integer
           format: int64
@@ -12472,7 +12499,8 @@ components:
               \ for fewer while memory is short."
           gave_way_to_id:
             type: string
-            description: "The message_id of that job, unless its message is gone."
+            description: "The message_id of that job, unless its message is gone and\
+              \ it has no result."
           group:
             type: string
             description: The name of the job's group.
@@ -12568,7 +12596,8 @@ components:
         required:
         - state
       description: "An event with these members too. If its message was deleted, it\
-        \ has only its partition_id and offset beside them."
+        \ has only its partition_id and offset beside them, and its id if it has a\
+        \ result."
     JobAnswers:
       type: object
       properties:

@@ -27,7 +27,7 @@ import tools.jackson.databind.node.ObjectNode;
  */
 @ServerTest
 class OpenApiExamplesTest {
-    /** Operations whose examples cannot succeed, because they need a secret, a claim or a real recovery report, and what their errors must say. */
+    /** Operations whose examples cannot succeed, because they need a secret, a claim, a named job or a real recovery report, and what their errors must say. */
     private static final Map<String, String> PLACEHOLDERS = Map.ofEntries(
             Map.entry("login", "Wrong username or password"),
             Map.entry("loginWithPersonalAccessToken", "begins with kpt_"),
@@ -38,6 +38,7 @@ class OpenApiExamplesTest {
             Map.entry("releaseClaim", "A claim id has"),
             Map.entry("retryBlockedMessage", "not a dead letter"),
             Map.entry("skipBlockedMessage", "not a dead letter"),
+            Map.entry("getNamedJob", "no job of this task, name and key"),
             Map.entry("startMoveTask", "not a dead letter queue"),
             Map.entry("cancelMoveTask", "does not exist"),
             Map.entry("testInbox", "No inbox has this URL"),

@@ -246,7 +246,7 @@ class ResultHistoriesTest extends WrittenHistory {
                         .http("POST", group.path + "/jobs/lookup", Map.of("jobs", ids, "details", false))
                         .insist()
                         .at("/jobs"))
-                .map(job -> ((ObjectNode) job).<ObjectNode>without("index"))
+                .<JsonNode>map(job -> ((ObjectNode) job).without("index"))
                 .containsExactlyElementsOf(before);
         String first = group.path + "/jobs/0/0?id=";
         assertThat(model.api

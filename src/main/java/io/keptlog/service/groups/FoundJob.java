@@ -49,7 +49,7 @@ public record FoundJob(
         JobPage.Running running = open == null ? null : open.running();
         byte[] progress = running == null ? null : running.progress();
         String reason = open == null ? null : open.reason();
-        return HEAP_BYTES + (progress == null ? 0 : progress.length) + (reason == null ? 0 : reason.length());
+        return HEAP_BYTES + (progress == null ? 0L : progress.length) + (reason == null ? 0 : reason.length());
     }
 
     public int partitionId() {

@@ -8,9 +8,9 @@ import io.keptlog.domain.catalog.ScheduleEntry.Settings;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * all of them. Two schedules are twins if they have the same task, and also the same times or the same payload.
  */
 final class Leftovers {
-    private final SortedMap<String, ScheduleEntry> byName = new TreeMap<>();
+    private final Map<String, ScheduleEntry> byName = new TreeMap<>();
     private final SortedSetMultimap<Object, String> namesByTrait =
             MultimapBuilder.hashKeys().treeSetValues().build();
 

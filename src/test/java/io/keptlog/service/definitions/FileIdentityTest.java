@@ -17,7 +17,7 @@ class FileIdentityTest {
 
     /** @param users their names, each of which is one letter */
     private static FileIdentity identity(String name, String location, String users) {
-        String text = "{name: '%s', users: {%s}}".formatted(name, users.replaceAll(".", "$0: {}, "));
+        String text = "{name: '%s', users: {%s}}".formatted(name, users.replaceAll("\\w", "$0: {}, "));
         return new FileIdentity(new DefinitionsFile(text, Map.of()).parse(), location, location.startsWith(AT_THE_START));
     }
 
