@@ -4703,7 +4703,7 @@ paths:
     get:
       description: "Needs read_topic, poll_messages or manage_jobs. Shows the name's\
         \ running job, or else the one that runs next, or else its last one. If none\
-        \ is known, the reply is a 404."
+        \ is known, the reply is a 404. In the example, replace the name and the task."
       operationId: getNamedJob
       parameters:
       - example: orders

@@ -307,7 +307,7 @@ paths:
       tags: [Claims]
       summary: Show the job of a name
       description: >-
-        Needs read_topic, poll_messages or manage_jobs. Shows the name's running job, or else the one that runs next, or else its last one. If none is known, the reply is a 404.
+        Needs read_topic, poll_messages or manage_jobs. Shows the name's running job, or else the one that runs next, or else its last one. If none is known, the reply is a 404. In the example, replace the name and the task.
       parameters:
         - {name: name, in: query, required: true, example: doc-7, description: The name that was sent as unique or replace., schema: {type: string}}
         - {name: task, in: query, description: "The whole name of the task. Without it, the call means the jobs that have none.", schema: {type: string}}

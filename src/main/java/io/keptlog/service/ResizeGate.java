@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -61,6 +62,8 @@ public final class ResizeGate {
 
     /** The number of open passes of each topic that has some. */
     private final Map<TopicId, Integer> passes = new ConcurrentHashMap<>();
+
+    private final AtomicInteger heldSends = new AtomicInteger();
 
     private record TopicId(int streamId, int topicId) {
         static TopicId of(TopicEntry topic) {
@@ -114,6 +117,7 @@ public final class ResizeGate {
                 throw KeptlogException.retryable(
                         ErrorCode.TRANSIENT_NOT_ACCEPTED, "The topic's partitions are being changed.", 1);
             }
+            heldSends.incrementAndGet();
             try {
                 awaitEndOfResize(present);
             } catch (KeptlogException e) {
@@ -121,9 +125,16 @@ public final class ResizeGate {
                         ErrorCode.TRANSIENT_NOT_ACCEPTED,
                         "An unfinished change of the topic's partitions holds back sends: " + e.reason(),
                         1);
+            } finally {
+                heldSends.decrementAndGet();
             }
             CallerCheck.current().ifOld();
         }
+    }
+
+    /** Returns how many sends are waiting for a resize on this server. */
+    public int heldSends() {
+        return heldSends.get();
     }
 
     private void leave(TopicId id) {

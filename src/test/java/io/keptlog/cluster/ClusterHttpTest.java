@@ -13,6 +13,7 @@ import io.keptlog.cluster.metadata.SharedSecrets;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.SnsCounts;
 import io.keptlog.http.sns.FifoRace;
+import io.keptlog.service.ResizeGate;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.retention.RetentionService;
 import io.keptlog.service.sns.SnsActivity;
@@ -118,7 +119,7 @@ class ClusterHttpTest {
                             reply.completeAsync(
                                     () -> other.send("POST", topic + "/events?key=" + MovingKeys.MOVES, "job"),
                                     Thread::startVirtualThread);
-                            Awaitility.await().during(Duration.ofMillis(300)).until(() -> !reply.isDone());
+                            Awaitility.await().until(() -> second.getBean(ResizeGate.class).heldSends() > 0);
                         }
                     });
             reply.join().expect(201);

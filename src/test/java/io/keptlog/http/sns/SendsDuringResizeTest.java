@@ -8,12 +8,12 @@ import static org.awaitility.Awaitility.await;
 
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.service.ResizeGate;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.groups.UnfinishedJobs;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.WorkGroup;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -32,6 +32,9 @@ class SendsDuringResizeTest extends SnsFixture {
 
     @Autowired
     UnfinishedJobs jobs;
+
+    @Autowired
+    ResizeGate gate;
 
     /** Each of them stores one message with the key that moves. */
     private List<Supplier<Reply>> waysInto(String topic) {
@@ -80,8 +83,8 @@ class SendsDuringResizeTest extends SnsFixture {
             check.accept(entry, count);
             if (entry.resize() != null) {
                 ways.forEach(way -> replies.add(CompletableFuture.supplyAsync(way, Thread::startVirtualThread)));
-                await().during(Duration.ofMillis(400))
-                        .untilAsserted(() -> root.get(topic).has("/messages_count", 0));
+                await().until(() -> gate.heldSends() >= ways.size());
+                root.get(topic).has("/messages_count", 0);
             }
         };
 
