@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The library inside an application that has changed urllib3, has its own TLS, or has few threads or files to spare."""
 
+import errno
 import re
+import socket
 import ssl
 import subprocess
 
@@ -45,6 +47,21 @@ def test_an_applications_guard_against_private_addresses_spares_the_library(prox
         assert keptlog.Queue("jobs", client=client).send("t").status().state == "ready"
     with pytest.raises(urllib3.exceptions.HTTPError, match="private"):
         urllib3.request("GET", proxy.url, retries=False)
+
+
+@pytest.mark.parametrize("code", [errno.ECONNRESET, errno.EPIPE], ids=errno.errorcode.get)
+def test_a_send_is_repeated_if_its_connection_ends_as_it_opens(proxy, monkeypatch, code):
+    errors, connect = [OSError(code, "The port has no server behind it.")], socket.create_connection
+
+    def fail_once(address, *arguments, **options):
+        if errors and proxy.url.endswith(f":{address[1]}"):
+            raise errors.pop()
+        return connect(address, *arguments, **options)
+
+    monkeypatch.setattr(socket, "create_connection", fail_once)
+    job = keptlog.Queue("jobs", client=keptlog.Client(proxy.url)).send("t")
+
+    assert (job.status().state, errors) == ("ready", [])
 
 
 def test_the_ssl_context_decides_whether_the_host_name_is_checked(tls_proxy):

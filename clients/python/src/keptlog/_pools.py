@@ -37,7 +37,11 @@ class _Connection(HTTPConnection):
     _answered_at = 0.0
 
     def connect(self) -> None:
-        self.sock = socket.create_connection((self._dns_host, self.port), self.timeout)
+        try:
+            self.sock = socket.create_connection((self._dns_host, self.port), self.timeout)
+        except OSError as error:
+            # The pool would take a plain reset for an early reply, and read from a socket that does not exist.
+            raise urllib3.exceptions.NewConnectionError(self, str(error)) from error
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
     def getresponse(self) -> urllib3.HTTPResponse:  # type: ignore[override]
