@@ -181,6 +181,21 @@ def test_a_union_chooses_the_class_that_takes_most_members(small, large, removed
     assert arguments == ({"value": large(**NEW_ROW)}, None)
 
 
+@pytest.mark.parametrize(
+    ("large", "members"), [(RootModel[NewerLine], NEW_ROW), (PickedLine, {"sku": "a", "address": {"city": "Graz"}})]
+)
+def test_a_union_counts_the_members_behind_a_root_or_a_path(large, members):
+    for union in (large | Line, Line | large):
+        assert from_json(signature_of(union), members) == large.model_validate(members)
+
+
+def test_an_extra_member_does_not_pass_for_the_field_of_its_name():
+    kind = create_model("M", __config__={"extra": "allow"}, gift=(bool, Field(False, validation_alias="isGift")))
+
+    with pytest.raises(TypeError, match=r"gift: .* would arrive changed"):
+        signature_of(kind).encode_arguments([kind(isGift=True)], {})
+
+
 def test_removing_a_parameter_leaves_the_other_arguments_alone():
     arguments = signature_of(Item | dict).decode_arguments({"value": NEW_ROW, "dpi": 72}, {}, [("dpi",)])
 

@@ -25,7 +25,7 @@ from typing import Annotated, Any, NamedTuple
 import pydantic
 import pydantic_core
 
-from . import _foreign, _marks, _models, _times
+from . import _foreign, _marks, _members, _models, _times
 from ._hints import (
     CONTAINERS,
     NO_HINTS,
@@ -42,7 +42,6 @@ from ._hints import (
     origin,
     required_keys,
 )
-from ._parts import EACH, parts
 
 type Converter = Callable[[Any], Any]
 """Converts a value in one direction, and raises TypeError or ValueError if it does not fit."""
@@ -478,7 +477,7 @@ def _union(members: tuple[Any, ...]) -> Any:
         for codec in classes:
             with contextlib.suppress(TypeError):
                 written = _write(loaded := codec.load(marked), codec.hints)
-                fitting.append((sum(part.step != EACH for part in parts(loaded, value, codec.hints)), loaded))
+                fitting.append((loaded, codec.hints))
                 if codec.hints.declared and not value.keys() <= codec.hints.declared.keys():
                     continue
                 if written == value:
@@ -489,8 +488,10 @@ def _union(members: tuple[Any, ...]) -> Any:
         if with_same_names:
             return with_same_names[0]
         # A sender may leave out a field with a default. An earlier class may then fit too, by dropping members.
-        if fitting and not takes_any_name and (best := max(fitting, key=lambda one: one[0])) is not fitting[0]:
-            return best[1]
+        if len(fitting) > 1 and not takes_any_name:
+            counts = [_members.count_taken(loaded, value, hints) for loaded, hints in fitting]
+            if best := counts.index(max(counts)):
+                return fitting[best][0]
         raise TypeError("no class of the union has these fields")
 
     if len(classes) > 1:

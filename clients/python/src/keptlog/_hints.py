@@ -231,7 +231,9 @@ def fields(value: Any, skips_missing: bool = False) -> dict[str, Any]:
     """Returns the fields of a dataclass or a model. It raises TypeError for a field that has no value."""
     try:
         if isinstance(value, pydantic.BaseModel):
-            return {name: getattr(value, name) for name in type(value).model_fields} | (value.model_extra or {})
+            declared = {name: getattr(value, name) for name in type(value).model_fields}
+            # A field with an alias can have an extra member of its own name beside it, which must not hide it.
+            return declared | value.model_extra | declared if value.model_extra else declared
         names = (field.name for field in dataclasses.fields(value))
         return {name: getattr(value, name) for name in names if not skips_missing or hasattr(value, name)}
     except AttributeError as error:

@@ -117,6 +117,12 @@ def surplus(tree: Any, holders: Sequence[Holder], only_forbidden: bool, path: Pl
             yield from surplus(subtree, inside, only_forbidden, inner)
 
 
+def count_taken(value: Any, written: Any, hints: Hints) -> int:
+    """Says how many members of a JSON object have a place in the value that was read from it."""
+    holder = _holder(value, hints, None)
+    return len(holder.members.keys() & written.keys()) if holder and isinstance(written, dict) else 0
+
+
 def _holder(value: Any, hints: Hints, extra: str | None) -> Holder | None:
     value, hints = unwrapped(value, hints)
     if has_fields(kind := type(value)):
