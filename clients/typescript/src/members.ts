@@ -19,20 +19,21 @@ type Tree = Map<string, Tree>;
  * its names, so those become {@link EACH} until the header is small.
  */
 export function listMembers(input: unknown, output: unknown): string | undefined {
-  const text = textWithin(addMembers(new Map(), input, output, []), HEADER_MAX_CHARS, true);
+  const text = textWithin(addMembers(new Map(), input, output, []), HEADER_MAX_CHARS, true, new Map());
   return text === "{}" ? undefined : text;
 }
 
-function textWithin(tree: Tree, maxChars: number, isOutermost: boolean): string {
-  const whole = textOf(tree, WIDTHS[0], WIDTHS[0]);
+function textWithin(tree: Tree, maxChars: number, isOutermost: boolean, longTexts: Map<Tree, string>): string {
+  const whole = wholeText(tree, longTexts);
   if (whole.length <= maxChars) return whole;
   if (tree.size <= WIDTHS[0]) {
     // A few members often take most of the room, as a webhook's body does. The members beside them keep their paths.
-    const texts = new Map(Array.from(tree, ([name, branch]) => [name, textOf(branch, WIDTHS[0], WIDTHS[0])]));
+    const texts = new Map(Array.from(tree, ([name, branch]) => [name, wholeText(branch, longTexts)]));
     const large = [...texts].filter(([, text]) => text.length > whole.length / 4);
     const room = large.reduce((sum, [, text]) => sum + text.length, maxChars - whole.length);
     if (large.length > 0 && room >= maxChars / 4) {
-      for (const [name] of large) texts.set(name, textWithin(branchOf(tree, name), room / large.length, false));
+      const share = room / large.length;
+      for (const [name] of large) texts.set(name, textWithin(branchOf(tree, name), share, false, longTexts));
       return objectText(texts);
     }
   }
@@ -62,9 +63,22 @@ function addMembers(tree: Tree, input: unknown, output: unknown, parents: unknow
   return tree;
 }
 
+/** The text at the greatest width. Each level above a large value asks for it, so `longTexts` remembers it. */
+function wholeText(tree: Tree, longTexts: Map<Tree, string>): string {
+  const text = longTexts.get(tree) ?? foldedText(tree, WIDTHS[0], (branch) => wholeText(branch, longTexts));
+  if (text.length > HEADER_MAX_CHARS) longTexts.set(tree, text);
+  return text;
+}
+
 function textOf(tree: Tree, ownWidth: number, width: number): string {
-  const folded: Tree = tree.size > ownWidth ? new Map([[EACH, [...tree.values()].reduce(merge, new Map())]]) : tree;
-  return objectText(new Map(Array.from(folded, ([name, branch]) => [name, textOf(branch, width, width)])));
+  return foldedText(tree, ownWidth, (branch) => textOf(branch, width, width));
+}
+
+/** Merges the members into {@link EACH} if they are more than `width`. */
+function foldedText(tree: Tree, width: number, textOfBranch: (branch: Tree) => string): string {
+  if (tree.size === 0) return "{}";
+  const folded: Tree = tree.size > width ? new Map([[EACH, [...tree.values()].reduce(merge, new Map())]]) : tree;
+  return objectText(new Map(Array.from(folded, ([name, branch]) => [name, textOfBranch(branch)])));
 }
 
 /** Joins the texts of an object's members. */
